@@ -11,7 +11,7 @@ macro_rules! print_former_name {
     ($type:ident as $former_name:ident { $($field:ident),* }) => {
         impl core::fmt::Debug for $type {
             fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-                let Self { $($field),* } = self;
+                let Self { $($field,)* .. } = self;
                 f.debug_struct(stringify!($former_name))
                     $(.field(stringify!($field), $field))*
                     .finish()
@@ -23,8 +23,8 @@ pub(super) use print_former_name;
 
 print_former_name!(Accusation as Blame { progress, on });
 print_former_name!(Heartbeat as Beat { start, changes, leads, hears });
-print_former_name!(JobResult as Digest { task, value });
-print_former_name!(RankData as Work { step, shared, private, epoch, history });
+print_former_name!(JobResult as Digest { task, value, weights });
+print_former_name!(RankData as Work { step, shared, private, weights, epoch, history });
 print_former_name!(StableStates as Stable { state, nodes, before, nodes_before, ran });
 
 /// The former name of [`RequiredOverlap`].

@@ -32,6 +32,19 @@ pub struct Settings {
     pub recovery: Span,
 }
 
+/// The way in which a job goes on after it has lost a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum LossPolicy {
+    /// A spare takes over its rank. Without a spare, the job waits for the node.
+    #[default]
+    Spares,
+    /// A spare takes over its rank. Without a spare, the remaining nodes share its ranks, as long as there are two of them.
+    /// Once a node returns, it gets ranks again.
+    Shrink,
+    /// The job waits for the node.
+    Wait,
+}
+
 /// The validated configuration of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config<R> {
@@ -41,6 +54,7 @@ pub struct Config<R> {
     me: NodeId,
     /// The validated settings.
     settings: Settings,
+    loss_policy: LossPolicy,
     /// The configuration of the replicated log, if this node keeps it.
     log: Option<<Log as Machine>::Config>,
     /// The configuration of the service that elects the director, if the recovery follows a role.
@@ -111,7 +125,7 @@ impl<R> Config<R> {
         if patience == Span::ZERO || recovery <= patience {
             return Err(ConfigError::Patience);
         }
-        Ok(Self { rules, me, settings, log, roles: None })
+        Ok(Self { rules, me, settings, loss_policy: LossPolicy::default(), log, roles: None })
     }
 
     /// Lets the service that leads the role "fault management" direct the recovery. Each node that keeps the log must
@@ -121,6 +135,18 @@ impl<R> Config<R> {
     pub fn with_roles(self, roles: leadership::Config<leadership::CorrectRules>) -> Self {
         let form = ProcessLayout::LibraryAndStore;
         Self { roles: Some(leadership::Config { form, ..roles }), ..self }
+    }
+
+    /// Sets the policy for lost nodes. All nodes must have the same policy.
+    #[must_use]
+    pub fn with_loss_policy(self, loss_policy: LossPolicy) -> Self {
+        Self { loss_policy, ..self }
+    }
+
+    /// Returns the policy for lost nodes.
+    #[must_use]
+    pub const fn loss_policy(&self) -> LossPolicy {
+        self.loss_policy
     }
 
     /// Returns this node's id.

@@ -6,7 +6,7 @@
 //!
 //! The table accepts a new epoch only if it follows the current one and names the latest start of each node. One of
 //! its ranks must be on a node that also had a rank in the last epoch that ran. This node works in the new epoch, so
-//! the earlier epoch cannot continue without it.
+//! the earlier epoch cannot continue without it. A node may have several ranks, but at least two nodes must work.
 //!
 //! Every command checks its conditions before it changes anything, so duplicate and late commands are harmless.
 //!
@@ -23,6 +23,8 @@
 //! | `Epochs::ran` | the nodes that had a rank in that epoch |
 
 use super::job::{JobState, Rank};
+use super::roster::{Roster, StableStates};
+use super::training::Weights;
 use crate::consensus::App;
 use crate::starts::StartNumber;
 use crate::{Never, NodeId, NodeSet, StableHash};
@@ -70,93 +72,6 @@ impl fmt::Debug for NodeLife {
     }
 }
 
-/// The last two stable states. A state is stable if the checkpoint of each rank is durable on two nodes.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub struct StableStates {
-    /// The newest stable state.
-    pub state: JobState,
-    /// The node of each rank when the state was saved. A rank's checkpoint is on its own node and on the node of the
-    /// next rank.
-    pub nodes: Vec<NodeId>,
-    /// The previous stable state. It is kept in case the newest one is damaged before there is another.
-    pub before: JobState,
-    /// The node of each rank when the previous state was saved.
-    pub nodes_before: Vec<NodeId>,
-    /// The number of the last epoch that ran. [`Epochs::ran`] has its nodes.
-    pub ran: Epoch,
-}
-
-impl StableStates {
-    /// Returns true if the job is known to have passed through this state.
-    ///
-    /// Other saved states may belong to an abandoned computation. Example: epoch 1 saves state 30 on some nodes and
-    /// then fails. Epoch 2 does not include these nodes, continues from state 20, and reports results. If the nodes
-    /// return in epoch 3, the job must not continue from their state 30.
-    #[must_use]
-    pub fn is_passed(&self, state: JobState) -> bool {
-        state.epoch == self.ran || state == self.state || state == self.before
-    }
-
-    /// Returns the nodes that saved this rank's checkpoint of the newest stable state.
-    #[must_use]
-    pub fn holders(&self, rank: Rank) -> NodeSet {
-        holders(&self.nodes, rank)
-    }
-
-    /// Returns the stable states, newest first. For each, a function returns the nodes that saved a rank's checkpoint.
-    pub fn saved_states(&self) -> impl Iterator<Item = (JobState, impl Fn(Rank) -> NodeSet + '_)> {
-        let states = [(self.state, &self.nodes), (self.before, &self.nodes_before)];
-        states.into_iter().map(|(state, nodes)| (state, move |rank| holders(nodes, rank)))
-    }
-}
-
-/// Returns the node of a rank and the node of the next rank.
-fn holders(nodes: &[NodeId], rank: Rank) -> NodeSet {
-    let next = rank.next(nodes.len());
-    [rank, next].iter().filter_map(|rank| nodes.get(rank.index()).copied()).collect()
-}
-
-/// The members of an epoch. The service writes the roster to disk before it launches the proxy, which reads it
-/// there.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub struct Roster {
-    /// The epoch.
-    pub epoch: Epoch,
-    /// The working nodes, by rank.
-    pub ranks: Vec<NodeLife>,
-    /// The members without a rank, which only report their checkpoints.
-    pub spares: Vec<NodeLife>,
-    /// The stable states at the time when the epoch was formed.
-    pub stable: StableStates,
-    /// The number of epochs that failed because of unreadable disks since an epoch last ran.
-    pub misread: u32,
-}
-
-impl Roster {
-    /// Returns all members.
-    pub fn members(&self) -> impl Iterator<Item = NodeLife> + '_ {
-        self.ranks.iter().chain(&self.spares).copied()
-    }
-
-    /// Returns the nodes of all members.
-    #[must_use]
-    pub fn nodes(&self) -> NodeSet {
-        self.members().map(|member| member.node).collect()
-    }
-
-    /// Returns the rank of a node, if it has one.
-    #[must_use]
-    pub fn rank_of(&self, node: NodeId) -> Option<Rank> {
-        Rank::all(self.ranks.len()).find(|rank| self.ranks[rank.index()].node == node)
-    }
-
-    /// Returns the node of a rank.
-    #[must_use]
-    pub fn node_of(&self, rank: Rank) -> Option<NodeId> {
-        Some(self.ranks.get(rank.index())?.node)
-    }
-}
-
 /// The reason why a member cannot continue in an epoch.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Accusation {
@@ -173,6 +88,8 @@ pub struct JobResult {
     pub task: u64,
     /// The value shared by all ranks after these tasks.
     pub value: u64,
+    /// The weights of the trained model after these tasks.
+    pub weights: Weights,
 }
 
 /// The earlier epoch with which a new one must have a node in common.
@@ -181,6 +98,8 @@ pub enum RequiredOverlap {
     /// The last one that ran. Epochs formed since then never ran and have no effect.
     #[default]
     LastThatRan,
+    /// The last one that ran, with all nodes that had a rank in it.
+    AllThatRan,
     /// The previous one, even if it never ran. This is unsafe and used only in tests.
     OneBefore,
     /// None. This is unsafe and used only by planted bugs.
@@ -305,7 +224,9 @@ impl Epochs {
     #[must_use]
     pub fn required_nodes(&self, overlap: RequiredOverlap) -> NodeSet {
         match overlap {
-            RequiredOverlap::LastThatRan => self.ran.iter().copied().collect(),
+            RequiredOverlap::LastThatRan | RequiredOverlap::AllThatRan => {
+                self.ran.iter().copied().collect()
+            }
             RequiredOverlap::OneBefore => {
                 self.roster.ranks.iter().map(|member| member.node).collect()
             }
@@ -334,17 +255,20 @@ impl Epochs {
         spares: &[NodeLife],
         overlap: RequiredOverlap,
     ) -> bool {
-        let mut nodes = NodeSet::EMPTY;
-        let mut members = ranks.iter().chain(spares);
-        let are_distinct_and_alive = members.all(|member| {
-            nodes.insert(member.node) && self.latest_life(member.node) == Some(*member)
-        });
+        let is_alive = |member: &NodeLife| self.latest_life(member.node) == Some(*member);
+        let are_alive = ranks.iter().chain(spares).all(is_alive);
+        let mut nodes: NodeSet = ranks.iter().map(|member| member.node).collect();
+        let has_two_nodes = nodes.len() > 1 || ranks.len() < 2;
         let required = self.required_nodes(overlap);
-        let has_overlap =
-            required.is_empty() || ranks.iter().any(|member| required.contains(member.node));
+        let has_overlap = match overlap {
+            RequiredOverlap::AllThatRan => required.is_subset(nodes),
+            _ => required.is_empty() || !required.intersection(nodes).is_empty(),
+        };
+        let are_spares_distinct = spares.iter().all(|member| nodes.insert(member.node));
         let has_all_ranks =
             !ranks.is_empty() && (self.ran.is_empty() || ranks.len() == self.ran.len());
-        if after != self.current() || !are_distinct_and_alive || !has_overlap || !has_all_ranks {
+        let are_valid = are_alive && has_two_nodes && are_spares_distinct && has_all_ranks;
+        if after != self.current() || !are_valid || !has_overlap {
             return false;
         }
         // The members of the ending epoch had reported all checkpoints that they could read. If the epoch still waited
@@ -557,7 +481,10 @@ mod tests {
             ready(0, 0, 0),
             ready(1, 2, 0),
             Command::Stable { epoch: Epoch(1), state: JobState { step: 9, ..JobState::START } },
-            Command::Done { epoch: Epoch(1), digest: JobResult { task: 1, value: 1 } },
+            Command::Done {
+                epoch: Epoch(1),
+                digest: JobResult { task: 1, ..JobResult::default() },
+            },
         ] {
             assert_eq!(after(&table, core::slice::from_ref(&late)), table, "{late:?}");
         }

@@ -1,11 +1,15 @@
 //! The job: a deterministic computation in steps, with one program for each rank.
 //!
-//! In each step, every rank contributes a number that depends on all its previous work, and continues with the
-//! sum of all contributions. Steps do not commute, and each rank has private data besides the shared data. If a
-//! rank resumes from a wrong state, repeats a step or omits one, every later sum changes. A simple loop over
-//! the ranks computes the same result without nodes, messages or disks.
+//! The job trains a model (`training`). In each step, every rank contributes the gradient for its part of the data, and
+//! continues with the sum of all contributions.
+//!
+//! Training forgives mistakes: after a wrong step, the weights still approach the same values. So each rank also
+//! contributes a number that depends on all its previous work, including private data. If a rank resumes from a wrong
+//! state, repeats a step or omits one, every later sum of these numbers changes. A simple loop over the ranks computes the
+//! same result without nodes, messages or disks.
 
 use crate::recovery::Epoch;
+use crate::recovery::training::{Gradient, Shard, Weights};
 use crate::{Fingerprint, StableHash};
 use alloc::vec::Vec;
 use core::fmt;
@@ -81,6 +85,12 @@ pub struct RankData {
     pub shared: u64,
     /// The rank's private data.
     pub private: u64,
+    /// The rank.
+    pub rank: Rank,
+    /// The part of the training data that the rank uses.
+    pub shard: Shard,
+    /// The weights of the trained model, which are the same at every rank.
+    pub weights: Weights,
     /// See [`JobState::epoch`].
     pub epoch: Epoch,
     /// See [`JobState::history`].
@@ -94,6 +104,10 @@ pub struct Contribution {
     pub value: u64,
     /// The history of the state from which the rank computed the number.
     pub history: Fingerprint,
+    /// The rank that contributes.
+    pub rank: Rank,
+    /// The gradient for the rank's part of the training data.
+    pub gradient: Gradient,
 }
 
 /// The result of all contributions to a step.
@@ -105,6 +119,8 @@ pub struct Total {
     pub epoch: Epoch,
     /// The history of the state after the step.
     pub history: Fingerprint,
+    /// The sum of the gradients.
+    pub gradient: Gradient,
 }
 
 /// Mixes the bits of a number, so that each input bit affects the whole result. The constants are arbitrary odd
@@ -116,31 +132,49 @@ const fn mix(number: u64) -> u64 {
 }
 
 impl RankData {
-    /// Returns a rank's data before the first step.
+    /// Returns the data of a rank before the first step, in a job with `rank_count` ranks.
+    #[must_use]
+    pub fn at_start(rank: Rank, rank_count: usize) -> Self {
+        let (shard, weights) = (Shard::of(rank, rank_count), Weights::initial());
+        Self { shard, weights, ..Self::initial(rank) }
+    }
+
+    /// Returns the data of a rank before the first step, without training data.
     #[must_use]
     pub fn initial(rank: Rank) -> Self {
         let private = mix(u64::from(rank.0) + 1);
         let JobState { step, epoch, history } = JobState::START;
-        Self { step, shared: 1, private, epoch, history }
+        let (shard, weights) = (Shard::default(), Weights::default());
+        Self { step, shared: 1, private, rank, shard, weights, epoch, history }
+    }
+
+    /// Returns the number that the rank contributes to the next step.
+    const fn own_value(&self) -> u64 {
+        mix(self.shared ^ mix(self.private.wrapping_add(self.step)))
     }
 
     /// Returns the rank's contribution to the next step.
     #[must_use]
     pub const fn contribution(&self) -> Contribution {
-        let value = mix(self.shared ^ mix(self.private.wrapping_add(self.step)));
-        Contribution { value, history: self.history }
+        Contribution {
+            value: self.own_value(),
+            history: self.history,
+            rank: self.rank,
+            gradient: self.shard.gradient(self.weights),
+        }
     }
 
     /// Returns the rank's data after the next step, given the total of all contributions.
     #[must_use]
     pub const fn after_step(self, total: Total) -> Self {
-        let own_value = self.contribution().value;
         Self {
             step: self.step + 1,
             shared: mix(self.shared.rotate_left(11) ^ total.sum),
-            private: mix(self.private.rotate_left(7) ^ own_value).wrapping_add(total.sum),
+            private: mix(self.private.rotate_left(7) ^ self.own_value()).wrapping_add(total.sum),
+            weights: self.weights.after_step(total.gradient),
             epoch: total.epoch,
             history: total.history,
+            ..self
         }
     }
 }
@@ -154,7 +188,9 @@ impl Total {
             .fold(0, |sum: u64, contribution| sum.wrapping_add(contribution.value));
         let histories: Vec<_> =
             contributions.iter().map(|contribution| contribution.history).collect();
-        Self { sum, epoch, history: Fingerprint::of(&(epoch, step, histories)) }
+        let gradients = contributions.iter().map(|contribution| contribution.gradient);
+        let gradient = gradients.reduce(Gradient::plus).unwrap_or_default();
+        Self { sum, epoch, history: Fingerprint::of(&(epoch, step, histories)), gradient }
     }
 }
 

@@ -4,15 +4,18 @@
 //! Everything that belongs to an epoch contains its number.
 
 use super::RoleService;
-use super::epochs::{Accusation, Command, Epoch, Epochs, JobResult, Roster};
+use super::epochs::{Accusation, Command, Epoch, Epochs, JobResult};
 use super::job::{Contribution, JobState, Rank, RankData, Total};
+use super::roster::Roster;
 use super::rules::Inventory;
+use super::training::Weights;
 use crate::starts::StartNumber;
-use crate::{DiskSlot, Life, Machine, NodeSet, StableHash};
+use crate::{DiskSlot, Life, Machine, NodeId, NodeSet, StableHash};
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 
-/// A message between two nodes. The first three kinds are for fault management services, the others for
-/// proxies.
+/// A message between two nodes. The first three kinds are for fault management services. The communication libraries
+/// exchange the others. They pass on those that are meant for a proxy.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub enum Message {
     /// A heartbeat.
@@ -64,7 +67,8 @@ pub enum Message {
         /// The data of the checkpoint.
         work: RankData,
     },
-    /// The second copy of the receiver's checkpoint is durable on the sender's disk.
+    /// The second copy of the receiver's checkpoint is durable on the sender's disk. If the sender keeps the checkpoints
+    /// of several ranks of the receiver, all of them are.
     Kept {
         /// The epoch.
         epoch: Epoch,
@@ -83,6 +87,13 @@ pub enum Message {
         saved: JobState,
         /// True if the sender has not received the receiver's contribution to this step.
         asks: bool,
+    },
+    /// The weights with which training begins, from the first rank. `None` asks the first rank for them.
+    Broadcast {
+        /// The epoch.
+        epoch: Epoch,
+        /// The weights.
+        weights: Option<Weights>,
     },
     /// A message between the services that elect the director of the recovery.
     Role(Box<<RoleService as Machine>::Message>),
@@ -124,14 +135,14 @@ pub enum Notice {
     },
     /// From service to program: this epoch and all earlier ones have ended.
     Idle(Epoch),
-    /// From proxy to program: continue from this state.
+    /// From proxy to program: continue from this state. The program gets one such notice for each of its ranks.
     Restore {
         /// The epoch in which the program continues.
         epoch: Epoch,
         /// The rank's data in this state.
         work: RankData,
     },
-    /// From program to proxy: the contribution to a step.
+    /// From program to proxy: the contribution of one rank to a step.
     Step {
         /// The epoch in which the program was restored.
         epoch: Epoch,
@@ -152,6 +163,81 @@ pub enum Notice {
         step: u64,
         /// The sum of all contributions, with the new history.
         total: Total,
+    },
+    /// Between the proxy and the communication library.
+    Library(LibraryNotice),
+}
+
+/// A notice between a proxy and the communication library of its node. The proxy repeats each request until it is
+/// answered.
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+pub enum LibraryNotice {
+    /// From the proxy: connect to the other members of this epoch.
+    Connect {
+        /// The life of the library that is meant, once the proxy knows it.
+        life: Option<Life>,
+        /// The epoch.
+        epoch: Epoch,
+        /// The node of each rank.
+        nodes: Vec<NodeId>,
+    },
+    /// Answers a `Connect` that does not name this life of the library.
+    Hello(Life),
+    /// Answers `Connect`.
+    Connected(Epoch),
+    /// From the proxy: send this message to the proxy of another node.
+    Send {
+        /// The other node.
+        to: NodeId,
+        /// The message.
+        message: Box<Message>,
+    },
+    /// From the library: the proxy of another node has sent this message.
+    Received {
+        /// The other node.
+        from: NodeId,
+        /// The message.
+        message: Box<Message>,
+    },
+    /// From the proxy: give all ranks the weights of the first rank, which are `None` at the others. From the library:
+    /// these are the weights.
+    Broadcast {
+        /// The epoch.
+        epoch: Epoch,
+        /// The weights.
+        weights: Option<Weights>,
+    },
+    /// From the proxy: add this contribution to those of the other ranks. The proxy also enters the barrier of the state
+    /// `saved`.
+    Reduce {
+        /// The epoch.
+        epoch: Epoch,
+        /// The number of steps completed before this one.
+        step: u64,
+        /// The rank's contribution.
+        own: Contribution,
+        /// The state of the newest checkpoints of this node that are durable on two nodes.
+        saved: JobState,
+    },
+    /// Answers `Reduce` once all ranks have contributed.
+    Reduced {
+        /// The epoch.
+        epoch: Epoch,
+        /// The number of steps completed before this one.
+        step: u64,
+        /// The sum of all contributions, with the new history.
+        total: Total,
+        /// The last state whose barrier all ranks have entered.
+        saved: JobState,
+    },
+    /// Answers `Reduce` as long as contributions of these nodes are missing.
+    Awaits {
+        /// The epoch.
+        epoch: Epoch,
+        /// The number of steps completed before this one.
+        step: u64,
+        /// The nodes.
+        nodes: NodeSet,
     },
 }
 

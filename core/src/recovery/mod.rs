@@ -5,14 +5,19 @@
 //! the job consists of the data of all ranks between two steps. A **checkpoint** is the data of one rank in such a
 //! state, saved on disk. A state is **stable** once the checkpoint of each rank is durable on two nodes.
 //!
-//! Each node runs three processes:
+//! Each node runs four processes:
 //! - **Fault management service** (`manager`): watches the other nodes. After a fault it notifies them, idles
 //!   its program and ends its communication proxy. The services use a replicated log to agree on the members of
 //!   the next **epoch** ([`Epochs`]). Then they launch new proxies.
-//! - **Communication proxy** (`proxy`): connects the program with the other programs. At launch it reads the
+//! - **Communication proxy** (`proxy`): stands between the program and the communication library. At launch it reads the
 //!   members of the epoch and exchanges lists of checkpoints with them. Then it selects the newest state that
 //!   all ranks can return to ([`select_state`]).
-//! - **Program** (`program`): computes the job ([`RankData`]).
+//! - **Communication library** (`library`): has the connections to the other nodes, with broadcast, all-reduce and
+//!   barrier. If it ends, the service launches a new proxy, too.
+//! - **Program** (`program`): computes the job ([`RankData`]), which is the training of a small model.
+//!
+//! If a node stays away, a spare takes over its rank, the job waits, or the remaining nodes share its ranks
+//! ([`LossPolicy`]). The result does not depend on the number of nodes.
 //!
 //! The service on the log's leader directs the recovery. Or the services elect a director: a *role* "fault management"
 //! decides which of them it is ([`Config::with_roles`]). A change of the director in the middle of a recovery does no
@@ -54,28 +59,33 @@
 //! All ranks select the same state: they use the same inventories, which never change within an epoch, and the same
 //! record of the stable state. Only disks and the log carry data from one epoch to the next.
 //!
-//! **Not implemented:** continuing with fewer ranks; failure detectors for thousands of nodes; messages between
-//! programs other than the sum of their contributions; a second disk for checkpoints.
+//! **Not implemented:** failure detectors for thousands of nodes; a second disk for checkpoints.
 
 pub mod config;
 mod epochs;
 mod job;
+mod library;
 mod manager;
 mod message;
 mod program;
 mod proxy;
+mod roster;
 pub mod rules;
+mod training;
 
-pub use config::{Config, ConfigError, Settings};
-pub use epochs::{
-    Accusation, Command, Epoch, Epochs, JobResult, NodeLife, RequiredOverlap, Roster, StableStates,
-};
+pub use config::{Config, ConfigError, LossPolicy, Settings};
+pub use epochs::{Accusation, Command, Epoch, Epochs, JobResult, NodeLife, RequiredOverlap};
 pub use job::{Contribution, JobState, Rank, RankData, Total};
-pub use message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket, Timer};
+pub use message::{
+    Call, Heartbeat, LibraryNotice, Message, Notice, Record, Reply, Report, Ticket, Timer,
+};
+pub use roster::{Roster, StableStates, holders};
 pub use rules::{
     CorrectRules, Inventory, ManagerRules, ProgramRules, ProxyRules, Rules, select_state,
 };
+pub use training::{Gradient, Shard, Weights};
 
+use self::library::Library;
 use self::manager::Manager;
 use self::program::Program;
 use self::proxy::Proxy;
@@ -103,6 +113,8 @@ pub const MANAGER: NodePart = NodePart::MAIN;
 pub const PROXY: NodePart = NodePart(1);
 /// The program.
 pub const PROGRAM: NodePart = NodePart(2);
+/// The communication library.
+pub const LIBRARY: NodePart = NodePart(3);
 
 /// The volume of the fault management service. The volume before it belongs to the log.
 const SERVICE_VOLUME: u8 = 1;
@@ -125,6 +137,7 @@ enum Role {
     Manager(Box<Manager>),
     Proxy(Box<Proxy>),
     Program(Program),
+    Library(Box<Library>),
 }
 
 impl<R: Rules> Machine for Recovery<R> {
@@ -146,6 +159,7 @@ impl<R: Rules> Machine for Recovery<R> {
         let role = match cx.me().part {
             MANAGER => Role::Manager(Box::new(Manager::start(config, image, cx))),
             PROXY => Role::Proxy(Box::new(Proxy::start(config, image, cx))),
+            LIBRARY => Role::Library(Box::default()),
             _ => Role::Program(Program::default()),
         };
         Self { role, rules: PhantomData }
@@ -156,6 +170,7 @@ impl<R: Rules> Machine for Recovery<R> {
             Role::Manager(manager) => manager.step(config, input, cx),
             Role::Proxy(proxy) => proxy.step(config, input, cx),
             Role::Program(program) => program.step(config, input, cx),
+            Role::Library(library) => library.step(config, input, cx),
         }
     }
 }
@@ -164,7 +179,7 @@ impl<R: Rules> Layered<Log> for Recovery<R> {
     fn layer(&self) -> Option<&Log> {
         match &self.role {
             Role::Manager(manager) => manager.log.as_ref(),
-            Role::Proxy(_) | Role::Program(_) => None,
+            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
@@ -196,7 +211,7 @@ impl<R: Rules> CountsStarts for Recovery<R> {
     fn knows_start(&self) -> bool {
         match &self.role {
             Role::Manager(manager) => manager.starts.known,
-            Role::Proxy(_) | Role::Program(_) => true,
+            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => true,
         }
     }
 }
@@ -208,6 +223,7 @@ impl<R> fmt::Display for Recovery<R> {
             Role::Manager(manager) => manager.fmt(f),
             Role::Proxy(proxy) => proxy.fmt(f),
             Role::Program(program) => program.fmt(f),
+            Role::Library(library) => library.fmt(f),
         }
     }
 }
@@ -218,7 +234,7 @@ impl<R: Rules> Recovery<R> {
     pub fn table(&self) -> Option<&Epochs> {
         match &self.role {
             Role::Manager(manager) => Some(&manager.table),
-            Role::Proxy(_) | Role::Program(_) => None,
+            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
@@ -228,7 +244,7 @@ impl<R: Rules> Recovery<R> {
     pub fn term(&self, now: LocalTime) -> Option<u64> {
         match &self.role {
             Role::Manager(manager) => manager.term(now),
-            Role::Proxy(_) | Role::Program(_) => None,
+            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
@@ -238,7 +254,7 @@ impl<R: Rules> Recovery<R> {
     pub fn has_joined(&self, node: NodeId) -> bool {
         match &self.role {
             Role::Manager(manager) => manager.has_joined(node),
-            Role::Proxy(_) | Role::Program(_) => false,
+            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => false,
         }
     }
 }

@@ -1,16 +1,17 @@
 //! The program of a node. It computes the steps of the job.
 //!
 //! The program does not communicate with other nodes. It gives its contribution to each step to the proxy, which
-//! answers with the total of all contributions. After a fault, the service makes the program idle, and the proxy of the
-//! next epoch restores an earlier state.
+//! answers with the total of all contributions. If the job goes on with fewer nodes, a program computes several ranks.
+//! After a fault, the service makes the program idle, and the proxy of the next epoch restores an earlier state.
 
 use super::epochs::{Epoch, JobResult};
-use super::job::RankData;
+use super::job::{Rank, RankData};
 use super::message::{Notice, Timer};
 use super::rules::Rules;
 use super::{Config, Cx, PROXY, Recovery, Settings, notify};
 use crate::{Input, Layers, Span, Window};
 use core::fmt;
+use litemap::LiteMap;
 
 /// The program of one node.
 #[derive(Debug, Default)]
@@ -19,8 +20,10 @@ pub(super) struct Program {
     epoch: Epoch,
     /// The latest epoch that has ended. Earlier epochs have ended too.
     ended_epoch: Epoch,
-    /// The current step, or `None` while the program is idle.
-    current_step: Option<CurrentStep>,
+    /// The current step of each rank of this node. Empty while the program is idle.
+    current_steps: LiteMap<Rank, CurrentStep>,
+    /// True if the step is computed.
+    is_done: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -29,14 +32,12 @@ struct CurrentStep {
     work: RankData,
     /// The rank's private data one step earlier.
     previous_private: u64,
-    /// True if the step is computed.
-    is_done: bool,
 }
 
 impl fmt::Display for Program {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.current_step {
-            Some(CurrentStep { work, .. }) => write!(f, "{}: step {}", self.epoch, work.step),
+        match self.current_steps.first() {
+            Some((_, CurrentStep { work, .. })) => write!(f, "{}: step {}", self.epoch, work.step),
             None => f.write_str("idle"),
         }
     }
@@ -54,9 +55,7 @@ impl Program {
                 self.on_notice(config, &notice, cx)
             }
             Input::Timer(Layers::Upper(Timer::Work)) => {
-                if let Some(current_step) = &mut self.current_step {
-                    current_step.is_done = true;
-                }
+                self.is_done = true;
                 self.contribute(config, cx);
             }
             // The proxy has not answered, so contribute again.
@@ -67,21 +66,29 @@ impl Program {
 
     fn on_notice<R: Rules>(&mut self, config: &Config<R>, notice: &Notice, cx: &mut Cx<'_, R>) {
         match *notice {
-            Notice::Restore { epoch, work } if epoch > self.epoch.max(self.ended_epoch) => {
-                self.epoch = epoch;
-                self.begin_step(config, work, work.private, cx);
-            }
-            Notice::Total { epoch, step, total } if epoch == self.epoch => {
-                if let Some(CurrentStep { work, is_done: true, .. }) = self.current_step
-                    && work.step == step
-                {
-                    self.begin_step(config, work.after_step(total), work.private, cx);
+            Notice::Restore { epoch, work } if epoch >= self.epoch && epoch > self.ended_epoch => {
+                if epoch > self.epoch {
+                    self.epoch = epoch;
+                    self.current_steps.clear();
                 }
+                // The proxy repeats the notice until it has contributions of all ranks.
+                if !self.current_steps.contains_key(&work.rank) {
+                    let current_step = CurrentStep { work, previous_private: work.private };
+                    self.current_steps.insert(work.rank, current_step);
+                    self.begin_step(config, cx);
+                }
+            }
+            Notice::Total { epoch, step, total } if epoch == self.epoch && self.has_done(step) => {
+                for (_, CurrentStep { work, previous_private }) in self.current_steps.iter_mut() {
+                    *previous_private = work.private;
+                    *work = work.after_step(total);
+                }
+                self.begin_step(config, cx);
             }
             Notice::Idle(ended) => {
                 self.ended_epoch = self.ended_epoch.max(ended);
                 if self.epoch <= ended && !config.rules.works_on_when_idle() {
-                    self.current_step = None;
+                    self.current_steps.clear();
                     cx.cancel(Layers::Upper(Timer::Work));
                     cx.cancel(Layers::Upper(Timer::Again));
                 }
@@ -90,34 +97,40 @@ impl Program {
         }
     }
 
-    /// Begins to compute a step. The timer ends the computation.
-    fn begin_step<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        work: RankData,
-        previous_private: u64,
-        cx: &mut Cx<'_, R>,
-    ) {
-        self.current_step = Some(CurrentStep { work, previous_private, is_done: false });
-        cx.cancel(Layers::Upper(Timer::Again));
-        let Settings { work: Window { min, max }, saving, .. } = *config.settings();
-        let extra_time = if is_checkpoint_due(config, &work) { saving } else { Span::ZERO };
-        cx.arm(Layers::Upper(Timer::Work), Window { min: min + extra_time, max: max + extra_time });
+    /// Returns true if the program has computed this step and waits for its total.
+    fn has_done(&self, step: u64) -> bool {
+        self.is_done && self.current_steps.values().any(|current| current.work.step == step)
     }
 
-    /// Sends the contribution to the proxy, and repeats it until the proxy answers.
+    /// Begins to compute a step, for one rank after the other. The timer ends the computation.
+    fn begin_step<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        self.is_done = false;
+        cx.cancel(Layers::Upper(Timer::Again));
+        let Settings { work: Window { min, max }, saving, .. } = *config.settings();
+        let rank_count = self.current_steps.len() as u64;
+        let is_checkpoint_due =
+            self.current_steps.values().any(|current| is_checkpoint_due(config, &current.work));
+        let extra_time = if is_checkpoint_due { saving } else { Span::ZERO };
+        let time = |span: Span| span.times(rank_count) + extra_time;
+        cx.arm(Layers::Upper(Timer::Work), Window { min: time(min), max: time(max) });
+    }
+
+    /// Sends the contributions to the proxy, and repeats them until the proxy answers.
     fn contribute<R: Rules>(&self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        let Some(CurrentStep { work, previous_private, is_done: true }) = self.current_step else {
+        if !self.is_done || self.current_steps.is_empty() {
             return;
-        };
+        }
         let settings = config.settings();
-        let checkpoint = is_checkpoint_due(config, &work)
-            .then(|| config.rules.checkpoint(work, previous_private));
-        let ends_task = work.step > 0 && work.step.is_multiple_of(settings.task);
-        let digest =
-            ends_task.then(|| JobResult { task: work.step / settings.task, value: work.shared });
-        let (epoch, step, own) = (self.epoch, work.step, work.contribution());
-        notify(PROXY, Notice::Step { epoch, step, own, checkpoint, digest }, cx);
+        for CurrentStep { work, previous_private } in self.current_steps.values() {
+            let checkpoint = is_checkpoint_due(config, work)
+                .then(|| config.rules.checkpoint(*work, *previous_private));
+            let ends_task = work.step > 0 && work.step.is_multiple_of(settings.task);
+            let RankData { shared: value, weights, .. } = *work;
+            let digest =
+                ends_task.then(|| JobResult { task: work.step / settings.task, value, weights });
+            let (epoch, step, own) = (self.epoch, work.step, work.contribution());
+            notify(PROXY, Notice::Step { epoch, step, own, checkpoint, digest }, cx);
+        }
         cx.arm(Layers::Upper(Timer::Again), Window::exactly(settings.beat));
     }
 }

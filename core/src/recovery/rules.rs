@@ -3,8 +3,10 @@
 //! The machines call a rule at each step that the safety argument relies on. Planted bugs override single
 //! predicates to test the checks.
 
-use super::epochs::{Epoch, RequiredOverlap, StableStates};
+use super::config::LossPolicy;
+use super::epochs::{Epoch, RequiredOverlap};
 use super::job::{JobState, Rank, RankData};
+use super::roster::{Roster, StableStates};
 use crate::starts::StartCounter;
 use crate::{NodeId, NodeSet, StableHash};
 use alloc::collections::BTreeSet;
@@ -127,6 +129,17 @@ pub trait ManagerRules {
         true
     }
 
+    /// Returns the policy for lost nodes that the director follows.
+    fn loss_policy(&self, configured: LossPolicy) -> LossPolicy {
+        configured
+    }
+
+    /// Returns true if a job that has shrunk spreads its ranks again. `is_due` is true if more nodes can work, and the job
+    /// has run undisturbed for long enough.
+    fn grows(&self, is_due: bool) -> bool {
+        is_due
+    }
+
     // Former names. The bodies are here because programs may override them.
 
     #[doc(hidden)]
@@ -208,6 +221,28 @@ pub trait ProxyRules {
 
     /// Returns true if a rank keeps its last contribution, because other ranks may not have received it.
     fn keeps_contribution(&self) -> bool {
+        true
+    }
+
+    /// Returns the node that keeps the second copy of a rank's checkpoints.
+    fn second_holder(&self, roster: &Roster, rank: Rank) -> Option<NodeId> {
+        roster.second_holder(rank)
+    }
+
+    /// Returns true if an all-reduce is complete without the contributions of `missing_count` ranks. `is_repeated` is true
+    /// if the proxy has asked for the result before.
+    fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
+        let _ = is_repeated;
+        missing_count == 0
+    }
+
+    /// Returns true if a barrier is passed after `entered_count` of `rank_count` ranks have entered it.
+    fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
+        entered_count == rank_count
+    }
+
+    /// Returns true if a rank waits for the broadcast of the weights with which the job begins.
+    fn awaits_broadcast(&self) -> bool {
         true
     }
 

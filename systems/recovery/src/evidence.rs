@@ -1,8 +1,8 @@
 //! The evidence that several checks share: the members of each epoch according to durable records, and the messages and
 //! notices of nodes.
 
-use interregnum_core::recovery::{Epoch, Message, Notice, Rank, Record, Recovery, Roster, Rules};
-use interregnum_core::{Layers, NodeId, ProcessId};
+use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roster, Rules};
+use interregnum_core::{Layers, ProcessId};
 use interregnum_sim::cluster::seen::Event;
 use litemap::LiteMap;
 
@@ -20,11 +20,6 @@ impl RostersByEpoch {
 
     pub(super) fn get(&self, epoch: Epoch) -> Option<&Roster> {
         self.0.get(&epoch)
-    }
-
-    /// Returns the rank of a node in an epoch.
-    pub(super) fn rank(&self, epoch: Epoch, node: NodeId) -> Option<Rank> {
-        self.get(epoch)?.rank_of(node)
     }
 }
 

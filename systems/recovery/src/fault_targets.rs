@@ -21,6 +21,7 @@ pub(super) const MESSAGE_CLASSES: &[&str] = &[
     "keep",
     "kept",
     "contribute",
+    "broadcast",
     "role",
 ];
 
@@ -37,6 +38,7 @@ pub(super) const fn message_class<L>(message: &Layers<L, Message>) -> &'static s
         Message::Keep { .. } => "keep",
         Message::Kept { .. } => "kept",
         Message::Contribute { .. } => "contribute",
+        Message::Broadcast { .. } => "broadcast",
         Message::Role(_) => "role",
     }
 }

@@ -6,8 +6,9 @@
 //!
 //! | term | meaning |
 //! | --- | --- |
-//! | manager, service | a process on each node: it watches the other nodes and starts the two others |
-//! | proxy | a process on each node: it connects the program with other nodes, and keeps the checkpoints |
+//! | manager, service | a process on each node: it watches the other nodes and starts the three others |
+//! | proxy | a process on each node: it stands between the program and the library, and keeps the checkpoints |
+//! | library | a process on each node: it has the connections to the other nodes |
 //! | program | a process on each node: it computes the steps of the job |
 //! | roster | the members of an epoch, with their ranks |
 //! | contribution | what one rank adds to a step; a step is complete with the contributions of all ranks |
@@ -28,9 +29,12 @@
 //! | `results` | compares the results with those of a plain loop: FS11 |
 //! | `idle_programs` | checks that programs are idle during a recovery: FS14 |
 //! | `accusations` | checks that accusations have a cause: FS16 |
+//! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
 //! | `progress` | checks that the job goes on after the faults: FL1 |
+//! | `growth` | checks that a job that has shrunk uses all nodes again: FL2 |
 //! | `needed_nodes` | the nodes that the job needs in order to go on |
 //! | `recovery_counts`, `recoveries` | the counters, and a table of all recoveries for reports |
+//! | `training` | the curve of the trained model's error |
 //! | `checkpoint_interval`, `formulas` | formulas for planning a job, and measured values to compare with them |
 //! | `fault_targets` | the classes of messages and records, and the points at which faults can begin |
 //! | `planted_bugs` | the planted bugs |
@@ -42,6 +46,7 @@
 
 mod abandoned_work;
 mod accusations;
+mod assignments;
 mod checkpoint_interval;
 mod clients;
 mod directors;
@@ -49,6 +54,7 @@ mod evidence;
 mod fault_targets;
 mod former_names;
 mod formulas;
+mod growth;
 mod idle_programs;
 mod kept_states;
 mod lockstep;
@@ -63,14 +69,16 @@ mod results;
 mod rollback;
 mod saved_states;
 mod settings;
+mod training;
 
 pub use clients::ResultLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
-pub use settings::RecoverySettings;
+pub use settings::{OnLoss, RecoverySettings};
 
 use interregnum_core::paxos::{self, CorrectRules, record};
 use interregnum_core::recovery::{
-    self, CHECKPOINTS, Config, Epochs, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES, Recovery, Reply,
+    self, CHECKPOINTS, Config, Epochs, LIBRARY, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES,
+    Recovery, Reply,
 };
 use interregnum_core::{
     DiskPlace, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span, Volume,
@@ -146,19 +154,22 @@ impl System for RecoverySystem {
     fn properties(&self) -> Vec<Property> {
         use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, V1, V7};
         use properties::{FL1, FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21};
-        use properties::{FS22, FS23, FS24, FS25};
+        use properties::{FL2, FS22, FS23, FS24, FS25, FS26};
         let log = [A1, A2, A3, A4, A5, A6, A7, V1, V7];
-        [FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21, FS22, FS23, FS24, FS25, FL1]
-            .into_iter()
-            .chain(log)
-            .collect()
+        [
+            FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21, FS22, FS23, FS24, FS25,
+            FS26, FL1, FL2,
+        ]
+        .into_iter()
+        .chain(log)
+        .collect()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
         let rules = Planted::of(setup.mutant);
         let mut processes = Vec::new();
         for node in NodeId::first(setup.scenario.cluster.nodes.max(1)) {
-            for part in [MANAGER, PROXY, PROGRAM] {
+            for part in [MANAGER, PROXY, PROGRAM, LIBRARY] {
                 let config = setup.settings.config(rules.clone(), node, setup.scenario)?;
                 let is_manager = part == MANAGER;
                 let records = if is_manager { initial_records(&config, node) } else { Vec::new() };
@@ -201,12 +212,18 @@ impl System for RecoverySystem {
                 settings.cause_window(scenario),
             )),
             Box::new(progress::ProgressCheck::new(task, self.calm_bound(setup))),
+            Box::new(assignments::AssignmentCheck::new(settings.on_loss)),
             Box::new(recovery_counts::RecoveryCounts::default()),
+            Box::new(training::TrainingCurve::new()),
         ];
         checks.extend(stack::checks::<_, Epochs, CorrectRules>(
             &settings.log,
             &settings.log_scenario(scenario),
         ));
+        if settings.on_loss == OnLoss::Shrink {
+            let (pause, forming_time) = settings.growth_times(scenario);
+            checks.push(Box::new(growth::GrowthCheck::new(pause, forming_time)));
+        }
         if settings.elects_director {
             checks.push(Box::new(directors::DirectorCheck::new()));
         }
@@ -218,9 +235,12 @@ impl System for RecoverySystem {
     }
 
     /// The log survives damage on a minority of its keepers. Checkpoints decay on one node only: if both copies were lost,
-    /// the job would repeat all its work, and liveness has no bound for that.
+    /// the job would repeat all its work, and liveness has no bound for that. A job that waits for each node goes on only if
+    /// no disk is lost.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        let damaged_copies = u32::from(setup.settings.keeper_count(setup.scenario) > 2);
+        let has_other_keepers = setup.settings.keeper_count(setup.scenario) > 2;
+        let waits = setup.settings.on_loss == OnLoss::Wait;
+        let damaged_copies = u32::from(has_other_keepers && !waits);
         Tolerance { damaged_copies, ..Tolerance::of(TOLERATED_FAULTS) }
     }
 
@@ -277,6 +297,7 @@ impl System for RecoverySystem {
             "worker" => processes_of(MANAGER).collect(),
             "proxy" => processes_of(PROXY).collect(),
             "program" => processes_of(PROGRAM).collect(),
+            "library" => processes_of(LIBRARY).collect(),
             "director" => {
                 let directs = |process: &ProcessId| {
                     let machine = view.machine(*process);
@@ -293,11 +314,11 @@ impl System for RecoverySystem {
     }
 
     fn target_words(&self) -> &'static [&'static str] {
-        &["leader", "director", "worker", "proxy", "program", "spare"]
+        &["leader", "director", "worker", "proxy", "program", "library", "spare"]
     }
 
     fn parts(&self) -> &'static [&'static str] {
-        &["manager", "proxy", "program"]
+        &["manager", "proxy", "program", "library"]
     }
 
     fn message_class(message: &<Process as Machine>::Message) -> &'static str {

@@ -1,13 +1,16 @@
 //! Checks FS4, FS5 and FS20: only one epoch goes on, all its ranks build on the same history, and each node contributes
 //! in one life of its proxy.
 //!
-//! The evidence is the contributions that nodes send. A rank that contributes to a step has completed the step before,
-//! and needed all other ranks for that. So if an epoch reaches another step, all its ranks still work in it.
+//! The evidence is the contributions that proxies give to their libraries, and those that libraries send. A rank that
+//! contributes to a step has completed the step before, and needed all other ranks for that. So
+//! if an epoch reaches another step, all its ranks still work in it.
 
-use super::evidence::sent_message;
+use super::evidence::{sent_message, sent_notice};
 use super::properties::{FS4, FS5, FS20};
-use interregnum_core::recovery::{Contribution, Epoch, Message, PROXY, Recovery, Rules};
-use interregnum_core::{Fingerprint, NodeId};
+use interregnum_core::recovery::{
+    Contribution, Epoch, LIBRARY, LibraryNotice, Message, Notice, PROXY, Recovery, Rules,
+};
+use interregnum_core::{Fingerprint, NodeId, ProcessId};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -24,8 +27,8 @@ pub(super) struct LockstepCheck {
     same_history_counts: PropertyCounts,
     one_life_counts: PropertyCounts,
     epochs: LiteMap<Epoch, EpochProgress>,
-    /// The current life of each node's proxy.
-    current_lives: LiteMap<NodeId, u32>,
+    /// The current life of each proxy and each library.
+    current_lives: LiteMap<ProcessId, u32>,
 }
 
 /// The contributions seen in an epoch.
@@ -37,8 +40,8 @@ struct EpochProgress {
     limit: Option<(u64, Epoch)>,
     /// The first contribution to each recent step: its history, the node and the time.
     histories: LiteMap<u64, (Fingerprint, NodeId, TrueTime)>,
-    /// The life of each node's proxy in which it last contributed.
-    contributing_lives: LiteMap<NodeId, u32>,
+    /// The life of each proxy and each library in which it last contributed.
+    contributing_lives: LiteMap<ProcessId, u32>,
 }
 
 impl LockstepCheck {
@@ -72,8 +75,32 @@ impl LockstepCheck {
         self.epochs.insert(epoch, EpochProgress { limit, ..EpochProgress::default() });
     }
 
-    /// Judges a contribution: by the limit of its epoch (FS4), by the life of the node's proxy (FS20), and by the
-    /// history on which the other ranks build (FS5).
+    /// Judges the life of a process that contributes (FS20).
+    fn on_life(
+        &mut self,
+        (now, process): (TrueTime, ProcessId),
+        (epoch, step): (Epoch, u64),
+    ) -> Option<Failure> {
+        let life = self.current_lives.get(&process).copied().unwrap_or_default();
+        let progress = self.epochs.get_mut(&epoch)?;
+        match progress.contributing_lives.insert(process, life) {
+            Some(earlier_life) if earlier_life != life => {
+                self.one_life_counts.violated += 1;
+                let part = if process.part == PROXY { "proxy" } else { "library" };
+                let summary =
+                    format!("contributes to step {step} of {epoch} in another life of its {part}");
+                let node = process.node;
+                let failure = Failure::new(&FS20, format!("{node} {summary}"));
+                return Some(failure.because(now, node, summary));
+            }
+            // The property is exercised only if the process had an earlier life.
+            None if life > 1 => self.one_life_counts.exercised(now),
+            _ => self.one_life_counts.checked(),
+        }
+        None
+    }
+
+    /// Judges a contribution: by the limit of its epoch (FS4), and by the history on which the other ranks build (FS5).
     fn on_contribution(
         &mut self,
         (now, node): (TrueTime, NodeId),
@@ -88,20 +115,6 @@ impl LockstepCheck {
             let summary = format!("{epoch} goes on after {later} has begun to work");
             let why = format!("contributes to step {step} in {epoch}");
             return Some(Failure::new(&FS4, summary).because(now, node, why));
-        }
-        let life = self.current_lives.get(&node).copied().unwrap_or_default();
-        match progress.contributing_lives.insert(node, life) {
-            Some(earlier_life) if earlier_life != life => {
-                self.one_life_counts.violated += 1;
-                let summary =
-                    format!("contributes to step {step} of {epoch} in another life of its proxy");
-                return Some(
-                    Failure::new(&FS20, format!("{node} {summary}")).because(now, node, summary),
-                );
-            }
-            // The property is exercised only if the proxy had an earlier life.
-            None if life > 1 => self.one_life_counts.exercised(now),
-            _ => self.one_life_counts.checked(),
         }
         let first = progress.histories.entry(step).or_insert((contribution.history, node, now));
         let (first_history, first_node, first_at) = *first;
@@ -127,7 +140,7 @@ impl LockstepCheck {
 
 impl<R: Rules> Check<Recovery<R>> for LockstepCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Booted])
+        EventKinds::of(&[EventKind::Sent, EventKind::Notified, EventKind::Booted])
     }
 
     fn observe(
@@ -137,15 +150,22 @@ impl<R: Rules> Check<Recovery<R>> for LockstepCheck {
         report: &mut Report,
     ) {
         if let Event::Booted { process, incarnation } = event
-            && process.part == PROXY
+            && [PROXY, LIBRARY].contains(&process.part)
         {
-            self.current_lives.insert(process.node, *incarnation);
+            self.current_lives.insert(*process, *incarnation);
         }
-        if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event)
-            && let Some(failure) =
-                self.on_contribution((view.now(), from.node), (*epoch, *step), *own)
+        let now = view.now();
+        if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event) {
+            let failure = self
+                .on_contribution((now, from.node), (*epoch, *step), *own)
+                .or_else(|| self.on_life((now, from), (*epoch, *step)));
+            failure.into_iter().for_each(|failure| report.fail(failure));
+        }
+        if let Some((from, Notice::Library(LibraryNotice::Reduce { epoch, step, .. }))) =
+            sent_notice(event)
         {
-            report.fail(failure);
+            let failure = self.on_life((now, from), (*epoch, *step));
+            failure.into_iter().for_each(|failure| report.fail(failure));
         }
     }
 

@@ -1,7 +1,8 @@
 //! Finds the nodes that the job needs in order to go on.
 //!
 //! The job can go on without several nodes at once if
-//! - as many nodes remain as the job has ranks,
+//! - as many nodes remain as the job has ranks, or two if they may share the ranks, or all working nodes if the job waits
+//!   for each of them,
 //! - a majority of the log's keepers remains: the nodes that keep the log,
 //! - a majority of them can elect a director, if the recovery follows a role,
 //! - a node remains that had a rank in the last epoch that ran, and
@@ -10,9 +11,10 @@
 //! For example, five nodes have three ranks on n0, n1 and n2, and all five keep the log. The job can go on without n1
 //! and n3. It cannot go on without n1 and n2, because only they have the checkpoints of rank 1.
 
+use crate::settings::OnLoss;
 use crate::{Process, RecoverySettings};
 use interregnum_core::paxos::CorrectRules;
-use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates};
+use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates, holders};
 use interregnum_core::{Fingerprint, NodeId, NodeSet, ProcessId, Volume};
 use interregnum_paxos::stack;
 use interregnum_sim::check::{SufficientSets, View};
@@ -103,7 +105,10 @@ const NO_SET: SufficientSets = SufficientSets { among: NodeSet::EMPTY, at_least:
 /// The conditions under which the job can go on.
 struct Needs {
     node_count: u32,
-    rank_count: u32,
+    /// The lowest number of nodes that can go on with the job.
+    fewest_nodes: u32,
+    /// True if the job waits for each of its working nodes.
+    waits_for_all: bool,
     /// The nodes that can work once they are healed. A node that cannot read its number of starts halts, and a keeper
     /// without its vote does not learn the log.
     usable: NodeSet,
@@ -122,7 +127,10 @@ impl Needs {
         let all = NodeSet::first(scenario.cluster.nodes);
         let has_lost_checkpoint =
             |node: &NodeId| view.damaged_places(*node).any(|place| place.volume == CHECKPOINTS);
-        let rank_count = u32::from(settings.rank_count(scenario));
+        let fewest_nodes = match settings.on_loss {
+            OnLoss::Spares | OnLoss::Wait => u32::from(settings.rank_count(scenario)),
+            OnLoss::Shrink => 2,
+        };
         let keeper_count = settings.keeper_count(scenario);
         let keepers = stack::healable_nodes::<_, Epochs, CorrectRules>(keeper_count, view);
         let has_role_damage = |node: &NodeId| {
@@ -140,42 +148,48 @@ impl Needs {
         };
         Self {
             node_count: all.len(),
-            rank_count,
+            fewest_nodes,
+            waits_for_all: settings.on_loss == OnLoss::Wait,
             usable: all.iter().filter(is_usable).collect(),
             keepers,
             voters,
             damaged: all.iter().filter(has_lost_checkpoint).collect(),
-            ranks: ranks_with_checkpoints(view, rank_count),
+            ranks: ranks_with_checkpoints(view, fewest_nodes),
         }
     }
 
     /// Returns true if the job can go on with these nodes alone.
     fn are_met_by(&self, members: NodeSet) -> bool {
         members.is_subset(self.usable)
-            && members.len() >= self.rank_count
+            && members.len() >= self.fewest_nodes
             && self.keepers.at_least > 0
             && members.intersection(self.keepers.among).len() >= self.keepers.at_least
             && self
                 .voters
                 .is_none_or(|(voters, needed)| members.intersection(voters).len() >= needed)
             && match &self.ranks {
-                Some(epochs) => epochs.iter().all(|nodes| self.have_checkpoints(members, nodes)),
+                Some(epochs) => {
+                    let [.., ran, current] = epochs;
+                    let working: NodeSet = ran.iter().chain(current).copied().collect();
+                    (!self.waits_for_all || working.is_subset(members))
+                        && epochs.iter().all(|nodes| self.have_checkpoints(members, nodes))
+                }
                 // Each checkpoint has two copies, on any two nodes. So the job can go on without one node if the others
                 // have lost none.
                 None => {
                     let away = self.node_count - members.len();
-                    away == 0 || away == 1 && self.damaged.intersection(members).is_empty()
+                    let may_lose_one =
+                        !self.waits_for_all && self.damaged.intersection(members).is_empty();
+                    away == 0 || away == 1 && may_lose_one
                 }
             }
     }
 
     /// Returns true if `members` can restore a state that was saved when the ranks were on `nodes`. Each rank's
-    /// checkpoint was saved on its own node and on that of the next rank. One of the two must have it, or both must
-    /// report that it is lost.
+    /// checkpoint was saved on two nodes. One of the two must have it, or both must report that it is lost.
     fn have_checkpoints(&self, members: NodeSet, nodes: &[NodeId]) -> bool {
-        let next_nodes = nodes.iter().cycle().skip(1);
-        nodes.iter().zip(next_nodes).all(|(node, next)| {
-            let holders: NodeSet = [*node, *next].into_iter().collect();
+        Rank::all(nodes.len()).all(|rank| {
+            let holders = holders(nodes, rank);
             let remaining = holders.intersection(members);
             remaining == holders || !remaining.difference(self.damaged).is_empty()
         })
@@ -195,9 +209,9 @@ impl Needs {
 /// later one. The current epoch may also have begun to run, and the next one needs one of its ranks.
 ///
 /// The table of a service that is up may be outdated. Each service knows the last epoch in which its node had a rank.
-/// So the newest table is reliable if fewer services are down than the job has ranks. A service that has just restarted
-/// counts as down.
-fn ranks_with_checkpoints(view: View<'_, Process>, rank_count: u32) -> Option<[Vec<NodeId>; 4]> {
+/// So the newest table is reliable if fewer services are down than nodes work. A service that has just restarted counts as
+/// down.
+fn ranks_with_checkpoints(view: View<'_, Process>, fewest_nodes: u32) -> Option<[Vec<NodeId>; 4]> {
     let service = |node: NodeId| view.machine(ProcessId::main(node));
     let nodes = view.nodes();
     let is_informed =
@@ -206,7 +220,7 @@ fn ranks_with_checkpoints(view: View<'_, Process>, rank_count: u32) -> Option<[V
     let uninformed_count = nodes.len() as usize - informed_count;
     let tables = nodes.iter().filter_map(|node| service(node)?.table());
     let newest = tables.max_by_key(|table| table.changes)?;
-    (uninformed_count < rank_count as usize).then(|| {
+    (uninformed_count < fewest_nodes as usize).then(|| {
         let current = Rank::all(newest.roster.ranks.len());
         let current = current.filter_map(|rank| newest.roster.node_of(rank)).collect();
         let StableStates { nodes, nodes_before, .. } = newest.stable.clone();

@@ -4,8 +4,8 @@
 //! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::recovery::{
-    CorrectRules, Epoch, Inventory, JobState, ManagerRules, ProgramRules, ProxyRules, RankData,
-    RequiredOverlap, Rules, StableStates,
+    CorrectRules, Epoch, Inventory, JobState, LossPolicy, ManagerRules, ProgramRules, ProxyRules,
+    Rank, RankData, RequiredOverlap, Roster, Rules, StableStates,
 };
 use interregnum_core::starts::StartCounter;
 use interregnum_core::{NodeId, NodeSet};
@@ -65,6 +65,19 @@ interregnum_sim::planted_bugs! {
         "each service forms epochs, although only the elected director may";
     "FB71" NeverStepsAside = "never-steps-aside", caught by "FL1":
         "a director keeps its role although it cannot reach the log, so that nobody forms the next epoch";
+    "FB72" ReducesWithoutAll = "reduces-without-all", caught by "FS5":
+        "the library completes an all-reduce at the second request, even if contributions are missing",
+        or by [("FS11", "the missing contribution is the only difference")];
+    "FB73" PassesBarrierEarly = "passes-barrier-early", caught by "FS13":
+        "the library reports a barrier as passed as soon as one rank has entered it";
+    "FB74" SkipsBroadcast = "skips-broadcast", caught by "FS11":
+        "a rank begins to train with weights of its own instead of those of the first rank";
+    "FB75" CopiesBesideOriginal = "copies-beside-original", caught by "FS13":
+        "the second copy of a checkpoint goes to the next rank, although the same node may have both ranks";
+    "FB76" NeverWaits = "never-waits", caught by "FS26":
+        "a spare takes over the rank of a lost node, although the job should wait for the node";
+    "FB77" NeverGrows = "never-grows", caught by "FL2":
+        "a job that has shrunk keeps its few nodes, although the others are back";
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "A1":
         "the host reports a sync as complete before the data is durable";
     "H2" HostFiresTimersEarly = "host-fires-timers-early", caught by "FL1":
@@ -128,6 +141,18 @@ impl ManagerRules for Planted {
         self.answer(Bug::RepeatsResults, CorrectRules.is_later(task, after), || task >= after)
     }
 
+    fn loss_policy(&self, configured: LossPolicy) -> LossPolicy {
+        let answer = CorrectRules.loss_policy(configured);
+        self.answer(Bug::NeverWaits, answer, || match configured {
+            LossPolicy::Wait => LossPolicy::Spares,
+            _ => configured,
+        })
+    }
+
+    fn grows(&self, is_due: bool) -> bool {
+        self.answer(Bug::NeverGrows, CorrectRules.grows(is_due), || false)
+    }
+
     fn forgives_after_pause(&self) -> bool {
         self.answer(Bug::TrustsStaleSilence, CorrectRules.forgives_after_pause(), || false)
     }
@@ -154,6 +179,27 @@ impl ProxyRules for Planted {
 
     fn keeps_contribution(&self) -> bool {
         self.answer(Bug::ForgetsContribution, CorrectRules.keeps_contribution(), || false)
+    }
+
+    fn second_holder(&self, roster: &Roster, rank: Rank) -> Option<NodeId> {
+        let answer = CorrectRules.second_holder(roster, rank);
+        self.answer(Bug::CopiesBesideOriginal, answer, || {
+            roster.node_of(rank.next(roster.ranks.len()))
+        })
+    }
+
+    fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
+        let answer = CorrectRules.is_reduced(missing_count, is_repeated);
+        self.answer(Bug::ReducesWithoutAll, answer, || answer || is_repeated)
+    }
+
+    fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
+        let answer = CorrectRules.is_passed(entered_count, rank_count);
+        self.answer(Bug::PassesBarrierEarly, answer, || entered_count > 0)
+    }
+
+    fn awaits_broadcast(&self) -> bool {
+        self.answer(Bug::SkipsBroadcast, CorrectRules.awaits_broadcast(), || false)
     }
 
     fn is_current(&self, current: Epoch, sent_in: Epoch) -> bool {

@@ -122,15 +122,32 @@ pub const FS25: Property = Property::invariant(
      earlier term than the last",
 );
 
+/// FS26: ranks go where the settings say.
+pub const FS26: Property = Property::invariant(
+    "FS26",
+    "the ranks of a lost node go where the settings say",
+    "once an epoch has run, `spares` gives each node at most one rank, `wait` always gives the ranks to the same nodes, and \
+     `shrink` spreads the ranks evenly over all nodes that can work",
+);
+
 /// FL1: the job goes on after the faults.
 pub const FL1: Property = Property::liveness(
     "FL1",
     "the job goes on after the faults",
     "once enough nodes are healed, a client gets a result that was not yet computed at that moment. Enough are one node \
-     for each rank, a majority of those that keep the log, and for each rank a node that saved its part of the stable \
-     state. Up to three other nodes may stay away or reach only some nodes. The bound is the sum of three times: the \
+     for each rank (two with `shrink`, and with `wait` all nodes with a rank), a majority of those that keep the log, and \
+     for each rank a node that saved its part of the stable state. Up to three other nodes may stay away or reach only some nodes. The bound is the sum of three times: the \
      log's bound for a leader, six epochs that each fail as late as possible, and the steps of a task and three \
      checkpoint intervals",
+);
+
+/// FL2: a job that has shrunk grows again.
+pub const FL2: Property = Property::liveness(
+    "FL2",
+    "a job that has shrunk grows again",
+    "once all nodes are healed, a job with `shrink` gives each node at most one rank again. The bound is the pause before \
+     it grows, which each earlier shrunk epoch may double, and the time to find a director and form an epoch. Not judged \
+     after more than four shrunk epochs",
 );
 
 pub(super) const NOTATION: &[(&str, &str)] = &[

@@ -23,6 +23,9 @@ pub(super) struct RecoveryCounts {
     epoch_count: u64,
     /// The number of nodes that took over a rank.
     replaced_count: u64,
+    /// The numbers of epochs with fewer and with more working nodes than the one before.
+    shrunk_count: u64,
+    grown_count: u64,
     step_count: u64,
     lost_step_count: u64,
     checkpoint_count: u64,
@@ -42,6 +45,8 @@ pub(super) struct RecoveryCounts {
 pub(super) const COUNTERS: &[&str] = &[
     "epochs",
     "replaced",
+    "shrunk",
+    "grown",
     "steps",
     "lost_steps",
     "checkpoints",
@@ -96,10 +101,14 @@ impl RecoveryCounts {
         let left_nodes = nodes_before.difference(nodes_now);
         let lost_steps = last_step.saturating_sub(step);
         self.replaced_count += u64::from(new_nodes.len());
+        self.shrunk_count += u64::from(nodes_now.len() < nodes_before.len());
+        self.grown_count += u64::from(nodes_now.len() > nodes_before.len());
         self.lost_step_count += lost_steps;
-        let nodes = match left_nodes.is_empty() {
-            true => "the same nodes".to_owned(),
-            false => format!("{new_nodes} in place of {left_nodes}"),
+        let nodes = match (new_nodes.is_empty(), left_nodes.is_empty()) {
+            (true, true) => "the same nodes".to_owned(),
+            (true, false) => format!("{nodes_now} without {left_nodes}"),
+            (false, true) => format!("{nodes_now} with {new_nodes}"),
+            (false, false) => format!("{new_nodes} in place of {left_nodes}"),
         };
         let mut summary =
             format!("{epoch}: {nodes} go on from step {step}, {lost_steps} steps back");
@@ -186,6 +195,8 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
         let counts = [
             self.epoch_count,
             self.replaced_count,
+            self.shrunk_count,
+            self.grown_count,
             self.step_count,
             self.lost_step_count,
             self.checkpoint_count,

@@ -1,9 +1,10 @@
 //! Checks FS11: the job has the same results as a plain loop, whatever fails.
 
-use super::evidence::{RostersByEpoch, sent_message};
+use super::evidence::sent_message;
 use super::properties::FS11;
 use interregnum_core::recovery::{
-    Call, Epoch, JobResult, Message, Rank, RankData, Recovery, Reply, Rules, Total,
+    Call, Epoch, Gradient, JobResult, Message, Rank, RankData, Recovery, Reply, Rules, Total,
+    Weights,
 };
 use interregnum_core::{CallId, Layers, NodeId};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
@@ -15,22 +16,34 @@ use litemap::LiteMap;
 #[derive(Clone, Debug)]
 pub(super) struct PlainLoop {
     ranks: Vec<RankData>,
-    /// For each step, the contribution of each rank and the shared value before the step.
-    steps: Vec<(Vec<u64>, u64)>,
+    steps: Vec<PlainStep>,
+}
+
+/// A step of the plain loop.
+#[derive(Clone, Debug)]
+struct PlainStep {
+    /// The number and the gradient that each rank contributes.
+    contributions: Vec<(u64, Gradient)>,
+    /// The shared value and the weights before the step.
+    shared: (u64, Weights),
 }
 
 impl PlainLoop {
     pub(super) fn new(rank_count: usize) -> Self {
-        Self { ranks: Rank::all(rank_count).map(RankData::initial).collect(), steps: Vec::new() }
+        let ranks = Rank::all(rank_count).map(|rank| RankData::at_start(rank, rank_count));
+        Self { ranks: ranks.collect(), steps: Vec::new() }
     }
 
-    /// Returns the contributions and the shared value of a step. Computes them if necessary.
-    fn step(&mut self, step: u64) -> &(Vec<u64>, u64) {
+    /// Returns a step. Computes it if necessary.
+    fn step(&mut self, step: u64) -> &PlainStep {
         let index = usize::try_from(step).unwrap_or(usize::MAX);
         while self.steps.len() <= index {
             let contributions: Vec<_> = self.ranks.iter().map(RankData::contribution).collect();
-            let shared = self.ranks.first().map_or(0, |rank| rank.shared);
-            self.steps.push((contributions.iter().map(|own| own.value).collect(), shared));
+            let shared = self.ranks.first().map(|rank| (rank.shared, rank.weights));
+            self.steps.push(PlainStep {
+                contributions: contributions.iter().map(|own| (own.value, own.gradient)).collect(),
+                shared: shared.unwrap_or_default(),
+            });
             let total = Total::of(Epoch::default(), step, &contributions);
             self.ranks.iter_mut().for_each(|rank| *rank = rank.after_step(total));
         }
@@ -38,13 +51,13 @@ impl PlainLoop {
     }
 
     /// Returns the contribution of a rank to a step.
-    pub(super) fn contribution(&mut self, step: u64, rank: Rank) -> Option<u64> {
-        self.step(step).0.get(rank.index()).copied()
+    pub(super) fn contribution(&mut self, step: u64, rank: Rank) -> Option<(u64, Gradient)> {
+        self.step(step).contributions.get(rank.index()).copied()
     }
 
-    /// Returns the value that all ranks share after this number of steps.
-    pub(super) fn shared(&mut self, steps: u64) -> u64 {
-        self.step(steps).1
+    /// Returns the value and the weights that all ranks share after this number of steps.
+    pub(super) fn shared(&mut self, steps: u64) -> (u64, Weights) {
+        self.step(steps).shared
     }
 }
 
@@ -52,7 +65,6 @@ impl PlainLoop {
 #[derive(Clone, Debug)]
 pub(super) struct ResultCheck {
     counts: PropertyCounts,
-    rosters: RostersByEpoch,
     plain_loop: PlainLoop,
     steps_per_task: u64,
     /// The calls without an answer: each asks for a result later than this task.
@@ -66,7 +78,6 @@ impl ResultCheck {
         let plain_loop = PlainLoop::new(usize::from(rank_count));
         Self {
             counts: PropertyCounts::new(&FS11),
-            rosters: RostersByEpoch::default(),
             plain_loop,
             steps_per_task,
             open_calls: LiteMap::new(),
@@ -84,12 +95,7 @@ impl ResultCheck {
 
 impl<R: Rules> Check<Recovery<R>> for ResultCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Called,
-            EventKind::Replied,
-            EventKind::Durable,
-        ])
+        EventKinds::of(&[EventKind::Sent, EventKind::Called, EventKind::Replied])
     }
 
     fn observe(
@@ -98,17 +104,19 @@ impl<R: Rules> Check<Recovery<R>> for ResultCheck {
         view: View<'_, Recovery<R>>,
         report: &mut Report,
     ) {
-        self.rosters.on_event(event);
         let now = view.now();
         if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event) {
-            let Some(rank) = self.rosters.rank(*epoch, from.node) else { return };
             if *self.first_epoch.get_or_insert(*epoch) == *epoch {
                 self.counts.checked();
             } else {
                 self.counts.exercised(now);
             }
-            if self.plain_loop.contribution(*step, rank) != Some(own.value) {
-                let summary = format!("contributes {:x} to step {step} as {rank:?}", own.value);
+            let (rank, gradient) = (own.rank, own.gradient);
+            if self.plain_loop.contribution(*step, rank) != Some((own.value, gradient)) {
+                let summary = format!(
+                    "contributes {:x} and the gradient {:?} to step {step} as {rank:?}",
+                    own.value, gradient.sums
+                );
                 report.fail(self.fail((now, from.node), summary));
             }
         }
@@ -130,10 +138,12 @@ impl<R: Rules> Check<Recovery<R>> for ResultCheck {
             }
         }
         if let Event::Replied { process, reply: Layers::Upper(Reply::Digest(digest)), .. } = event {
-            let JobResult { task, value } = *digest;
+            let JobResult { task, value, weights } = *digest;
             self.counts.exercised(now);
-            if self.plain_loop.shared(task * self.steps_per_task) != value {
-                let summary = format!("tells a client that the result of task {task} is {value:x}");
+            if self.plain_loop.shared(task * self.steps_per_task) != (value, weights) {
+                let summary = format!(
+                    "tells a client that the result of task {task} is {value:x} with the weights {weights:?}"
+                );
                 report.fail(self.fail((now, process.node), summary));
             }
         }

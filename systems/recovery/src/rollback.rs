@@ -9,7 +9,7 @@ use super::evidence::{RostersByEpoch, sent_message, sent_notice};
 use super::properties::{FS5, FS6, FS12, FS19, FS22};
 use interregnum_core::recovery::{
     self, Epoch, Epochs, Inventory, JobState, Message, Notice, PROXY, Rank, RankData, Record,
-    Recovery, Reply, Roster, Rules, Ticket,
+    Recovery, Reply, Roster, Rules, Ticket, holders,
 };
 use interregnum_core::{DiskPlace, Layers, NodeId, NodeSet};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
@@ -47,7 +47,7 @@ pub(super) struct RollbackCheck {
     incomplete_inventories: BTreeSet<(Epoch, NodeId)>,
     /// The senders of the inventories that each member of an epoch has received.
     inventory_senders: LiteMap<(Epoch, NodeId), NodeSet>,
-    restored_states: LiteMap<Epoch, LiteMap<NodeId, (JobState, TrueTime)>>,
+    restored_states: LiteMap<Epoch, RestoredStates>,
     /// The last step that any node contributed to in each epoch.
     last_steps: LiteMap<Epoch, u64>,
     /// The latest epoch known when a save last failed.
@@ -60,6 +60,9 @@ pub(super) struct RollbackCheck {
 const EPOCHS_BEFORE_LOSS: u64 = 10;
 
 type Inventories = LiteMap<NodeId, Inventory>;
+
+/// The state from which each rank went on, and the time.
+type RestoredStates = LiteMap<(NodeId, Rank), (JobState, TrueTime)>;
 
 /// Returns the step of the latest complete state: one of which every part is in some inventory.
 fn latest_complete_step(rank_count: usize, inventories: &Inventories) -> u64 {
@@ -111,8 +114,9 @@ impl RollbackCheck {
     ) -> Option<Failure> {
         let state = state_of(work);
         let restored_states = self.restored_states.entry(epoch).or_default();
-        let first = restored_states.iter().next().map(|(node, (state, at))| (*node, *state, *at));
-        if restored_states.insert(node, (state, now)).is_some() {
+        let first = restored_states.iter().next();
+        let first = first.map(|((node, _), (state, at))| (*node, *state, *at));
+        if restored_states.insert((node, work.rank), (state, now)).is_some() {
             return None;
         }
         let (Some(roster), Some(inventories)) =
@@ -268,7 +272,6 @@ impl RollbackCheck {
     /// Checks FS12: a recovery loses at most two checkpoint intervals.
     ///
     /// The limit applies only if no save has failed, and if one copy of each rank's checkpoints is left in the epoch.
-    /// The copies are on the rank's own node and on that of the next rank.
     fn check_lost_steps(
         &mut self,
         (now, node): (TrueTime, NodeId),
@@ -278,14 +281,13 @@ impl RollbackCheck {
         let (last_epoch, last_step) = self.last_working_epoch(epoch)?;
         let last_roster = self.rosters.get(last_epoch)?;
         let members = self.rosters.get(epoch)?.nodes();
-        let rank_count = last_roster.ranks.len();
+        let nodes: Vec<_> = last_roster.ranks.iter().map(|member| member.node).collect();
         let has_lost_checkpoint = |node| {
             self.last_checkpoint_loss.get(&node).is_some_and(|lost_in| *lost_in >= last_epoch)
         };
         let is_intact = |node| members.contains(node) && !has_lost_checkpoint(node);
-        let has_copy = |rank: Rank| last_roster.node_of(rank).is_some_and(is_intact);
         let are_all_parts_left =
-            Rank::all(rank_count).all(|rank| has_copy(rank) || has_copy(rank.next(rank_count)));
+            Rank::all(nodes.len()).all(|rank| holders(&nodes, rank).iter().any(is_intact));
         if !are_all_parts_left || self.last_save_failure >= last_epoch {
             return None;
         }

@@ -40,7 +40,7 @@ impl SavedStateCheck {
         let last_report = std::mem::replace(self.last_reports.get_mut(node.index())?, *progress);
         let roster = self.rosters.get(progress.epoch)?;
         let ready = progress.ready.filter(|_| last_report.ready != progress.ready);
-        let own_part = ready.zip(roster.rank_of(node)).map(|(state, rank)| (state, vec![rank]));
+        let own_part = ready.map(|state| (state, roster.ranks_of(node).collect::<Vec<_>>()));
         let stable = progress.stable.filter(|_| last_report.stable != progress.stable);
         let all_parts = stable.map(|state| (state, Rank::all(roster.ranks.len()).collect()));
         for (state, ranks) in

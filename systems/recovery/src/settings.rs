@@ -2,7 +2,7 @@
 
 use interregnum_core::leadership::{self, ProcessLayout, Terms};
 use interregnum_core::paxos::CorrectRules;
-use interregnum_core::recovery::{Config, ConfigError, Rules, Settings};
+use interregnum_core::recovery::{Config, ConfigError, LossPolicy, Rules, Settings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_paxos::{PaxosSettings, stack};
 use interregnum_sim::scenario::{Duration, Mistake, Scenario};
@@ -11,6 +11,31 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+/// The way in which a job goes on after it has lost a node.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum OnLoss {
+    /// A spare takes over its rank. Without a spare, the job waits for the node.
+    #[default]
+    Spares,
+    /// A spare takes over its rank. Without a spare, the remaining nodes share its ranks until it returns.
+    Shrink,
+    /// The job waits for the node.
+    Wait,
+}
+
+impl From<OnLoss> for LossPolicy {
+    fn from(on_loss: OnLoss) -> Self {
+        match on_loss {
+            OnLoss::Spares => Self::Spares,
+            OnLoss::Shrink => Self::Shrink,
+            OnLoss::Wait => Self::Wait,
+        }
+    }
+}
+
 /// Settings of the job and of its fault management.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -18,6 +43,8 @@ pub struct RecoverySettings {
     /// The number of nodes that work at a time. The others are spares. By default a quarter of the nodes are spares,
     /// but at least one.
     pub ranks: Option<u8>,
+    /// The way in which the job goes on after it has lost a node. It needs at least two nodes in any case.
+    pub on_loss: OnLoss,
     /// The number of nodes that keep the replicated log. By default five, or all nodes if there are fewer.
     pub keepers: Option<u8>,
     /// If true, the services elect the one that directs the recovery: it leads the role "fault management". Otherwise, the
@@ -43,6 +70,7 @@ impl Default for RecoverySettings {
     fn default() -> Self {
         Self {
             ranks: None,
+            on_loss: OnLoss::default(),
             keepers: None,
             elects_director: false,
             // The table of epochs is small, so frequent snapshots are cheap.
@@ -60,6 +88,8 @@ impl Default for RecoverySettings {
 /// out to be unusable. Two leave out the wrong one of two nodes. Two more fail because a node is left out only after
 /// its second failure.
 const MAX_FAILED_EPOCHS: u64 = 6;
+/// The number of further epochs that may fail because the job tries to use a node again that cannot reach the others.
+const MAX_FAILED_GROWTH: u64 = 4;
 
 impl RecoverySettings {
     /// Returns the number of nodes that work at a time.
@@ -83,6 +113,15 @@ impl RecoverySettings {
         scenario
     }
 
+    /// Returns the highest number of ranks on a node.
+    fn highest_share(&self, scenario: &Scenario) -> u64 {
+        match self.on_loss {
+            OnLoss::Spares | OnLoss::Wait => 1,
+            // At least two nodes share the ranks.
+            OnLoss::Shrink => u64::from(self.rank_count(scenario).div_ceil(2)),
+        }
+    }
+
     fn step_window(&self) -> Window {
         let step = self.step.0;
         Window { min: step.mul_div_floor(1, 2), max: step.mul_div_floor(3, 2) }
@@ -97,7 +136,7 @@ impl RecoverySettings {
         let beat = self.beat.map_or(delay.max(Span::millis(50)), |beat| beat.0);
         let work = self.step_window();
         let saving = self.checkpoint_takes.0;
-        let longest_step = work.max + saving;
+        let longest_step = work.max.times(self.highest_share(scenario)) + saving;
         let patience = (beat + delay.times(2) + sync.times(2)).times(4) + longest_step.times(2);
         Settings {
             nodes: scenario.cluster.nodes,
@@ -150,7 +189,8 @@ impl RecoverySettings {
             homes: None,
         });
         let config = Config::new(rules, me, settings, log)
-            .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])?;
+            .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])?
+            .with_loss_policy(self.on_loss.into());
         Ok(match roles {
             Some(roles) => config.with_roles(roles),
             None => config,
@@ -198,12 +238,21 @@ impl RecoverySettings {
     /// the client asks.
     pub(super) fn longest_task(&self, scenario: &Scenario) -> Span {
         let Settings { beat, work, saving, interval, task, .. } = self.core_settings(scenario);
-        let longest_step = work.max + scenario.network.delay.mean.0.times(2);
+        let computing_time = work.max.times(self.highest_share(scenario));
+        let longest_step = computing_time + scenario.network.delay.mean.0.times(2);
         // A result waits for the next checkpoint, and two more steps show that all ranks have saved it.
         let step_count = task.saturating_add(interval).saturating_add(2);
         longest_step.times(step_count)
             + saving.times(step_count / interval.max(1) + 1)
             + beat.times(6)
+    }
+
+    /// Returns the longest first pause before a shrunk job grows, and the longest time to find a director that forms the
+    /// next epoch.
+    pub(super) fn growth_times(&self, scenario: &Scenario) -> (Span, Span) {
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        let pause = clock_error.longest_real_time(self.core_settings(scenario).recovery);
+        (pause, self.log_election(scenario) + self.director_bound(scenario) + pause)
     }
 
     /// Returns the time after the faults within which a client must get a new result. The formula of `FL1` explains the
@@ -220,13 +269,18 @@ impl RecoverySettings {
         // The job repeats two intervals and completes a task. The result waits for the next checkpoint, and two more
         // steps show that all ranks have saved it.
         let step_count = interval.saturating_mul(3).saturating_add(task).saturating_add(3);
+        // Each attempt to use more nodes costs two intervals.
+        let growth_count = if self.on_loss == OnLoss::Shrink { MAX_FAILED_GROWTH } else { 0 };
+        let step_count = step_count.saturating_add(interval.saturating_mul(2 * growth_count));
+        let failure_count = MAX_FAILED_EPOCHS + growth_count;
         let save_count = step_count / interval.max(1) + 1;
-        let working_time = (work.max + beat).times(step_count) + saving.times(save_count);
+        let longest_step = work.max.times(self.highest_share(scenario)) + beat;
+        let working_time = longest_step.times(step_count) + saving.times(save_count);
         self.log_election(scenario)
             + self.director_bound(scenario)
-            + clock_error.longest_real_time(failed_epoch.times(MAX_FAILED_EPOCHS) + working_time)
+            + clock_error.longest_real_time(failed_epoch.times(failure_count) + working_time)
             // An accusation and a new epoch are two entries in the log. Each takes up to four messages and three syncs.
-            + (delay.times(8) + sync.times(6)).times(MAX_FAILED_EPOCHS)
+            + (delay.times(8) + sync.times(6)).times(failure_count)
     }
 }
 
@@ -240,9 +294,12 @@ pub(super) fn vary(variation: &mut RandomSettings) {
     variation.setting("task", &[3, 10, 30]);
     variation.workload("clients", &[1, 3]);
     variation.workload("pause", &["5ms", "20ms", "300ms"]);
+    variation.setting("on_loss", &["spares", "spares", "shrink", "wait"]);
     // In the calm phase up to three nodes may stay lost, if the job can go on without them. So there is always a spare
-    // for at least one.
-    variation.setting("ranks", &(2..nodes).collect::<Vec<_>>());
+    // for at least one. But a job shrinks only if it lacks spares.
+    let shrinks = variation.given_setting("on_loss").is_some_and(|on_loss| *on_loss == "shrink");
+    let rank_counts = if shrinks { vec![nodes - 1, nodes, nodes] } else { (2..nodes).collect() };
+    variation.setting("ranks", &rank_counts);
     variation.setting("keepers", &[3, 5]);
     // The longest save takes several heartbeats.
     variation.setting("checkpoint_takes", &["0ms", "20ms", "250ms"]);

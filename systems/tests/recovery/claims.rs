@@ -1,11 +1,11 @@
 //! Tests the patent's claims about a node that finds a fault, one test for each claim with a known text. The evidence
 //! is the trace of a job with three workers and a spare. One worker crashes for good.
 
-use super::runs::scenario;
+use super::runs::{run, scenario};
 use interregnum_recovery::register;
 use interregnum_sim::run::outcome::{Observed, TraceLine};
 use interregnum_sim::scenario::Scenario;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// The node that crashes after four seconds.
 const CRASHED: &str = "n1";
@@ -62,11 +62,13 @@ fn claim_1_the_relaunched_proxy_selects_a_state_that_all_programs_have() {
     let proxy = format!("{service}/p1");
     let launch = trace.first_line("notified", &["Launch", "epoch: e2"]);
     assert!(launch.line > accusation.line);
-    // The proxy restores the program, not the service, and only once it has the inventories of the others.
+    // The proxy restores the program, not the service, and only once it has the inventories of the others. They come from
+    // the communication library.
     let restored: Vec<_> = trace.lines("notified", &["Restore", "epoch: e2"]).collect();
     let own_restore = restored.iter().find(|line| is_by(line, &proxy)).expect("a restored program");
-    let inventories =
-        trace.lines("delivered", &["Inventory", "epoch: e2"]).filter(|line| is_by(line, &proxy));
+    let inventories = trace
+        .lines("noticed", &["Received", "Inventory", "epoch: e2"])
+        .filter(|line| is_by(line, &proxy));
     assert!(inventories.filter(|line| line.line < own_restore.line).count() >= 2);
     assert_eq!(restored.len(), 3);
     assert!(restored.iter().all(|line| step(line) == step(own_restore) && step(own_restore) > 0));
@@ -86,14 +88,31 @@ fn claim_2_the_program_asks_through_the_proxy() {
         0,
         "programs send no messages to other nodes"
     );
+    let by_library = |line: &&TraceLine| is_by(line, "n0/p3");
+    let is_sent_by_library = trace
+        .lines("sent", &["Contribute"])
+        .all(|line| line.process.as_ref().is_some_and(|name| name.ends_with("/p3")));
+    assert!(
+        is_sent_by_library && trace.lines("sent", &["Contribute"]).any(|line| by_library(&line))
+    );
 }
 
+/// The weights are those of the data that all programs have, and no fault changes them.
 #[test]
-fn claim_3_the_programs_learn_together() {
-    // As in machine learning, each step needs the contributions of all programs to the step before.
-    let trace = Trace::new();
-    let total_count = trace.lines("notified", &["Total {", "epoch: e1", "step: 99"]).count();
-    assert!(total_count >= 3, "{total_count}");
+fn claim_3_the_programs_train_a_model_together() {
+    let weights = |faults: Value| {
+        let outcome = run(&scenario(4, faults), 1);
+        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+        let table =
+            outcome.tables.iter().find(|table| table.title == "Trained model").expect("a model");
+        let curve = outcome.curves.first().expect("a curve");
+        assert!(curve.points[0].1 > 5 * curve.points.last().expect("points").1);
+        (table.rows[0][2].clone(), curve.marks.len())
+    };
+    let (with_fault, rollback_count) =
+        weights(json!([{ "at": "4s", "crash": { "target": { "node": 1 } } }]));
+    assert!(rollback_count > 0 && with_fault.contains("0.5"), "{with_fault}");
+    assert_eq!(weights(json!([])).1, 0);
 }
 
 #[test]

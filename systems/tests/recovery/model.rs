@@ -8,7 +8,7 @@
 use interregnum_core::consensus::App;
 use interregnum_core::recovery::{
     Command, Epoch, Epochs, Inventory, JobState, NodeLife, Rank, RequiredOverlap, StableStates,
-    select_state,
+    holders, select_state,
 };
 use interregnum_core::starts::StartNumber;
 use interregnum_core::{Fingerprint, NodeId, NodeSet, StableHash};
@@ -32,6 +32,8 @@ struct Job {
     directors: u64,
     /// True if directors name their terms in their commands.
     names_terms: bool,
+    /// True if fewer nodes than ranks may work, so that some have several ranks.
+    shrinks: bool,
 }
 
 #[derive(Clone, Debug, StableHash)]
@@ -95,10 +97,19 @@ impl Job {
     /// Returns every set of nodes that could work together.
     fn possible_rosters(&self) -> impl Iterator<Item = NodeSet> {
         let (nodes, rank_count) = (self.nodes, u32::from(self.rank_count));
+        let fewest = if self.shrinks { 2 } else { rank_count };
         let to_set = move |bits: u32| {
             NodeId::first(nodes).filter(|node| bits >> node.0 & 1 == 1).collect::<NodeSet>()
         };
-        (0..1_u32 << nodes).map(to_set).filter(move |set| set.len() == rank_count)
+        (0..1_u32 << nodes)
+            .map(to_set)
+            .filter(move |set| (fewest..=rank_count).contains(&set.len()))
+    }
+
+    /// Returns the members by rank, if these nodes work. They get the ranks in turn.
+    fn members(&self, table: &Epochs, nodes: NodeSet) -> Vec<NodeLife> {
+        let members: Vec<_> = nodes.iter().filter_map(|node| table.latest_life(node)).collect();
+        members.into_iter().cycle().take(self.rank_count.into()).collect()
     }
 }
 
@@ -134,8 +145,8 @@ impl ModelState {
     }
 
     fn store_part(&mut self, ranks: &[NodeId], rank: Rank, state: JobState) {
-        for holder in [rank, rank.next(ranks.len())] {
-            self.nodes[ranks[holder.index()].index()].disk.insert((rank, state));
+        for holder in holders(ranks, rank).iter() {
+            self.nodes[holder.index()].disk.insert((rank, state));
         }
     }
 
@@ -190,12 +201,12 @@ impl ModelState {
             }
             Choice::Join(node) => self.table.apply(&Command::Join(self.present_life(node))),
             Choice::Form(nodes) => {
-                let ranks = nodes.iter().filter_map(|node| self.table.latest_life(node)).collect();
+                let ranks = job.members(&self.table, nodes);
                 let (after, link) = (self.table.current(), job.required_overlap);
                 self.table.apply(&Command::Form { after, ranks, spares: Vec::new(), link });
             }
             Choice::Direct(term, nodes) => {
-                let ranks = nodes.iter().filter_map(|node| self.table.latest_life(node)).collect();
+                let ranks = job.members(&self.table, nodes);
                 let (after, link) = (self.table.current(), job.required_overlap);
                 let command = Box::new(Command::Form { after, ranks, spares: Vec::new(), link });
                 let command =
@@ -347,6 +358,7 @@ const BASE_JOB: Job = Job {
     discards_abandoned_states: true,
     directors: 0,
     names_terms: true,
+    shrinks: false,
 };
 
 #[test]
@@ -402,7 +414,8 @@ fn a_stable_state_is_not_abandoned() {
         ..BASE_JOB
     };
     let five = Job { nodes: 5, epoch_limit: 2, ..four };
-    for job in [four, five] {
+    let shrinking = Job { shrinks: true, epoch_limit: 2, ..four };
+    for job in [four, five, shrinking] {
         let correct = Search::of(&job).depth_first();
         assert_eq!(violation(&correct), None, "{:?}", correct.trace);
         assert!(correct.distinct > 1_000, "{}", correct.distinct);

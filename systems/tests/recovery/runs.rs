@@ -55,7 +55,7 @@ fn mistakes_name_the_field() {
 /// One fault must cost exactly one new epoch. Any further epoch would be an unnecessary recovery.
 #[test]
 fn one_fault_costs_one_epoch() {
-    for part in [None, Some("manager"), Some("proxy"), Some("program")] {
+    for part in [None, Some("manager"), Some("proxy"), Some("program"), Some("library")] {
         let target = part.map_or(json!({ "node": 1 }), |part| json!({ "node": 1, "part": part }));
         let faults = json!([{ "at": "4s", "for": "30ms", "crash": { "target": target } }]);
         let mut scenario = scenario(4, faults);
@@ -118,7 +118,7 @@ fn a_stopped_node_may_be_accused() {
 fn reports_show_workers_and_lost_steps() {
     let scenario = scenario(4, json!([{ "at": "4s", "crash": { "target": { "node": 1 } } }]));
     let outcome = run(&scenario, 1);
-    let [recoveries] = &outcome.tables[..] else { panic!("{:?}", outcome.tables) };
+    let [recoveries, _] = &outcome.tables[..] else { panic!("{:?}", outcome.tables) };
     let [row] = &recoveries.rows[..] else { panic!("{:?}", recoveries.rows) };
     assert_eq!(row.len(), recoveries.columns.len());
     assert_eq!(row[7], outcome.counts["lost_steps"].to_string());

@@ -1,5 +1,6 @@
 //! Chooses the nodes to leave out of the next epoch because they cannot work together with others.
 
+use crate::recovery::LossPolicy;
 use crate::recovery::epochs::{Epochs, RequiredOverlap};
 use crate::recovery::job::Rank;
 use crate::{NodeId, NodeMap, NodeSet};
@@ -40,10 +41,11 @@ pub(super) fn add_points(suspicions: &mut NodeMap<Suspicion>, conflicts: &[(Node
     }
 }
 
-/// What a choice of nodes depends on.
+/// The facts on which a choice of nodes depends.
 pub(super) struct Selection<'a> {
     pub(super) table: &'a Epochs,
     pub(super) rank_count: usize,
+    pub(super) loss_policy: LossPolicy,
     pub(super) overlap: RequiredOverlap,
     /// The pairs of nodes that cannot work together.
     pub(super) conflicts: &'a [(NodeId, NodeId)],
@@ -125,14 +127,17 @@ impl Selection<'_> {
     }
 
     /// Returns true if the others can go on without this node. They cannot if none of them may have a missing checkpoint,
-    /// has saved the same checkpoint of the newest stable state, or had a rank in the last epoch that ran.
+    /// has saved the same checkpoint of the newest stable state, or had a rank in the last epoch that ran. They also cannot if
+    /// the job waits for each node with a rank.
     fn is_dispensable(&self, node: NodeId, nodes: NodeSet) -> bool {
         let others = nodes.difference([node].into_iter().collect());
         let is_last_of =
             |group: NodeSet| group.contains(node) && others.intersection(group).is_empty();
         let stable = &self.table.stable;
         let mut holders = Rank::all(stable.nodes.len()).map(|rank| stable.holders(rank));
-        others.len() as usize >= self.rank_count
+        let must_wait = self.loss_policy == LossPolicy::Wait && self.table.ran.contains(&node);
+        others.len() as usize >= self.fewest_nodes()
+            && !must_wait
             && !is_last_of(self.table.required_nodes(self.overlap))
             && !is_last_of(self.table.lacks)
             && !holders.any(is_last_of)

@@ -7,13 +7,13 @@
 
 use super::Manager;
 use super::conflicts::{Selection, Suspicion, add_points};
+use super::growth::Growth;
 use crate::recovery::epochs::{Accusation, Command, Epoch, Epochs, NodeLife, RequiredOverlap};
 use crate::recovery::job::Rank;
 use crate::recovery::rules::Rules;
-use crate::recovery::{Config, Cx};
+use crate::recovery::{Config, Cx, LossPolicy};
 use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet};
 use alloc::boxed::Box;
-use alloc::vec;
 use alloc::vec::Vec;
 
 /// The coordinator's state.
@@ -34,6 +34,7 @@ pub(super) struct Coordinator {
     /// The conflicts of this epoch, and of earlier ones that failed, for nodes that have not worked together since. Each
     /// has the last epoch in which it was seen.
     conflicts: Vec<((NodeId, NodeId), Epoch)>,
+    growth: Growth,
 }
 
 /// The number of epochs for which a conflict is remembered, for each node. An epoch reveals few conflicts. If some nodes
@@ -51,6 +52,7 @@ impl Coordinator {
             has_updated_suspicions: false,
             suspicions,
             conflicts: Vec::new(),
+            growth: Growth::default(),
         }
     }
 
@@ -114,7 +116,11 @@ impl Manager {
         }
         let available = self.available_nodes(config, now);
         let has_timed_out = self.coordinator.must_run_by.is_passed(now);
-        if !needs_new_epoch(&self.table, available, has_timed_out) {
+        let loss_policy = config.rules.loss_policy(config.loss_policy());
+        let may_grow = loss_policy == LossPolicy::Shrink
+            && self.coordinator.growth.is_due(settings, &self.table, available, now);
+        let may_grow = config.rules.grows(may_grow);
+        if !needs_new_epoch(&self.table, available, has_timed_out) && !may_grow {
             self.coordinator.next_epoch_at = None;
             return;
         }
@@ -130,24 +136,23 @@ impl Manager {
         let conflicts = find_conflicts(&self.table);
         let remembers = config.rules.remembers_conflicts();
         self.coordinator.update_suspicions(&self.table, &conflicts, remembers);
-        let (rank_count, overlap) = (usize::from(settings.ranks), config.rules.required_overlap());
+        let (rank_count, overlap) =
+            (usize::from(settings.ranks), required_overlap(config, loss_policy));
         let conflicts = self.coordinator.conflicts.iter();
         let conflicts: Vec<_> = conflicts.map(|(conflict, _)| *conflict).collect();
         let selection = Selection {
             table: &self.table,
             rank_count,
+            loss_policy,
             overlap,
             conflicts: &conflicts,
             suspicions: &self.coordinator.suspicions,
         };
         let available = selection.without_conflicts(available);
-        let suspicions = &self.coordinator.suspicions;
-        let form = assign_ranks(&self.table, available, rank_count, overlap, suspicions).map(
-            |(ranks, spares)| {
-                let after = self.table.current();
-                Command::Form { after, ranks, spares, link: overlap }
-            },
-        );
+        let form = selection.assign_ranks(available).map(|(ranks, spares)| {
+            let after = self.table.current();
+            Command::Form { after, ranks, spares, link: overlap }
+        });
         self.request_epoch(config, form, now, cx);
     }
 
@@ -188,6 +193,16 @@ impl Manager {
         let reachable =
             heard.iter().fold(heard, |reachable, node| reachable.union(self.peers[node].hears));
         reachable.iter().chain([config.me()]).filter(is_latest_life).collect()
+    }
+}
+
+/// Returns the earlier epoch with which a new one must have a node in common, or all nodes if the job waits for each.
+fn required_overlap<R: Rules>(config: &Config<R>, loss_policy: LossPolicy) -> RequiredOverlap {
+    match config.rules.required_overlap() {
+        RequiredOverlap::LastThatRan if loss_policy == LossPolicy::Wait => {
+            RequiredOverlap::AllThatRan
+        }
+        overlap => overlap,
     }
 }
 
@@ -235,38 +250,6 @@ fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
     conflicts.collect()
 }
 
-/// Assigns ranks and spares to the `available` nodes. Returns `None` if the job must wait.
-///
-/// Nodes keep their ranks, because their own checkpoints are of that rank. The other ranks go first to nodes that had
-/// a rank in the last epoch that ran, one of which must have a rank again, and then to the least suspected nodes.
-fn assign_ranks(
-    table: &Epochs,
-    available: NodeSet,
-    rank_count: usize,
-    overlap: RequiredOverlap,
-    suspicions: &NodeMap<Suspicion>,
-) -> Option<(Vec<NodeLife>, Vec<NodeLife>)> {
-    let mut nodes_by_rank = vec![None; rank_count];
-    for (node, member) in nodes_by_rank.iter_mut().zip(&table.roster.ranks) {
-        *node = Some(member.node).filter(|node| available.contains(*node));
-    }
-    let assigned: NodeSet = nodes_by_rank.iter().flatten().copied().collect();
-    let required = table.required_nodes(overlap);
-    let mut unassigned: Vec<_> = available.difference(assigned).iter().collect();
-    unassigned.sort_by_key(|node| (!required.contains(*node), suspicions[*node], *node));
-    let mut unassigned = unassigned.into_iter();
-    for node in nodes_by_rank.iter_mut().filter(|node| node.is_none()) {
-        *node = unassigned.next();
-    }
-    let nodes_by_rank = nodes_by_rank.into_iter().collect::<Option<Vec<_>>>()?;
-    let has_overlap =
-        required.is_empty() || nodes_by_rank.iter().any(|node| required.contains(*node));
-    let latest_life = |node| table.latest_life(node);
-    let ranks = nodes_by_rank.into_iter().map(latest_life).collect::<Option<_>>()?;
-    let spares = unassigned.map(latest_life).collect::<Option<_>>()?;
-    has_overlap.then_some((ranks, spares))
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::conflicts::POINTS_PER_CONFLICT;
@@ -274,6 +257,7 @@ mod tests {
     use crate::consensus::App;
     use crate::recovery::job::JobState;
     use crate::starts::StartNumber;
+    use alloc::vec;
 
     /// Returns a table of five nodes, of which the first three have ranks in a running epoch.
     fn running_table() -> Epochs {
@@ -308,13 +292,13 @@ mod tests {
         let selection = Selection {
             table,
             rank_count: 3,
+            loss_policy: LossPolicy::Spares,
             overlap: RequiredOverlap::LastThatRan,
             conflicts: &conflicts,
             suspicions,
         };
         let available = selection.without_conflicts(available);
-        let (ranks, _) =
-            assign_ranks(table, available, 3, RequiredOverlap::LastThatRan, suspicions)?;
+        let (ranks, _) = selection.assign_ranks(available)?;
         Some(ranks.iter().map(|member| member.node.0).collect())
     }
 
@@ -341,6 +325,7 @@ mod tests {
         let selection = Selection {
             table: &table,
             rank_count: 2,
+            loss_policy: LossPolicy::Spares,
             overlap: RequiredOverlap::LastThatRan,
             conflicts: &conflicts,
             suspicions: &suspicions,

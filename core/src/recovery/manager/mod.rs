@@ -1,7 +1,7 @@
 //! The fault management service of a node.
 //!
 //! The service watches the heartbeats of the other services. If a node with a rank becomes silent, or this
-//! node's own proxy or program fails, the service leaves the epoch: it idles the program and ends the proxy. It
+//! node's own proxy, library or program fails, the service leaves the epoch: it idles the program and ends the others. It
 //! accuses the node in the log, and informs all other services. These also leave the epoch, and repeat the accusation
 //! in case the first service crashes.
 //!
@@ -14,9 +14,11 @@
 //!
 //! The service repeats its requests to the log until they take effect.
 
+mod assignment;
 mod conflicts;
 mod coordinator;
 mod director;
+mod growth;
 
 use self::coordinator::Coordinator;
 use self::director::Director;
@@ -25,7 +27,7 @@ use super::epochs::{Accusation, Command, Epoch, Epochs, JobResult, NodeLife};
 use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket};
 use super::rules::Rules;
 use super::{
-    Config, Cx, FIRST_ROSTER_SLOT, Log, MANAGER, PROGRAM, PROXY, PeriodicTimer, Recovery,
+    Config, Cx, FIRST_ROSTER_SLOT, LIBRARY, Log, MANAGER, PROGRAM, PROXY, PeriodicTimer, Recovery,
     SERVICE_VOLUME, notify, send,
 };
 use crate::consensus::Consensus;
@@ -64,6 +66,8 @@ pub(super) struct Manager {
     ended_proxy: Life,
     /// The last life of the program that is known to have ended.
     ended_program: Life,
+    /// The last life of the communication library that is known to have ended.
+    ended_library: Life,
     /// The proxy's latest report for this epoch.
     report: Report,
     /// The accusation because of which this node left the epoch, with the accusing node.
@@ -95,8 +99,8 @@ struct Peer {
 enum Stage {
     /// The node is no member, or has left the epoch.
     NotMember,
-    /// The service is ending the proxy of an earlier epoch.
-    EndingProxy,
+    /// The service is ending the proxy and the library of an earlier epoch. Contains those that have not ended yet.
+    Ending { proxy: bool, library: bool },
     /// The roster is being written to disk.
     WritingRoster,
     /// The proxy was started. Contains its life, once the proxy has reported it.
@@ -141,6 +145,7 @@ impl Manager {
             stage: Stage::NotMember,
             ended_proxy: Life(0),
             ended_program: Life(0),
+            ended_library: Life(0),
             report: Report::default(),
             accusation: None,
             failed_request_count: 0,
@@ -306,11 +311,11 @@ impl Manager {
         }
     }
 
-    /// Handles the end of the proxy or of the program.
+    /// Handles the end of another process of this node.
     ///
-    /// If the service was ending the old proxy, it can now launch a new one. It writes the roster first, because the
-    /// proxy reads it from disk. The end of a process of the current epoch is a failure. The program of a node without
-    /// a rank is idle, so its end does not matter.
+    /// If the service was ending the old proxy and the old library, it can now launch new ones. It writes the roster first,
+    /// because the proxy reads it from disk. The end of a process of the current epoch is a failure. The program of a node
+    /// without a rank is idle, so its end does not matter.
     fn on_exit<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -318,27 +323,41 @@ impl Manager {
         life: Life,
         cx: &mut Cx<'_, R>,
     ) {
-        let last_ended_life =
-            if part == PROXY { &mut self.ended_proxy } else { &mut self.ended_program };
+        let last_ended_life = match part {
+            PROXY => &mut self.ended_proxy,
+            LIBRARY => &mut self.ended_library,
+            _ => &mut self.ended_program,
+        };
         let is_new = life > *last_ended_life;
         *last_ended_life = life.max(*last_ended_life);
         match self.stage {
-            Stage::EndingProxy if part == PROXY => {
-                let place = DiskPlace::local(SERVICE_VOLUME, FIRST_ROSTER_SLOT + self.epoch.0 % 2);
-                cx.write(place, Layers::Upper(Record::Roster(self.table.roster.clone())));
-                cx.sync(place.volume, Layers::Upper(Ticket::Roster(self.epoch)));
-                self.stage = Stage::WritingRoster;
+            Stage::Ending { proxy, library } => {
+                let (proxy, library) = (proxy && part != PROXY, library && part != LIBRARY);
+                self.stage = Stage::Ending { proxy, library };
+                if !proxy && !library {
+                    self.write_roster(cx);
+                }
             }
             Stage::Launched(proxy_life) => {
                 let has_rank = self.table.roster.rank_of(config.me()).is_some();
-                let has_failed =
-                    if part == PROXY { proxy_life == Some(life) } else { has_rank && is_new };
+                let has_failed = match part {
+                    PROXY => proxy_life == Some(life),
+                    LIBRARY => is_new,
+                    _ => has_rank && is_new,
+                };
                 if has_failed {
                     self.on_own_failure(config, cx);
                 }
             }
-            Stage::NotMember | Stage::EndingProxy | Stage::WritingRoster => {}
+            Stage::NotMember | Stage::WritingRoster => {}
         }
+    }
+
+    fn write_roster<R: Rules>(&mut self, cx: &mut Cx<'_, R>) {
+        let place = DiskPlace::local(SERVICE_VOLUME, FIRST_ROSTER_SLOT + self.epoch.0 % 2);
+        cx.write(place, Layers::Upper(Record::Roster(self.table.roster.clone())));
+        cx.sync(place.volume, Layers::Upper(Ticket::Roster(self.epoch)));
+        self.stage = Stage::WritingRoster;
     }
 
     fn on_synced<R: Rules>(&mut self, config: &Config<R>, ticket: Ticket, cx: &mut Cx<'_, R>) {
@@ -349,6 +368,7 @@ impl Manager {
             }
             Ticket::Roster(epoch) if epoch == self.epoch && self.stage == Stage::WritingRoster => {
                 self.stage = Stage::Launched(None);
+                cx.spawn(LIBRARY);
                 cx.spawn(PROXY);
                 if self.table.roster.rank_of(config.me()).is_some() {
                     cx.spawn(PROGRAM);
@@ -434,12 +454,13 @@ impl Manager {
         self.request_missing_commands(config, cx);
     }
 
-    /// Idles the program and ends the proxy, if this node is a member of the current epoch.
+    /// Idles the program and ends the proxy and its library, if this node is a member of the current epoch.
     fn leave_epoch<R: Rules>(&mut self, cx: &mut Cx<'_, R>) {
         if self.stage != Stage::NotMember {
             self.stage = Stage::NotMember;
             notify(PROGRAM, Notice::Idle(self.epoch), cx);
             cx.kill(PROXY);
+            cx.kill(LIBRARY);
         }
     }
 
@@ -473,9 +494,11 @@ impl Manager {
         (self.report, self.accusation, self.failed_request_count) = (Report::default(), None, 0);
         notify(PROGRAM, Notice::Idle(previous), cx);
         cx.kill(PROXY);
+        cx.kill(LIBRARY);
+        let ending = Stage::Ending { proxy: true, library: true };
         let own_life = self.own_life(config);
         let is_member = self.table.roster.members().any(|member| member == own_life);
-        self.stage = if is_member { Stage::EndingProxy } else { Stage::NotMember };
+        self.stage = if is_member { ending } else { Stage::NotMember };
     }
 
     /// Tells the proxy that the epoch runs, and which checkpoints are still needed.
@@ -502,8 +525,11 @@ impl Manager {
         let latest_life = table.latest_life(own_life.node);
         let must_join =
             self.starts.durable && latest_life.is_none_or(|latest| latest.start < own_life.start);
-        let rank = table.roster.rank_of(own_life.node);
-        let ready = ready.zip(rank).filter(|(state, rank)| table.ready.get(rank) != Some(state));
+        let ready = ready.into_iter().flat_map(|state| {
+            let ranks = table.roster.ranks_of(own_life.node);
+            let missing = ranks.filter(move |rank| table.ready.get(rank) != Some(&state));
+            missing.map(move |rank| Command::Ready { epoch, rank, state })
+        });
         let stable = stable.filter(|state| table.runs && state.step > table.stable.state.step);
         let digest = digest.filter(|digest| table.runs && digest.task > table.digest.task);
         let accusation = self.accusation.filter(|(by, _)| !table.blames.contains_key(by));
@@ -511,12 +537,11 @@ impl Manager {
         let commands = [
             must_join.then_some(Command::Join(own_life)),
             accusation.map(|(by, accusation)| Command::Accuse { epoch, by, blame: accusation }),
-            ready.map(|(state, rank)| Command::Ready { epoch, rank, state }),
             awaited_nodes.map(|nodes| Command::Lack { epoch, nodes }),
             stable.map(|state| Command::Stable { epoch, state }),
             digest.map(|digest| Command::Done { epoch, digest }),
         ];
-        commands.into_iter().flatten().collect()
+        commands.into_iter().flatten().chain(ready).collect()
     }
 
     /// Returns the node that is to pass on a request to the log's leader, or the leader itself. A leader that this node

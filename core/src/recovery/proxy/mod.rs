@@ -1,28 +1,35 @@
-//! The communication proxy of a node.
+//! The communication proxy of a node. It stands between the program and the communication library (`library`), which
+//! has the connections to other nodes.
 //!
 //! The proxy reads the members of the epoch and the node's checkpoints from disk, and sends the list of checkpoints,
 //! its **inventory**, to the other members. When all inventories have arrived, each rank selects the state to return
 //! to. All ranks select the same one. If the node does not have its rank's checkpoint of that state, the proxy fetches
 //! it from another node. Then it makes the checkpoint durable on two nodes and restores the program. Once the log says
-//! that the epoch runs, the proxies exchange the programs' contributions to each step (`steps`).
+//! that the epoch runs, the proxy hands the program's contribution to each step to the library (`steps`).
+//!
+//! If the job goes on with fewer nodes, a node has several ranks. Its proxy restores all of them.
 //!
 //! The proxy keeps nothing in memory from one epoch to the next. Any failure ends it or is reported to the
 //! service, and leads to another epoch.
 
+mod checkpoints;
 mod steps;
 mod store;
 
 use self::steps::StepProgress;
 use self::store::{Store, StoredCheckpoint};
-use super::epochs::{Accusation, JobResult, Roster};
+use super::epochs::{Accusation, JobResult};
 use super::job::{JobState, Rank, RankData};
-use super::message::{Message, Notice, Report, Ticket, Timer};
+use super::message::{LibraryNotice, Message, Notice, Report, Ticket, Timer};
+use super::roster::Roster;
 use super::rules::{Inventory, Rules};
-use super::{
-    CHECKPOINTS, Config, Cx, MANAGER, PROGRAM, PROXY, PeriodicTimer, Recovery, notify, send,
+use super::{CHECKPOINTS, Config, Cx, LIBRARY, MANAGER, PeriodicTimer, Recovery, notify};
+use crate::{
+    Deadline, DiskImage, DiskOutcome, Input, Layers, Life, LocalTime, Machine, NodeId, NodeSet,
 };
-use crate::{Deadline, DiskImage, DiskOutcome, Input, Layers, LocalTime, Machine, NodeId, NodeSet};
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 use core::fmt;
 use litemap::LiteMap;
 
@@ -31,7 +38,12 @@ use litemap::LiteMap;
 pub(super) struct Proxy {
     /// The members of the epoch.
     roster: Roster,
-    rank: Option<Rank>,
+    /// The ranks of this node. A spare has none.
+    ranks: Vec<Rank>,
+    /// The life of the library, once known.
+    library_life: Option<Life>,
+    /// True once the library has connected.
+    is_connected: bool,
     store: Store,
     /// The node's checkpoints when the proxy started, limited to states that the job may return to. This list never
     /// changes, so that all ranks select the same state.
@@ -41,10 +53,12 @@ pub(super) struct Proxy {
     /// The members that could not read their whole disk, and may therefore have more checkpoints.
     unreadable_nodes: NodeSet,
     stage: Stage,
-    /// The checkpoints of this rank that are not yet durable on two nodes.
-    pending_checkpoints: LiteMap<JobState, PendingCheckpoint>,
-    /// The state of this rank's newest checkpoint that is durable on two nodes.
+    /// The checkpoints of this node's ranks that are not yet durable on two nodes.
+    pending_checkpoints: LiteMap<(JobState, Rank), PendingCheckpoint>,
+    /// The newest state of which the checkpoints of all this node's ranks are durable on two nodes.
     newest_saved: JobState,
+    /// The data from which the program continues in this epoch, for each of its ranks.
+    restored: Vec<RankData>,
     steps: StepProgress,
     /// The results that no stable state contains yet, in their order.
     pending_results: VecDeque<JobResult>,
@@ -63,25 +77,27 @@ enum Stage {
     Collecting,
     /// Checkpoints of the stable state are missing, and may still be on other nodes. Another epoch must include these.
     MissingParts,
-    /// Fetching this rank's checkpoint of the selected state.
+    /// Waiting for the first rank's weights, with which the job begins.
+    Beginning,
+    /// Fetching the checkpoints of this node's ranks of the selected state.
     Fetching(JobState),
-    /// Making this rank's checkpoint durable on two nodes.
+    /// Making these checkpoints durable on two nodes.
     Replicating(JobState),
     /// Waiting for the program to continue.
-    Restoring(RankData),
+    Restoring,
     /// Waiting for the other ranks.
     Ready,
     /// The epoch runs.
     Running,
 }
 
-/// A checkpoint of this rank that is not yet durable on two nodes.
+/// A checkpoint that is not yet durable on two nodes.
 #[derive(Clone, Copy, Debug)]
 struct PendingCheckpoint {
     work: RankData,
     /// True if it is durable on this node.
     is_durable_here: bool,
-    /// True if it is durable on the node of the next rank.
+    /// True if it is durable on the node with the second copy.
     is_durable_next: bool,
 }
 
@@ -106,7 +122,9 @@ impl Proxy {
         notify(MANAGER, Notice::Hello(cx.life()), cx);
         let now = cx.now();
         Self {
-            rank: roster.rank_of(config.me()),
+            ranks: roster.ranks_of(config.me()).collect(),
+            library_life: None,
+            is_connected: false,
             own_inventory: store.inventory(|state| config.rules.may_return(state, &roster.stable)),
             store,
             inventories: LiteMap::new(),
@@ -114,6 +132,7 @@ impl Proxy {
             stage: Stage::Starting { is_launched: false, is_synced: false },
             pending_checkpoints: LiteMap::new(),
             newest_saved: JobState::START,
+            restored: Vec::new(),
             steps: StepProgress::default(),
             pending_results: VecDeque::new(),
             report: Report { epoch: roster.epoch, ..Report::default() },
@@ -130,8 +149,8 @@ impl Proxy {
         cx: &mut Cx<'_, R>,
     ) {
         match input {
-            Input::Message { from, message: Layers::Upper(message) } => {
-                self.on_message(config, from.node, message, cx);
+            Input::Notice { notice: Layers::Upper(Notice::Library(notice)), .. } => {
+                self.on_library(config, notice, cx);
             }
             Input::Notice { notice: Layers::Upper(notice), .. } => {
                 self.on_notice(config, notice, cx);
@@ -140,7 +159,7 @@ impl Proxy {
             Input::Disk { ticket: Layers::Upper(ticket), outcome } => {
                 self.on_disk(config, ticket, matches!(outcome, DiskOutcome::Synced), cx);
             }
-            // The proxy keeps no log and serves no clients.
+            // The proxy keeps no log, serves no clients, and gets all messages from the library.
             _ => {}
         }
     }
@@ -156,6 +175,7 @@ impl Proxy {
                     return cx.halt("launched for another epoch");
                 }
                 self.stage = Stage::Starting { is_launched: true, is_synced };
+                self.connect(cx);
                 self.begin_selection(config, cx);
             }
             (Notice::Run { epoch, needed_from }, stage) if epoch == current => {
@@ -165,14 +185,50 @@ impl Proxy {
                 }
                 self.store.delete_before(config, needed_from, cx);
             }
-            (Notice::Step { epoch, step, own, checkpoint, digest }, stage) if epoch == current => {
-                if let Stage::Restoring(work) = stage {
-                    self.report.ready = Some(config.rules.identify_state(&work));
-                    self.enter_stage(config, Stage::Ready, cx);
-                }
+            (Notice::Step { epoch, step, own, checkpoint, digest }, _) if epoch == current => {
                 self.add_result(digest);
                 self.report_result(config);
                 self.on_step(config, step, own, checkpoint, cx);
+            }
+            _ => {}
+        }
+    }
+
+    /// Handles an answer or a message from the library.
+    fn on_library<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        notice: LibraryNotice,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let current = self.roster.epoch;
+        match notice {
+            LibraryNotice::Hello(life) if !self.is_connected => {
+                self.library_life = Some(life);
+                self.connect(cx);
+            }
+            LibraryNotice::Connected(epoch) if epoch == current => {
+                self.is_connected = true;
+                self.begin_selection(config, cx);
+            }
+            LibraryNotice::Received { from, message } => {
+                self.on_message(config, from, *message, cx);
+            }
+            LibraryNotice::Broadcast { epoch, weights: Some(weights) }
+                if epoch == current && self.stage == Stage::Beginning =>
+            {
+                let rank_count = self.roster.ranks.len();
+                let ranks = self.ranks.iter();
+                self.restored = ranks
+                    .map(|rank| RankData { weights, ..RankData::at_start(*rank, rank_count) })
+                    .collect();
+                self.restore(config, cx);
+            }
+            LibraryNotice::Reduced { epoch, step, total, saved } if epoch == current => {
+                self.on_total(config, step, total, saved, cx);
+            }
+            LibraryNotice::Awaits { epoch, step, nodes } if epoch == current => {
+                self.steps.on_awaited(step, nodes);
             }
             _ => {}
         }
@@ -197,19 +253,20 @@ impl Proxy {
                 if !self.store.mark_durable((rank, state), slot) {
                     return;
                 }
-                if Some(rank) == self.rank {
-                    let update =
-                        |checkpoint: &mut PendingCheckpoint| checkpoint.is_durable_here = true;
-                    self.update_checkpoint(config, state, update, cx);
-                } else if let Some(owner) = self.roster.node_of(rank) {
-                    send(owner, PROXY, Message::Kept { epoch: self.roster.epoch, state }, cx);
+                if self.ranks.contains(&rank) {
+                    if let Some(checkpoint) = self.pending_checkpoints.get_mut(&(state, rank)) {
+                        checkpoint.is_durable_here = true;
+                    }
+                    self.on_saved(config, state, cx);
+                } else {
+                    self.report_copies(config, rank, state, cx);
                 }
             }
             // The job can continue without this checkpoint, unless it was about to continue from it.
             Ticket::Checkpoint { rank, state, .. } if self.stage >= Stage::Ready => {
                 for (rank, state) in self.store.drop_doubtful(config, (rank, state)) {
-                    if Some(rank) == self.rank {
-                        self.pending_checkpoints.remove(&state);
+                    if self.ranks.contains(&rank) {
+                        self.pending_checkpoints.retain(|(other, _), _| *other != state);
                     }
                 }
                 self.contribute(config, cx);
@@ -244,55 +301,38 @@ impl Proxy {
                 if let Some(StoredCheckpoint { work, is_durable: true, .. }) =
                     self.store.get(rank, state)
                 {
-                    send(from, PROXY, Message::Part { epoch, rank, work }, cx);
+                    self.send(from, Message::Part { epoch, rank, work }, cx);
                 }
             }
             Message::Part { epoch: sent_in, rank, work } if is_current(sent_in) => {
                 let state = config.rules.identify_state(&work);
-                if self.stage == Stage::Fetching(state) && Some(rank) == self.rank {
+                let is_missing =
+                    self.ranks.contains(&rank) && self.store.get(rank, state).is_none();
+                if self.stage == Stage::Fetching(state) && is_missing {
                     self.store.write(config, rank, work, cx);
-                    self.replicate(config, state, work, false, cx);
+                    self.replicate(config, state, cx);
                 }
             }
             Message::Keep { epoch: sent_in, rank, work } if is_current(sent_in) && has_started => {
-                self.store_copy(config, from, rank, work, cx);
+                self.store_copy(config, rank, work, cx);
             }
             Message::Kept { epoch: sent_in, state } if is_current(sent_in) => {
-                let update = |checkpoint: &mut PendingCheckpoint| checkpoint.is_durable_next = true;
-                self.update_checkpoint(config, state, update, cx);
-            }
-            Message::Contribute {
-                epoch: sent_in,
-                step,
-                own: contribution,
-                saved,
-                asks: needs_answer,
-            } if is_current(sent_in) => {
-                let Some(rank) = self.roster.rank_of(from) else { return };
-                self.record_saved(rank, saved);
-                self.on_contribution(config, rank, step, contribution, needs_answer, cx);
+                for ((_, rank), checkpoint) in
+                    self.pending_checkpoints.iter_mut().filter(|((other, _), _)| *other == state)
+                {
+                    let holder = config.rules.second_holder(&self.roster, *rank);
+                    checkpoint.is_durable_next |= holder == Some(from);
+                }
+                self.on_saved(config, state, cx);
             }
             _ => {}
         }
     }
 
-    /// Stores a copy of another node's checkpoint, and reports it once it is durable.
-    fn store_copy<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        from: NodeId,
-        rank: Rank,
-        work: RankData,
-        cx: &mut Cx<'_, R>,
-    ) {
-        let state = config.rules.identify_state(&work);
-        match self.store.get(rank, state) {
-            None => self.store.write(config, rank, work, cx),
-            Some(checkpoint) if checkpoint.is_durable => {
-                send(from, PROXY, Message::Kept { epoch: self.roster.epoch, state }, cx);
-            }
-            Some(_) => {}
-        }
+    /// Sends a message to the proxy of another node.
+    fn send<R: Rules>(&self, to: NodeId, message: Message, cx: &mut Cx<'_, R>) {
+        let message = Box::new(message);
+        notify(LIBRARY, Notice::Library(LibraryNotice::Send { to, message }), cx);
     }
 
     /// Enters the next stage, postpones accusations, and reports to the service.
@@ -302,9 +342,17 @@ impl Proxy {
         notify(MANAGER, Notice::Report(self.report), cx);
     }
 
-    /// Begins to collect inventories, once the proxy is launched and its own checkpoints are durable.
+    /// Asks the library to connect to the other members of the epoch.
+    fn connect<R: Rules>(&self, cx: &mut Cx<'_, R>) {
+        let (life, epoch) = (self.library_life, self.roster.epoch);
+        let nodes = self.roster.ranks.iter().map(|member| member.node).collect();
+        notify(LIBRARY, Notice::Library(LibraryNotice::Connect { life, epoch, nodes }), cx);
+    }
+
+    /// Begins to collect inventories, once the proxy is launched and connected, and its own checkpoints are durable.
     fn begin_selection<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        if self.stage == (Stage::Starting { is_launched: true, is_synced: true }) {
+        let is_ready = self.stage == (Stage::Starting { is_launched: true, is_synced: true });
+        if is_ready && self.is_connected {
             self.add_inventory(config.me(), self.own_inventory.clone(), self.store.has_unreadable);
             self.enter_stage(config, Stage::Collecting, cx);
             self.request_inventories(cx);
@@ -323,7 +371,7 @@ impl Proxy {
     fn send_inventory<R: Rules>(&self, to: NodeId, needs_answer: bool, cx: &mut Cx<'_, R>) {
         let (epoch, held, misread) =
             (self.roster.epoch, self.own_inventory.clone(), self.store.has_unreadable);
-        send(to, PROXY, Message::Inventory { epoch, held, misread, asks: needs_answer }, cx);
+        self.send(to, Message::Inventory { epoch, held, misread, asks: needs_answer }, cx);
     }
 
     /// Returns the members that have not reported their checkpoints.
@@ -332,7 +380,7 @@ impl Proxy {
     }
 
     fn request_inventories<R: Rules>(&self, cx: &mut Cx<'_, R>) {
-        if self.rank.is_some() {
+        if !self.ranks.is_empty() {
             self.members_without_inventory()
                 .iter()
                 .for_each(|node| self.send_inventory(node, true, cx));
@@ -341,16 +389,17 @@ impl Proxy {
 
     /// Selects the state to return to, once all members have reported their checkpoints, and begins to restore it.
     ///
-    /// All ranks select the same state, because they wait for the same inventories. If this node has its rank's
-    /// checkpoint, the proxy only makes sure that it is on two disks. Otherwise it first fetches the checkpoint from
-    /// another member.
+    /// All ranks select the same state, because they wait for the same inventories. If this node has the checkpoints of its
+    /// ranks, the proxy only makes sure that they are on two disks. Otherwise it first fetches them from other members.
     fn select_state<R: Rules>(
         &mut self,
         config: &Config<R>,
         has_timed_out: bool,
         cx: &mut Cx<'_, R>,
     ) {
-        let Some(rank) = self.rank.filter(|_| self.stage == Stage::Collecting) else { return };
+        if self.ranks.is_empty() || self.stage != Stage::Collecting {
+            return;
+        }
         if !config.rules.may_select(self.members_without_inventory(), has_timed_out) {
             return;
         }
@@ -370,103 +419,18 @@ impl Proxy {
                 self.report.lacks = awaited_nodes;
                 self.enter_stage(config, Stage::MissingParts, cx);
             }
-            Ok(JobState::START) => self.restore(config, RankData::initial(rank), cx),
-            Ok(state) => match self.store.get(rank, state) {
-                Some(StoredCheckpoint { work, .. }) => {
-                    self.replicate(config, state, work, true, cx)
-                }
-                None => {
-                    self.enter_stage(config, Stage::Fetching(state), cx);
-                    self.fetch(rank, state, cx);
-                }
-            },
+            Ok(JobState::START) => {
+                self.enter_stage(config, Stage::Beginning, cx);
+                self.broadcast_weights(cx);
+            }
+            Ok(state) if self.missing_ranks(state).next().is_none() => {
+                self.replicate(config, state, cx);
+            }
+            Ok(state) => {
+                self.enter_stage(config, Stage::Fetching(state), cx);
+                self.fetch(state, cx);
+            }
         }
-    }
-
-    /// Returns a node that has a rank's checkpoint of a state.
-    fn holder(&self, rank: Rank, state: JobState) -> Option<NodeId> {
-        let mut inventories = self.inventories.iter();
-        inventories.find(|(_, inventory)| inventory.contains(&(rank, state))).map(|(node, _)| *node)
-    }
-
-    /// Asks another member for this rank's checkpoint of a state.
-    fn fetch<R: Rules>(&self, rank: Rank, state: JobState, cx: &mut Cx<'_, R>) {
-        if let Some(holder) = self.holder(rank, state) {
-            send(holder, PROXY, Message::Fetch { epoch: self.roster.epoch, rank, state }, cx);
-        }
-    }
-
-    /// Returns the node of the next rank, which keeps the second copy of this rank's checkpoints.
-    fn next_node(&self) -> Option<NodeId> {
-        self.roster.node_of(self.rank?.next(self.roster.ranks.len()))
-    }
-
-    /// Makes this rank's checkpoint of the selected state durable on two nodes.
-    fn replicate<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        state: JobState,
-        work: RankData,
-        is_durable_here: bool,
-        cx: &mut Cx<'_, R>,
-    ) {
-        let has_copy = |node| {
-            self.inventories
-                .get(&node)
-                .zip(self.rank)
-                .is_some_and(|(inventory, rank)| inventory.contains(&(rank, state)))
-        };
-        let is_durable_next =
-            !config.rules.copies_again() || self.next_node().is_some_and(has_copy);
-        self.enter_stage(config, Stage::Replicating(state), cx);
-        self.pending_checkpoints
-            .insert(state, PendingCheckpoint { work, is_durable_here, is_durable_next });
-        self.send_copies(cx);
-        self.update_checkpoint(config, state, |_| (), cx);
-    }
-
-    /// Sends the next rank all checkpoints of which it has no durable copy yet.
-    fn send_copies<R: Rules>(&self, cx: &mut Cx<'_, R>) {
-        let (Some(rank), Some(next)) = (self.rank, self.next_node()) else { return };
-        for PendingCheckpoint { work, .. } in
-            self.pending_checkpoints.values().filter(|checkpoint| !checkpoint.is_durable_next)
-        {
-            let (epoch, work) = (self.roster.epoch, *work);
-            send(next, PROXY, Message::Keep { epoch, rank, work }, cx);
-        }
-    }
-
-    /// Updates a checkpoint of this rank that has become durable on a node.
-    ///
-    /// Once it is durable on two nodes, the program can continue: from the selected state during a recovery, or with a
-    /// contribution that was held back in a running epoch.
-    fn update_checkpoint<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        state: JobState,
-        update: impl FnOnce(&mut PendingCheckpoint),
-        cx: &mut Cx<'_, R>,
-    ) {
-        let Some(checkpoint) = self.pending_checkpoints.get_mut(&state) else { return };
-        update(checkpoint);
-        let PendingCheckpoint { work, is_durable_here, is_durable_next } = *checkpoint;
-        if !config.rules.is_saved(is_durable_here, is_durable_next) {
-            return;
-        }
-        self.pending_checkpoints.remove(&state);
-        self.newest_saved = self.newest_saved.max(state);
-        if self.stage == Stage::Replicating(state) {
-            self.restore(config, work, cx);
-        } else {
-            self.contribute(config, cx);
-        }
-    }
-
-    /// Tells the program to continue from this data.
-    fn restore<R: Rules>(&mut self, config: &Config<R>, work: RankData, cx: &mut Cx<'_, R>) {
-        self.steps = StepProgress::starting_at(work.step, &self.steps);
-        self.enter_stage(config, Stage::Restoring(work), cx);
-        notify(PROGRAM, Notice::Restore { epoch: self.roster.epoch, work }, cx);
     }
 
     /// Repeats unanswered messages, and reports nodes that the proxy has waited for too long.
@@ -477,20 +441,18 @@ impl Proxy {
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
         match self.stage {
+            Stage::Starting { is_launched: true, .. } => return self.connect(cx),
             Stage::Starting { .. } => return notify(MANAGER, Notice::Hello(cx.life()), cx),
             Stage::Collecting => self.request_inventories(cx),
-            Stage::Fetching(state) => {
-                self.rank.into_iter().for_each(|rank| self.fetch(rank, state, cx));
-            }
-            Stage::Restoring(work) => {
-                notify(PROGRAM, Notice::Restore { epoch: self.roster.epoch, work }, cx);
-            }
-            Stage::MissingParts | Stage::Replicating(_) | Stage::Ready => {}
-            Stage::Running => self.resend_contribution(cx),
+            Stage::Beginning => self.broadcast_weights(cx),
+            Stage::Fetching(state) => self.fetch(state, cx),
+            Stage::Restoring => self.restore_program(cx),
+            Stage::MissingParts | Stage::Replicating(_) | Stage::Ready | Stage::Running => {}
         }
-        self.send_copies(cx);
+        self.send_copies(config, cx);
         self.select_state(config, self.accuse_after.is_passed(now), cx);
         self.report_awaited_nodes(config, now);
+        self.repeat_contributions(cx);
         self.report_result(config);
         notify(MANAGER, Notice::Report(self.report), cx);
     }
@@ -499,7 +461,8 @@ impl Proxy {
     fn add_result(&mut self, result: Option<JobResult>) {
         let last_task = self.pending_results.back().or(self.report.digest.as_ref());
         let last_task = last_task.map_or(0, |last| last.task);
-        let is_new = |result: &JobResult| self.rank == Some(Rank(0)) && result.task > last_task;
+        let has_first_rank = self.ranks.contains(&Rank(0));
+        let is_new = |result: &JobResult| has_first_rank && result.task > last_task;
         self.pending_results.extend(result.filter(is_new));
     }
 
@@ -518,35 +481,35 @@ impl Proxy {
     /// Reports the nodes that this rank waits for, if it has waited too long.
     fn report_awaited_nodes<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
         let awaited_nodes = self.awaited_nodes(config);
-        if self.rank.is_some() && self.accuse_after.is_passed(now) && !awaited_nodes.is_empty() {
+        if !self.ranks.is_empty() && self.accuse_after.is_passed(now) && !awaited_nodes.is_empty() {
             self.report.blame = Some(Accusation { progress: self.progress(), on: awaited_nodes });
         }
     }
 
-    /// Returns the nodes that this rank waits for, possibly including its own node.
+    /// Returns the nodes that this node's ranks wait for, possibly including this node.
     fn awaited_nodes<R: Rules>(&self, config: &Config<R>) -> NodeSet {
-        let me = Some(config.me());
-        let node_with_slow_disk = |checkpoint: &PendingCheckpoint| {
-            if checkpoint.is_durable_here { self.next_node() } else { me }
-        };
+        let me: NodeSet = [config.me()].into_iter().collect();
+        let mut checkpoints = self.pending_checkpoints.iter();
+        let node_with_slow_disk = checkpoints.find_map(|((_, rank), checkpoint)| {
+            match (checkpoint.is_durable_here, checkpoint.is_durable_next) {
+                (true, true) => None,
+                (true, false) => config.rules.second_holder(&self.roster, *rank),
+                (false, _) => Some(config.me()),
+            }
+        });
         match self.stage {
             Stage::Starting { .. } | Stage::MissingParts | Stage::Ready => NodeSet::EMPTY,
             Stage::Collecting => self.members_without_inventory(),
+            Stage::Beginning => self.roster.node_of(Rank(0)).into_iter().collect(),
             Stage::Fetching(state) => {
-                self.rank.and_then(|rank| self.holder(rank, state)).into_iter().collect()
+                self.missing_ranks(state).filter_map(|rank| self.holder(rank, state)).collect()
             }
-            Stage::Replicating(state) => {
-                let checkpoint = self.pending_checkpoints.get(&state);
-                checkpoint.and_then(node_with_slow_disk).into_iter().collect()
-            }
-            Stage::Restoring(_) => me.into_iter().collect(),
-            Stage::Running => match self.steps.missing_ranks(self.roster.ranks.len()) {
-                Some(ranks) => ranks.filter_map(|rank| self.roster.node_of(rank)).collect(),
-                // The contribution is held back by a checkpoint, or the program has not computed it yet.
-                None => {
-                    let checkpoint = self.pending_checkpoints.values().next();
-                    checkpoint.and_then(node_with_slow_disk).or(me).into_iter().collect()
-                }
+            Stage::Replicating(_) => node_with_slow_disk.into_iter().collect(),
+            Stage::Restoring => me,
+            Stage::Running => match self.steps.awaited_nodes() {
+                Some(nodes) => nodes,
+                // The contributions are held back by a checkpoint, or the program or the library does not answer.
+                None => node_with_slow_disk.map_or(me, |node| [node].into_iter().collect()),
             },
         }
     }
@@ -557,9 +520,9 @@ impl Proxy {
         match self.stage {
             Stage::Starting { .. } => 1,
             Stage::Collecting | Stage::MissingParts => 2,
-            Stage::Fetching(_) => 3,
+            Stage::Beginning | Stage::Fetching(_) => 3,
             Stage::Replicating(_) => 4,
-            Stage::Restoring(_) => 5,
+            Stage::Restoring => 5,
             Stage::Ready => 6,
             Stage::Running => 7 + self.steps.step,
         }
