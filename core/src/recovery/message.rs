@@ -67,8 +67,8 @@ pub enum Message {
         /// The data of the checkpoint.
         work: RankData,
     },
-    /// The second copy of the receiver's checkpoint is durable on the sender's disk. If the sender keeps the checkpoints
-    /// of several ranks of the receiver, all of them are.
+    /// The second copy of the receiver's checkpoint is durable on the sender's disk. If the sender keeps the
+    /// checkpoints of several ranks of the receiver, all of them are.
     Kept {
         /// The epoch.
         epoch: Epoch,
@@ -172,7 +172,8 @@ pub enum Notice {
 /// answered.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub enum LibraryNotice {
-    /// From the proxy: connect to the other members of this epoch.
+    /// From the proxy: connect to the other members of this epoch. The proxy repeats this in every beat, to learn if
+    /// the library still works.
     Connect {
         /// The life of the library that is meant, once the proxy knows it.
         life: Option<Life>,
@@ -207,8 +208,8 @@ pub enum LibraryNotice {
         /// The weights.
         weights: Option<Weights>,
     },
-    /// From the proxy: add this contribution to those of the other ranks. The proxy also enters the barrier of the state
-    /// `saved`.
+    /// From the proxy: add this contribution to those of the other ranks. The proxy also enters the barrier of the
+    /// state `saved`.
     Reduce {
         /// The epoch.
         epoch: Epoch,
@@ -230,13 +231,13 @@ pub enum LibraryNotice {
         /// The last state whose barrier all ranks have entered.
         saved: JobState,
     },
-    /// Answers `Reduce` as long as contributions of these nodes are missing.
+    /// Answers a repeated `Reduce` for a step that is not complete. The first `Reduce` gets no such answer.
     Awaits {
         /// The epoch.
         epoch: Epoch,
         /// The number of steps completed before this one.
         step: u64,
-        /// The nodes.
+        /// The nodes whose contributions are missing.
         nodes: NodeSet,
     },
 }

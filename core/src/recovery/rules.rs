@@ -76,8 +76,8 @@ pub trait Rules:
 /// The rules of a fault management service.
 #[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait ManagerRules {
-    /// Returns true if a service may form epochs. `leads_role` is true if it leads the role "fault management". Only asked
-    /// if the recovery follows that role.
+    /// Returns true if a service may form epochs. `leads_role` is true if it leads the role "fault management". Only
+    /// asked if the recovery follows that role.
     fn may_direct(&self, leads_role: bool) -> bool {
         leads_role
     }
@@ -134,10 +134,20 @@ pub trait ManagerRules {
         configured
     }
 
-    /// Returns true if a job that has shrunk spreads its ranks again. `is_due` is true if more nodes can work, and the job
-    /// has run undisturbed for long enough.
+    /// Returns true if a job that has shrunk spreads its ranks again. `is_due` is true if more nodes can work, and the
+    /// job has run undisturbed for long enough.
     fn grows(&self, is_due: bool) -> bool {
         is_due
+    }
+
+    /// Returns the load of a node with `rank_count` ranks. A rank without a node goes to the node with the lowest load.
+    fn node_load(&self, rank_count: usize) -> usize {
+        rank_count
+    }
+
+    /// Returns true if a service leaves the epoch when the process of its library ends.
+    fn watches_library(&self) -> bool {
+        true
     }
 
     // Former names. The bodies are here because programs may override them.
@@ -197,7 +207,7 @@ pub trait ProxyRules {
     }
 
     /// Returns true if a checkpoint counts as saved. The arguments are true if it is durable on this
-    /// node and on the node of the next rank.
+    /// node and on the node with the second copy.
     fn is_saved(&self, is_durable_here: bool, is_durable_next: bool) -> bool {
         is_durable_here && is_durable_next
     }
@@ -229,8 +239,8 @@ pub trait ProxyRules {
         roster.second_holder(rank)
     }
 
-    /// Returns true if an all-reduce is complete without the contributions of `missing_count` ranks. `is_repeated` is true
-    /// if the proxy has asked for the result before.
+    /// Returns true if an all-reduce is complete without the contributions of `missing_count` ranks. `is_repeated` is
+    /// true if the proxy has asked for the result before.
     fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
         let _ = is_repeated;
         missing_count == 0
@@ -239,6 +249,12 @@ pub trait ProxyRules {
     /// Returns true if a barrier is passed after `entered_count` of `rank_count` ranks have entered it.
     fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
         entered_count == rank_count
+    }
+
+    /// Returns true if a proxy may connect a library that has just reported its life. `was_connected` is true if the
+    /// proxy has already connected one in this epoch.
+    fn may_connect(&self, was_connected: bool) -> bool {
+        !was_connected
     }
 
     /// Returns true if a rank waits for the broadcast of the weights with which the job begins.

@@ -1,5 +1,5 @@
-//! The checkpoints of an epoch: the proxy fetches those that the node lacks, makes them durable on two nodes and restores
-//! the program. For other nodes it keeps second copies.
+//! The checkpoints of an epoch: the proxy fetches those that the node lacks, makes them durable on two nodes and
+//! restores the program. For other nodes it keeps second copies.
 
 use super::steps::StepProgress;
 use super::store::StoredCheckpoint;
@@ -85,8 +85,8 @@ impl Proxy {
 
     /// Handles progress in saving a state: a checkpoint has become durable on a node.
     ///
-    /// Once the checkpoints of all this node's ranks are durable on two nodes, the program can continue: from the selected
-    /// state during a recovery, or with a contribution that was held back in a running epoch.
+    /// Once the checkpoints of all this node's ranks are durable on two nodes, the program can continue: from the
+    /// selected state during a recovery, or with a contribution that was held back in a running epoch.
     pub(super) fn on_saved<R: Rules>(
         &mut self,
         config: &Config<R>,

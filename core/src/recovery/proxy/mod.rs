@@ -15,9 +15,11 @@
 mod checkpoints;
 mod steps;
 mod store;
+mod watch;
 
 use self::steps::StepProgress;
 use self::store::{Store, StoredCheckpoint};
+use self::watch::LibraryWatch;
 use super::epochs::{Accusation, JobResult};
 use super::job::{JobState, Rank, RankData};
 use super::message::{LibraryNotice, Message, Notice, Report, Ticket, Timer};
@@ -44,6 +46,7 @@ pub(super) struct Proxy {
     library_life: Option<Life>,
     /// True once the library has connected.
     is_connected: bool,
+    library_watch: LibraryWatch,
     store: Store,
     /// The node's checkpoints when the proxy started, limited to states that the job may return to. This list never
     /// changes, so that all ranks select the same state.
@@ -57,6 +60,8 @@ pub(super) struct Proxy {
     pending_checkpoints: LiteMap<(JobState, Rank), PendingCheckpoint>,
     /// The newest state of which the checkpoints of all this node's ranks are durable on two nodes.
     newest_saved: JobState,
+    /// The newest state that this node does not save, because a sync failed for one of its ranks.
+    newest_dropped: JobState,
     /// The data from which the program continues in this epoch, for each of its ranks.
     restored: Vec<RankData>,
     steps: StepProgress,
@@ -125,6 +130,7 @@ impl Proxy {
             ranks: roster.ranks_of(config.me()).collect(),
             library_life: None,
             is_connected: false,
+            library_watch: LibraryWatch::default(),
             own_inventory: store.inventory(|state| config.rules.may_return(state, &roster.stable)),
             store,
             inventories: LiteMap::new(),
@@ -132,6 +138,7 @@ impl Proxy {
             stage: Stage::Starting { is_launched: false, is_synced: false },
             pending_checkpoints: LiteMap::new(),
             newest_saved: JobState::START,
+            newest_dropped: JobState::START,
             restored: Vec::new(),
             steps: StepProgress::default(),
             pending_results: VecDeque::new(),
@@ -202,8 +209,14 @@ impl Proxy {
         cx: &mut Cx<'_, R>,
     ) {
         let current = self.roster.epoch;
+        // A restarted library has no connections, so its answer is no sign of life.
+        let has_restarted = self.is_connected && matches!(notice, LibraryNotice::Hello(_));
+        if !has_restarted && self.library_watch.on_answer() {
+            // The other nodes get time to answer the messages that the library has held up.
+            self.accuse_after = Deadline::after(cx.now(), config.settings().patience);
+        }
         match notice {
-            LibraryNotice::Hello(life) if !self.is_connected => {
+            LibraryNotice::Hello(life) if config.rules.may_connect(self.is_connected) => {
                 self.library_life = Some(life);
                 self.connect(cx);
             }
@@ -267,6 +280,7 @@ impl Proxy {
                 for (rank, state) in self.store.drop_doubtful(config, (rank, state)) {
                     if self.ranks.contains(&rank) {
                         self.pending_checkpoints.retain(|(other, _), _| *other != state);
+                        self.newest_dropped = self.newest_dropped.max(state);
                     }
                 }
                 self.contribute(config, cx);
@@ -389,8 +403,9 @@ impl Proxy {
 
     /// Selects the state to return to, once all members have reported their checkpoints, and begins to restore it.
     ///
-    /// All ranks select the same state, because they wait for the same inventories. If this node has the checkpoints of its
-    /// ranks, the proxy only makes sure that they are on two disks. Otherwise it first fetches them from other members.
+    /// All ranks select the same state, because they wait for the same inventories. If this node has the checkpoints of
+    /// its ranks, the proxy only makes sure that they are on two disks. Otherwise it first fetches them from other
+    /// members.
     fn select_state<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -407,8 +422,8 @@ impl Proxy {
         let select = |unreadable_nodes| {
             config.rules.select_state(ranks.len(), &self.inventories, unreadable_nodes, stable)
         };
-        // After too many failed epochs, unreadable checkpoints count as lost. But if the job still has to wait for a node,
-        // the next epoch tries to read them again.
+        // After too many failed epochs, unreadable checkpoints count as lost. But if the job still has to wait for a
+        // node, the next epoch tries to read them again.
         let selected = if config.rules.gives_up(*failed_epoch_count) {
             select(NodeSet::EMPTY).or_else(|_| select(self.unreadable_nodes))
         } else {
@@ -440,14 +455,21 @@ impl Proxy {
             self.accuse_after = Deadline::after(now, config.settings().patience);
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
+        if let Stage::Starting { is_launched: false, .. } = self.stage {
+            return notify(MANAGER, Notice::Hello(cx.life()), cx);
+        }
+        self.library_watch.on_request(now, config.settings().patience);
+        self.connect(cx);
         match self.stage {
-            Stage::Starting { is_launched: true, .. } => return self.connect(cx),
-            Stage::Starting { .. } => return notify(MANAGER, Notice::Hello(cx.life()), cx),
             Stage::Collecting => self.request_inventories(cx),
             Stage::Beginning => self.broadcast_weights(cx),
             Stage::Fetching(state) => self.fetch(state, cx),
             Stage::Restoring => self.restore_program(cx),
-            Stage::MissingParts | Stage::Replicating(_) | Stage::Ready | Stage::Running => {}
+            Stage::Starting { .. }
+            | Stage::MissingParts
+            | Stage::Replicating(_)
+            | Stage::Ready
+            | Stage::Running => {}
         }
         self.send_copies(config, cx);
         self.select_state(config, self.accuse_after.is_passed(now), cx);
@@ -478,11 +500,15 @@ impl Proxy {
         }
     }
 
-    /// Reports the nodes that this rank waits for, if it has waited too long.
+    /// Reports the nodes that this rank waits for, if it has waited too long. If the library is silent, the fault is on
+    /// this node.
     fn report_awaited_nodes<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
         let awaited_nodes = self.awaited_nodes(config);
-        if !self.ranks.is_empty() && self.accuse_after.is_passed(now) && !awaited_nodes.is_empty() {
-            self.report.blame = Some(Accusation { progress: self.progress(), on: awaited_nodes });
+        let is_late = self.accuse_after.is_passed(now) && !awaited_nodes.is_empty();
+        if !self.ranks.is_empty() && (is_late || self.library_watch.has_failed(now)) {
+            let me = [config.me()].into_iter().collect();
+            let on = if self.library_watch.is_silent() { me } else { awaited_nodes };
+            self.report.blame = Some(Accusation { progress: self.progress(), on });
         }
     }
 

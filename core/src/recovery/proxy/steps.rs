@@ -1,8 +1,8 @@
-//! The steps of a running epoch: the proxy hands the program's contributions to the library, which adds them to those of
-//! the other ranks.
+//! The steps of a running epoch: the proxy hands the program's contributions to the library, which adds them to those
+//! of the other ranks.
 //!
-//! The proxy holds the contributions back if a checkpoint is due and the previous one is not yet durable on two nodes. All
-//! other ranks then wait too. This limits the work that can be lost.
+//! The proxy holds the contributions back if a checkpoint is due and the previous one is not yet durable on two nodes.
+//! All other ranks then wait too. This limits the work that can be lost.
 
 use super::{PendingCheckpoint, Proxy, Stage};
 use crate::recovery::job::{Contribution, JobState, Rank, RankData, Total};
@@ -60,7 +60,8 @@ impl Proxy {
         }
         if let Some(work) = checkpoint {
             let state = config.rules.identify_state(&work);
-            if state > self.newest_saved {
+            // A state is saved with all ranks of this node or not at all.
+            if state > self.newest_saved.max(self.newest_dropped) {
                 self.pending_checkpoints.insert(
                     (state, own.rank),
                     PendingCheckpoint { work, is_durable_here: false, is_durable_next: false },
@@ -103,8 +104,8 @@ impl Proxy {
         }
     }
 
-    /// Passes the total of a step on to the program. `saved` is the newest state that all ranks have saved. The first rank
-    /// reports it as stable.
+    /// Passes the total of a step on to the program. `saved` is the newest state that all ranks have saved. The first
+    /// rank reports it as stable.
     pub(super) fn on_total<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -121,5 +122,73 @@ impl Proxy {
             self.report.stable = self.report.stable.max(Some(saved));
         }
         notify(PROGRAM, Notice::Total { epoch: self.roster.epoch, step, total }, cx);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recovery::{CorrectRules, Recovery, Settings, Ticket};
+    use crate::{
+        Context, DiskImage, DiskSlot, Effect, Host, LocalTime, NodeId, ProcessId, Span, WallTime,
+        Window,
+    };
+    use core::num::NonZeroU32;
+
+    /// A host whose time stands still, and that drops all effects.
+    struct IdleHost;
+
+    impl Host<Recovery<CorrectRules>> for IdleHost {
+        fn now(&mut self) -> LocalTime {
+            LocalTime::default()
+        }
+
+        fn wall(&mut self) -> WallTime {
+            WallTime::default()
+        }
+
+        fn pick(&mut self, _: NonZeroU32) -> u32 {
+            0
+        }
+
+        fn emit(&mut self, _: Effect<Recovery<CorrectRules>>) {}
+    }
+
+    #[test]
+    fn a_sync_that_fails_between_two_ranks_holds_no_step_back() {
+        let beat = Span::millis(10);
+        let settings = Settings {
+            nodes: 3,
+            ranks: 3,
+            keepers: 1,
+            interval: 1,
+            task: 5,
+            work: Window::exactly(beat),
+            saving: Span::ZERO,
+            beat,
+            suspect: beat.times(5),
+            patience: beat.times(5),
+            recovery: beat.times(20),
+        };
+        let config = Config::new(CorrectRules, NodeId(1), settings, None).unwrap();
+        let mut host = IdleHost;
+        let cx = &mut Context::new(ProcessId::main(NodeId(1)), &mut host);
+        let mut proxy = Proxy::start(&config, &DiskImage::default(), cx);
+        (proxy.ranks, proxy.stage) = (Rank::all(2).collect(), Stage::Running);
+        proxy.steps = StepProgress::starting_at(1);
+        let [first, second] =
+            [0, 1].map(|rank| RankData { step: 1, ..RankData::initial(Rank(rank)) });
+
+        proxy.on_step(&config, 1, first.contribution(), Some(first), cx);
+        let state = JobState { step: 1, ..JobState::START };
+        let ticket = Ticket::Checkpoint { rank: Rank(0), state, slot: DiskSlot(0) };
+        proxy.on_disk(&config, ticket, false, cx);
+        proxy.on_step(&config, 1, second.contribution(), Some(second), cx);
+
+        proxy.steps = StepProgress::starting_at(2);
+        for work in [first, second] {
+            proxy.on_step(&config, 2, work.contribution(), None, cx);
+        }
+        assert!(proxy.steps.is_sent, "{:?}", proxy.pending_checkpoints);
     }
 }
