@@ -10,7 +10,7 @@ use core::fmt;
 pub struct Settings {
     /// The number of nodes; they are numbered from 0.
     pub nodes: u8,
-    /// The number of nodes that work at a time. The others are spares.
+    /// The number of ranks of the job. Each has a node of its own, unless the job has shrunk. Other nodes are spares.
     pub ranks: u8,
     /// The number of nodes that keep the replicated log. These are the first nodes.
     pub keepers: u8,
@@ -38,8 +38,8 @@ pub enum LossPolicy {
     /// A spare takes over its rank. Without a spare, the job waits for the node.
     #[default]
     Spares,
-    /// A spare takes over its rank. Without a spare, the remaining nodes share its ranks, as long as there are two of them.
-    /// Once a node returns, it gets ranks again.
+    /// A spare takes over its rank. Without a spare, the remaining nodes share its ranks, as long as there are two of
+    /// them. Once a node returns, it gets ranks again.
     Shrink,
     /// The job waits for the node.
     Wait,
@@ -55,6 +55,8 @@ pub struct Config<R> {
     /// The validated settings.
     settings: Settings,
     loss_policy: LossPolicy,
+    /// True if the communication library is a process of its own.
+    has_library_process: bool,
     /// The configuration of the replicated log, if this node keeps it.
     log: Option<<Log as Machine>::Config>,
     /// The configuration of the service that elects the director, if the recovery follows a role.
@@ -125,7 +127,8 @@ impl<R> Config<R> {
         if patience == Span::ZERO || recovery <= patience {
             return Err(ConfigError::Patience);
         }
-        Ok(Self { rules, me, settings, loss_policy: LossPolicy::default(), log, roles: None })
+        let loss_policy = LossPolicy::default();
+        Ok(Self { rules, me, settings, loss_policy, has_library_process: false, log, roles: None })
     }
 
     /// Lets the service that leads the role "fault management" direct the recovery. Each node that keeps the log must
@@ -141,6 +144,19 @@ impl<R> Config<R> {
     #[must_use]
     pub fn with_loss_policy(self, loss_policy: LossPolicy) -> Self {
         Self { loss_policy, ..self }
+    }
+
+    /// Runs the communication library as a process of its own, [`LIBRARY`](super::LIBRARY), which the deployment must
+    /// then have. By default, the proxy's process contains the library. All processes of all nodes must agree on this.
+    #[must_use]
+    pub fn with_library_process(self) -> Self {
+        Self { has_library_process: true, ..self }
+    }
+
+    /// Returns true if the communication library is a process of its own.
+    #[must_use]
+    pub const fn has_library_process(&self) -> bool {
+        self.has_library_process
     }
 
     /// Returns the policy for lost nodes.

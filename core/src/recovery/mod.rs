@@ -5,15 +5,16 @@
 //! the job consists of the data of all ranks between two steps. A **checkpoint** is the data of one rank in such a
 //! state, saved on disk. A state is **stable** once the checkpoint of each rank is durable on two nodes.
 //!
-//! Each node runs four processes:
+//! Each node runs three or four processes:
 //! - **Fault management service** (`manager`): watches the other nodes. After a fault it notifies them, idles
 //!   its program and ends its communication proxy. The services use a replicated log to agree on the members of
 //!   the next **epoch** ([`Epochs`]). Then they launch new proxies.
-//! - **Communication proxy** (`proxy`): stands between the program and the communication library. At launch it reads the
-//!   members of the epoch and exchanges lists of checkpoints with them. Then it selects the newest state that
-//!   all ranks can return to ([`select_state`]).
+//! - **Communication proxy** (`proxy`): stands between the program and the communication library. At launch it reads
+//!   the members of the epoch and exchanges lists of checkpoints with them. Then it selects the newest state that all
+//!   ranks can return to ([`select_state`]).
 //! - **Communication library** (`library`): has the connections to the other nodes, with broadcast, all-reduce and
-//!   barrier. If it ends, the service launches a new proxy, too.
+//!   barrier. It is a part of the proxy's process (`linked`), or a process of its own
+//!   ([`Config::with_library_process`]). If that process ends, the service launches a new proxy, too.
 //! - **Program** (`program`): computes the job ([`RankData`]), which is the training of a small model.
 //!
 //! If a node stays away, a spare takes over its rank, the job waits, or the remaining nodes share its ranks
@@ -32,15 +33,16 @@
 //!
 //! **Sources.** US 11,966,292, "Fault management in a distributed computer system", describes the processes and
 //! their reaction to a fault. The remaining design follows systems in use: epochs come from the rendezvous of
-//! `torchrun` and the communicators of MPI's ULFM, second copies at the next rank from SCR.
+//! `torchrun` and the communicators of MPI's ULFM, second copies on a neighbouring node from SCR.
 //!
 //! **Assumptions.** The set of nodes is fixed. A completed sync makes earlier writes durable. Messages and
 //! notices may be lost, duplicated, reordered and delayed for any time. Each process may crash or pause alone.
 //! A disk may be unreadable for a while. If the stable state is incomplete because of that, the nodes try
 //! again. After ten epochs that failed for this reason, unreadable checkpoints count as lost.
 //!
-//! The job continues if enough nodes remain: one for each rank, a majority of those that keep the log, and for each rank
-//! a node that saved its checkpoint of the stable state. The other nodes may stay away, or reach only some of the others.
+//! The job continues if enough nodes remain: one for each rank (two in all if the job may shrink), a majority of those
+//! that keep the log, and for each rank a node that saved its checkpoint of the stable state. The other nodes may stay
+//! away, or reach only some of the others.
 //!
 //! **Guarantees.** Safety does not depend on time:
 //! - Only the latest epoch continues. Results never contain work from an abandoned epoch.
@@ -65,6 +67,7 @@ pub mod config;
 mod epochs;
 mod job;
 mod library;
+mod linked;
 mod manager;
 mod message;
 mod program;
@@ -86,6 +89,7 @@ pub use rules::{
 pub use training::{Gradient, Shard, Weights};
 
 use self::library::Library;
+use self::linked::LinkedProxy;
 use self::manager::Manager;
 use self::program::Program;
 use self::proxy::Proxy;
@@ -113,7 +117,7 @@ pub const MANAGER: NodePart = NodePart::MAIN;
 pub const PROXY: NodePart = NodePart(1);
 /// The program.
 pub const PROGRAM: NodePart = NodePart(2);
-/// The communication library.
+/// The communication library, if it is a process of its own ([`Config::with_library_process`]).
 pub const LIBRARY: NodePart = NodePart(3);
 
 /// The volume of the fault management service. The volume before it belongs to the log.
@@ -136,6 +140,7 @@ pub struct Recovery<R> {
 enum Role {
     Manager(Box<Manager>),
     Proxy(Box<Proxy>),
+    LinkedProxy(Box<LinkedProxy>),
     Program(Program),
     Library(Box<Library>),
 }
@@ -158,7 +163,10 @@ impl<R: Rules> Machine for Recovery<R> {
     ) -> Self {
         let role = match cx.me().part {
             MANAGER => Role::Manager(Box::new(Manager::start(config, image, cx))),
-            PROXY => Role::Proxy(Box::new(Proxy::start(config, image, cx))),
+            PROXY if config.has_library_process() => {
+                Role::Proxy(Box::new(Proxy::start(config, image, cx)))
+            }
+            PROXY => Role::LinkedProxy(Box::new(LinkedProxy::start(config, image, cx))),
             LIBRARY => Role::Library(Box::default()),
             _ => Role::Program(Program::default()),
         };
@@ -169,6 +177,7 @@ impl<R: Rules> Machine for Recovery<R> {
         match &mut self.role {
             Role::Manager(manager) => manager.step(config, input, cx),
             Role::Proxy(proxy) => proxy.step(config, input, cx),
+            Role::LinkedProxy(proxy) => proxy.step(config, input, cx),
             Role::Program(program) => program.step(config, input, cx),
             Role::Library(library) => library.step(config, input, cx),
         }
@@ -179,7 +188,7 @@ impl<R: Rules> Layered<Log> for Recovery<R> {
     fn layer(&self) -> Option<&Log> {
         match &self.role {
             Role::Manager(manager) => manager.log.as_ref(),
-            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
@@ -211,7 +220,7 @@ impl<R: Rules> CountsStarts for Recovery<R> {
     fn knows_start(&self) -> bool {
         match &self.role {
             Role::Manager(manager) => manager.starts.known,
-            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => true,
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => true,
         }
     }
 }
@@ -222,6 +231,7 @@ impl<R> fmt::Display for Recovery<R> {
         match &self.role {
             Role::Manager(manager) => manager.fmt(f),
             Role::Proxy(proxy) => proxy.fmt(f),
+            Role::LinkedProxy(proxy) => proxy.fmt(f),
             Role::Program(program) => program.fmt(f),
             Role::Library(library) => library.fmt(f),
         }
@@ -234,17 +244,17 @@ impl<R: Rules> Recovery<R> {
     pub fn table(&self) -> Option<&Epochs> {
         match &self.role {
             Role::Manager(manager) => Some(&manager.table),
-            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
-    /// Returns the term in which this service directs the recovery when its node's clock shows `now`. Returns `None` if it
-    /// does not direct it, or if the recovery follows no role.
+    /// Returns the term in which this service directs the recovery when its node's clock shows `now`. Returns `None` if
+    /// it does not direct it, or if the recovery follows no role.
     #[must_use]
     pub fn term(&self, now: LocalTime) -> Option<u64> {
         match &self.role {
             Role::Manager(manager) => manager.term(now),
-            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => None,
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
         }
     }
 
@@ -254,7 +264,7 @@ impl<R: Rules> Recovery<R> {
     pub fn has_joined(&self, node: NodeId) -> bool {
         match &self.role {
             Role::Manager(manager) => manager.has_joined(node),
-            Role::Proxy(_) | Role::Program(_) | Role::Library(_) => false,
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => false,
         }
     }
 }

@@ -40,15 +40,15 @@ impl From<OnLoss> for LossPolicy {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RecoverySettings {
-    /// The number of nodes that work at a time. The others are spares. By default a quarter of the nodes are spares,
-    /// but at least one.
+    /// The number of ranks of the job. Each has a node of its own, unless the job has shrunk. Other nodes are spares.
+    /// By default a quarter of the nodes are spares, but at least one.
     pub ranks: Option<u8>,
     /// The way in which the job goes on after it has lost a node. It needs at least two nodes in any case.
     pub on_loss: OnLoss,
     /// The number of nodes that keep the replicated log. By default five, or all nodes if there are fewer.
     pub keepers: Option<u8>,
-    /// If true, the services elect the one that directs the recovery: it leads the role "fault management". Otherwise, the
-    /// service on the leader of the log directs it.
+    /// If true, the services elect the one that directs the recovery: it leads the role "fault management". Otherwise,
+    /// the service on the leader of the log directs it.
     pub elects_director: bool,
     /// The settings of the log.
     pub log: PaxosSettings,
@@ -92,7 +92,7 @@ const MAX_FAILED_EPOCHS: u64 = 6;
 const MAX_FAILED_GROWTH: u64 = 4;
 
 impl RecoverySettings {
-    /// Returns the number of nodes that work at a time.
+    /// Returns the number of ranks of the job.
     #[must_use]
     pub fn rank_count(&self, scenario: &Scenario) -> u8 {
         let nodes = scenario.cluster.nodes;
@@ -190,7 +190,8 @@ impl RecoverySettings {
         });
         let config = Config::new(rules, me, settings, log)
             .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])?
-            .with_loss_policy(self.on_loss.into());
+            .with_loss_policy(self.on_loss.into())
+            .with_library_process();
         Ok(match roles {
             Some(roles) => config.with_roles(roles),
             None => config,
@@ -202,16 +203,16 @@ impl RecoverySettings {
         stack::bounds(&self.log, &self.log_scenario(scenario)).leader
     }
 
-    /// Returns the timing of the sessions in which a director is elected. A session lasts twice as long as the election of
-    /// a new leader of the log, because it cannot be renewed meanwhile.
+    /// Returns the timing of the sessions in which a director is elected. A session lasts twice as long as the election
+    /// of a new leader of the log, because it cannot be renewed meanwhile.
     fn director_terms(&self, scenario: &Scenario) -> Terms {
         let session = self.log_election(scenario).times(2);
         let rate = Ppm(self.log.clock_rate_bound_ppm.max(scenario.clocks.rate_ppm).min(500_000));
         Terms { session, rate, beat: session.mul_div_floor(1, 20).max(Span::nanos(1)) }
     }
 
-    /// Returns the longest time until there is a director, once there is a leader of the log: the old session expires, and
-    /// the requests for a session and for the role take up to twelve attempts each.
+    /// Returns the longest time until there is a director, once there is a leader of the log: the old session expires,
+    /// and the requests for a session and for the role take up to twelve attempts each.
     fn director_bound(&self, scenario: &Scenario) -> Span {
         if !self.elects_director {
             return Span::ZERO;
@@ -247,8 +248,8 @@ impl RecoverySettings {
             + beat.times(6)
     }
 
-    /// Returns the longest first pause before a shrunk job grows, and the longest time to find a director that forms the
-    /// next epoch.
+    /// Returns the longest first pause before a shrunk job grows, and the longest time to find a director that forms
+    /// the next epoch.
     pub(super) fn growth_times(&self, scenario: &Scenario) -> (Span, Span) {
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
         let pause = clock_error.longest_real_time(self.core_settings(scenario).recovery);
@@ -284,8 +285,8 @@ impl RecoverySettings {
     }
 }
 
-/// Chooses the settings of a seed at random. The times without heartbeats, the patience and the recovery time follow from
-/// the heartbeat, the steps, the network and the disks, so they vary with them.
+/// Chooses the settings of a seed at random. The times without heartbeats, the patience and the recovery time follow
+/// from the heartbeat, the steps, the network and the disks, so they vary with them.
 pub(super) fn vary(variation: &mut RandomSettings) {
     let nodes = variation.nodes(&[3, 4, 5, 7]);
     variation.clock_rate(&[1_000, 20_000, 100_000]);

@@ -7,3 +7,4 @@ mod checkpoint_interval;
 mod model;
 mod runs;
 mod select;
+mod three_processes;

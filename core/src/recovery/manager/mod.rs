@@ -1,29 +1,30 @@
 //! The fault management service of a node.
 //!
 //! The service watches the heartbeats of the other services. If a node with a rank becomes silent, or this
-//! node's own proxy, library or program fails, the service leaves the epoch: it idles the program and ends the others. It
-//! accuses the node in the log, and informs all other services. These also leave the epoch, and repeat the accusation
-//! in case the first service crashes.
+//! node's own proxy, library or program fails, the service leaves the epoch: it idles the program and ends the others.
+//! It accuses the node in the log, and informs all other services. These also leave the epoch, and repeat the
+//! accusation in case the first service crashes.
 //!
-//! The service that directs the recovery then forms the next epoch (`coordinator`). The service of each member ends the old
-//! proxy, writes the roster to disk, and launches a new proxy.
+//! The service that directs the recovery then forms the next epoch (`coordinator`). The service of each member ends the
+//! old proxy, writes the roster to disk, and launches a new proxy.
 //!
 //! After a restart, the service knows no epoch. It ends any remaining proxy as soon as it learns of the current
 //! epoch. If the disk lost the number of the node's start, the service halts: it could mistake itself for an
 //! earlier life with a rank. It can be started again once the disk is readable.
 //!
-//! The service repeats its requests to the log until they take effect.
+//! The service repeats its requests to the log until they take effect (`requests`).
 
 mod assignment;
 mod conflicts;
 mod coordinator;
 mod director;
 mod growth;
+mod requests;
 
 use self::coordinator::Coordinator;
 use self::director::Director;
 pub(super) use self::director::outer_volume;
-use super::epochs::{Accusation, Command, Epoch, Epochs, JobResult, NodeLife};
+use super::epochs::{Accusation, Command, Epoch, Epochs, NodeLife};
 use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket};
 use super::rules::Rules;
 use super::{
@@ -38,7 +39,6 @@ use crate::{
     NodeId, NodeMap, NodePart, NodeSet,
 };
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 use core::fmt;
 
 /// The service of one node.
@@ -72,8 +72,8 @@ pub(super) struct Manager {
     report: Report,
     /// The accusation because of which this node left the epoch, with the accusing node.
     accusation: Option<(NodeId, Accusation)>,
-    /// The number of consecutive requests to the log after which something was still missing. They choose different ways to
-    /// its leader.
+    /// The number of consecutive requests to the log after which something was still missing. They choose different
+    /// ways to its leader.
     failed_request_count: u8,
     /// The number of changes to the table at the last regular check, and the number of checks since then at which this
     /// director waited for the next one.
@@ -239,7 +239,7 @@ impl Manager {
                 if let Command::Accuse { epoch, by, blame: accusation } = command
                     && epoch == self.epoch
                 {
-                    self.leave_epoch(cx);
+                    self.leave_epoch(config, cx);
                     // The accusing node may crash before the log has its accusation.
                     self.accusation.get_or_insert((by, accusation));
                 }
@@ -272,8 +272,8 @@ impl Manager {
         } else if self.leader == Some(from) {
             self.leader = None;
         }
-        // A node with a log sends the table even if it does not lead the log, because the leader and that node may not hear
-        // each other. As long as they do not, nodes without a log send the table, too.
+        // A node with a log sends the table even if it does not lead the log, because the leader and that node may not
+        // hear each other. As long as they do not, nodes without a log send the table, too.
         let reaches_leader = self.leader.is_some_and(|leader| {
             self.peers[leader].hears.contains(from) && heartbeat.hears.contains(leader)
         });
@@ -313,9 +313,9 @@ impl Manager {
 
     /// Handles the end of another process of this node.
     ///
-    /// If the service was ending the old proxy and the old library, it can now launch new ones. It writes the roster first,
-    /// because the proxy reads it from disk. The end of a process of the current epoch is a failure. The program of a node
-    /// without a rank is idle, so its end does not matter.
+    /// If the service was ending the old proxy and the old library, it can now launch new ones. It writes the roster
+    /// first, because the proxy reads it from disk. The end of a process of the current epoch is a failure. The program
+    /// of a node without a rank is idle, so its end does not matter.
     fn on_exit<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -342,7 +342,7 @@ impl Manager {
                 let has_rank = self.table.roster.rank_of(config.me()).is_some();
                 let has_failed = match part {
                     PROXY => proxy_life == Some(life),
-                    LIBRARY => is_new,
+                    LIBRARY => is_new && config.rules.watches_library(),
                     _ => has_rank && is_new,
                 };
                 if has_failed {
@@ -368,7 +368,9 @@ impl Manager {
             }
             Ticket::Roster(epoch) if epoch == self.epoch && self.stage == Stage::WritingRoster => {
                 self.stage = Stage::Launched(None);
-                cx.spawn(LIBRARY);
+                if config.has_library_process() {
+                    cx.spawn(LIBRARY);
+                }
                 cx.spawn(PROXY);
                 if self.table.roster.rank_of(config.me()).is_some() {
                     cx.spawn(PROGRAM);
@@ -433,7 +435,7 @@ impl Manager {
     /// Handles a failure of this node's own processes. A running epoch does not need its spares.
     fn on_own_failure<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         if self.table.runs && self.table.roster.rank_of(config.me()).is_none() {
-            self.leave_epoch(cx);
+            self.leave_epoch(config, cx);
         } else {
             self.accuse(config, Accusation::default(), cx);
         }
@@ -441,7 +443,7 @@ impl Manager {
 
     /// Leaves the epoch and tells the other nodes the reason.
     fn accuse<R: Rules>(&mut self, config: &Config<R>, accusation: Accusation, cx: &mut Cx<'_, R>) {
-        self.leave_epoch(cx);
+        self.leave_epoch(config, cx);
         if self.accusation.is_some() {
             return;
         }
@@ -455,12 +457,11 @@ impl Manager {
     }
 
     /// Idles the program and ends the proxy and its library, if this node is a member of the current epoch.
-    fn leave_epoch<R: Rules>(&mut self, cx: &mut Cx<'_, R>) {
+    fn leave_epoch<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         if self.stage != Stage::NotMember {
             self.stage = Stage::NotMember;
             notify(PROGRAM, Notice::Idle(self.epoch), cx);
-            cx.kill(PROXY);
-            cx.kill(LIBRARY);
+            end_communication(config, cx);
         }
     }
 
@@ -482,7 +483,7 @@ impl Manager {
                 self.report = report;
             }
         } else if !self.table.blames.is_empty() {
-            self.leave_epoch(cx);
+            self.leave_epoch(config, cx);
         }
         self.announce_run(config, cx);
     }
@@ -493,9 +494,8 @@ impl Manager {
         self.epoch = self.table.current();
         (self.report, self.accusation, self.failed_request_count) = (Report::default(), None, 0);
         notify(PROGRAM, Notice::Idle(previous), cx);
-        cx.kill(PROXY);
-        cx.kill(LIBRARY);
-        let ending = Stage::Ending { proxy: true, library: true };
+        end_communication(config, cx);
+        let ending = Stage::Ending { proxy: true, library: config.has_library_process() };
         let own_life = self.own_life(config);
         let is_member = self.table.roster.members().any(|member| member == own_life);
         self.stage = if is_member { ending } else { Stage::NotMember };
@@ -508,85 +508,12 @@ impl Manager {
             notify(PROXY, Notice::Run { epoch: self.epoch, needed_from }, cx);
         }
     }
+}
 
-    /// Returns the commands from this node that the log has not applied yet.
-    ///
-    /// The service keeps no queue of commands. It compares the table with the proxy's report and its own accusation,
-    /// and requests each difference until the table has changed. So a request may be lost or repeated.
-    fn missing_commands<R: Rules>(&self, config: &Config<R>) -> Vec<Command> {
-        let (table, epoch, own_life) = (&self.table, self.epoch, self.own_life(config));
-        let Report { ready, stable, digest, lacks: awaited_nodes, .. } = self.report;
-        // Until the log has the stable state, the job may still return to an earlier one.
-        let may_publish = |result: &JobResult| {
-            let last_step = result.task * config.settings().task;
-            config.rules.may_publish(last_step, table.stable.state.step)
-        };
-        let digest = digest.filter(may_publish);
-        let latest_life = table.latest_life(own_life.node);
-        let must_join =
-            self.starts.durable && latest_life.is_none_or(|latest| latest.start < own_life.start);
-        let ready = ready.into_iter().flat_map(|state| {
-            let ranks = table.roster.ranks_of(own_life.node);
-            let missing = ranks.filter(move |rank| table.ready.get(rank) != Some(&state));
-            missing.map(move |rank| Command::Ready { epoch, rank, state })
-        });
-        let stable = stable.filter(|state| table.runs && state.step > table.stable.state.step);
-        let digest = digest.filter(|digest| table.runs && digest.task > table.digest.task);
-        let accusation = self.accusation.filter(|(by, _)| !table.blames.contains_key(by));
-        let awaited_nodes = Some(awaited_nodes).filter(|nodes| !nodes.is_subset(table.lacks));
-        let commands = [
-            must_join.then_some(Command::Join(own_life)),
-            accusation.map(|(by, accusation)| Command::Accuse { epoch, by, blame: accusation }),
-            awaited_nodes.map(|nodes| Command::Lack { epoch, nodes }),
-            stable.map(|state| Command::Stable { epoch, state }),
-            digest.map(|digest| Command::Done { epoch, digest }),
-        ];
-        commands.into_iter().flatten().chain(ready).collect()
-    }
-
-    /// Returns the node that is to pass on a request to the log's leader, or the leader itself. A leader that this node
-    /// hears may still not receive its messages, so every second request goes through another node.
-    fn next_recipient<R: Rules>(&self, config: &Config<R>, failed_request_count: u8) -> NodeId {
-        let other_node = NodeId(failed_request_count / 2 % config.settings().nodes);
-        let leader = self.leader.filter(|_| failed_request_count.is_multiple_of(2));
-        leader.unwrap_or(other_node)
-    }
-
-    /// Asks the log's leader to add the missing commands.
-    fn request_missing_commands<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        let commands = self.missing_commands(config);
-        if commands.is_empty() {
-            self.failed_request_count = 0;
-            return;
-        }
-        let to = self.next_recipient(config, self.failed_request_count);
-        self.failed_request_count = self.failed_request_count.wrapping_add(1);
-        for command in commands {
-            self.submit(config, command, to, cx);
-        }
-    }
-
-    /// Proposes a command if this node leads the log. Otherwise sends it to `to`.
-    fn submit<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        command: Command,
-        to: NodeId,
-        cx: &mut Cx<'_, R>,
-    ) {
-        if self.leads_log() {
-            self.propose(config, command, cx);
-        } else if to != config.me() {
-            send(to, MANAGER, Message::Order { command, passed_on: false }, cx);
-        }
-    }
-
-    /// Proposes a command to this node's copy of the log. The command may be lost; the requesting node repeats it.
-    fn propose<R: Rules>(&mut self, config: &Config<R>, command: Command, cx: &mut Cx<'_, R>) {
-        if let (Some(log), Some(config)) = (&mut self.log, config.log())
-            && cx.layer(|cx| log.propose(config, command, cx)).is_err()
-        {
-            cx.probe("recovery/log-is-busy");
-        }
+/// Ends the proxy and its library.
+fn end_communication<R: Rules>(config: &Config<R>, cx: &mut Cx<'_, R>) {
+    cx.kill(PROXY);
+    if config.has_library_process() {
+        cx.kill(LIBRARY);
     }
 }

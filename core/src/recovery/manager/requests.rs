@@ -1,0 +1,106 @@
+//! The requests of a service to the log. The service repeats them until they take effect.
+
+use super::Manager;
+use crate::NodeId;
+use crate::consensus::Consensus;
+use crate::recovery::epochs::{Command, JobResult};
+use crate::recovery::message::{Message, Report};
+use crate::recovery::rules::Rules;
+use crate::recovery::{Config, Cx, MANAGER, send};
+use alloc::vec::Vec;
+
+impl Manager {
+    /// Returns the commands from this node that the log has not applied yet.
+    ///
+    /// The service keeps no queue of commands. It compares the table with the proxy's report and its own accusation,
+    /// and requests each difference until the table has changed. So a request may be lost or repeated.
+    pub(super) fn missing_commands<R: Rules>(&self, config: &Config<R>) -> Vec<Command> {
+        let (table, epoch, own_life) = (&self.table, self.epoch, self.own_life(config));
+        let Report { ready, stable, digest, lacks: awaited_nodes, .. } = self.report;
+        // Until the log has the stable state, the job may still return to an earlier one.
+        let may_publish = |result: &JobResult| {
+            let last_step = result.task * config.settings().task;
+            config.rules.may_publish(last_step, table.stable.state.step)
+        };
+        let digest = digest.filter(may_publish);
+        let latest_life = table.latest_life(own_life.node);
+        let must_join =
+            self.starts.durable && latest_life.is_none_or(|latest| latest.start < own_life.start);
+        let ready = ready.into_iter().flat_map(|state| {
+            let ranks = table.roster.ranks_of(own_life.node);
+            let missing = ranks.filter(move |rank| table.ready.get(rank) != Some(&state));
+            missing.map(move |rank| Command::Ready { epoch, rank, state })
+        });
+        let stable = stable.filter(|state| table.runs && state.step > table.stable.state.step);
+        let digest = digest.filter(|digest| table.runs && digest.task > table.digest.task);
+        let accusation = self.accusation.filter(|(by, _)| !table.blames.contains_key(by));
+        let awaited_nodes = Some(awaited_nodes).filter(|nodes| !nodes.is_subset(table.lacks));
+        let commands = [
+            must_join.then_some(Command::Join(own_life)),
+            accusation.map(|(by, accusation)| Command::Accuse { epoch, by, blame: accusation }),
+            awaited_nodes.map(|nodes| Command::Lack { epoch, nodes }),
+            stable.map(|state| Command::Stable { epoch, state }),
+            digest.map(|digest| Command::Done { epoch, digest }),
+        ];
+        commands.into_iter().flatten().chain(ready).collect()
+    }
+
+    /// Returns the node that is to pass on a request to the log's leader, or the leader itself. A leader that this node
+    /// hears may still not receive its messages, so every second request goes through another node.
+    pub(super) fn next_recipient<R: Rules>(
+        &self,
+        config: &Config<R>,
+        failed_request_count: u8,
+    ) -> NodeId {
+        let other_node = NodeId(failed_request_count / 2 % config.settings().nodes);
+        let leader = self.leader.filter(|_| failed_request_count.is_multiple_of(2));
+        leader.unwrap_or(other_node)
+    }
+
+    /// Asks the log's leader to add the missing commands.
+    pub(super) fn request_missing_commands<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let commands = self.missing_commands(config);
+        if commands.is_empty() {
+            self.failed_request_count = 0;
+            return;
+        }
+        let to = self.next_recipient(config, self.failed_request_count);
+        self.failed_request_count = self.failed_request_count.wrapping_add(1);
+        for command in commands {
+            self.submit(config, command, to, cx);
+        }
+    }
+
+    /// Proposes a command if this node leads the log. Otherwise sends it to `to`.
+    pub(super) fn submit<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        command: Command,
+        to: NodeId,
+        cx: &mut Cx<'_, R>,
+    ) {
+        if self.leads_log() {
+            self.propose(config, command, cx);
+        } else if to != config.me() {
+            send(to, MANAGER, Message::Order { command, passed_on: false }, cx);
+        }
+    }
+
+    /// Proposes a command to this node's copy of the log. The command may be lost; the requesting node repeats it.
+    pub(super) fn propose<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        command: Command,
+        cx: &mut Cx<'_, R>,
+    ) {
+        if let (Some(log), Some(config)) = (&mut self.log, config.log())
+            && cx.layer(|cx| log.propose(config, command, cx)).is_err()
+        {
+            cx.probe("recovery/log-is-busy");
+        }
+    }
+}
