@@ -21,26 +21,22 @@ impl Shares {
     }
 }
 
-/// Returns the highest number of ranks on a node if they are spread evenly over this number of nodes.
-pub(super) fn highest_share(rank_count: usize, node_count: usize) -> usize {
-    rank_count.div_ceil(node_count.max(1))
-}
-
 impl Selection<'_> {
     /// Returns the lowest number of nodes that can go on with the job. Each checkpoint needs two.
     pub(super) fn fewest_nodes(&self) -> usize {
         if self.loss_policy == LossPolicy::Shrink { 2 } else { self.rank_count }
     }
 
-    /// Assigns all ranks to the `available` nodes, and returns the nodes by rank and the spares. Returns `None` if the job
-    /// must wait.
+    /// Assigns all ranks to the `available` nodes, and returns the nodes by rank and the spares. Returns `None` if the
+    /// job must wait.
     ///
     /// Nodes keep their ranks, because their own checkpoints are of that rank. The other ranks go to the nodes with the
-    /// fewest ranks. Of these, nodes that had a rank in the last epoch that ran come first, because one of them must have a
-    /// rank again, and then the least suspected nodes.
+    /// lowest `load`, which follows from their number of ranks. Of these, nodes that had a rank in the last epoch that
+    /// ran come first, because one of them must have a rank again, and then the least suspected nodes.
     pub(super) fn assign_ranks(
         &self,
         available: NodeSet,
+        load: impl Fn(usize) -> usize,
     ) -> Option<(Vec<NodeLife>, Vec<NodeLife>)> {
         let Self { table, rank_count, loss_policy, overlap, suspicions, .. } = *self;
         let node_count = available.len() as usize;
@@ -68,7 +64,7 @@ impl Selection<'_> {
             if nodes_by_rank[index].is_none() {
                 nodes_by_rank[index] = available.iter().min_by_key(|node| {
                     let own_count = count(&nodes_by_rank, *node);
-                    (own_count, !required.contains(*node), suspicions[*node], *node)
+                    (load(own_count), !required.contains(*node), suspicions[*node], *node)
                 });
             }
         }

@@ -59,9 +59,9 @@ impl Selection<'_> {
     /// Returns the available nodes without one node of each conflict, as long as enough nodes remain.
     ///
     /// Of two nodes in conflict, the one with more conflicts is left out, or else the more suspected one. But this may
-    /// leave nodes that cannot do without each other. Example: node 0 is healthy, and has conflicts with nodes 1, 4 and 6.
-    /// Without node 0, node 1 has the only copy of a checkpoint. So the search then goes back, and leaves out nodes 1, 4
-    /// and 6 instead.
+    /// leave nodes that cannot do without each other. Example: node 0 is healthy, and has conflicts with nodes 1, 4 and
+    /// 6. Without node 0, node 1 has the only copy of a checkpoint. So the search then goes back, and leaves out nodes
+    /// 1, 4 and 6 instead.
     pub(super) fn without_conflicts(&self, available: NodeSet) -> NodeSet {
         let mut choices = MAX_CHOICES;
         self.find_without_conflicts(available, &mut choices).unwrap_or_else(|| {
@@ -126,9 +126,9 @@ impl Selection<'_> {
         in_conflict
     }
 
-    /// Returns true if the others can go on without this node. They cannot if none of them may have a missing checkpoint,
-    /// has saved the same checkpoint of the newest stable state, or had a rank in the last epoch that ran. They also cannot if
-    /// the job waits for each node with a rank.
+    /// Returns true if the others can go on without this node. They cannot if none of them may have a missing
+    /// checkpoint, has saved the same checkpoint of the newest stable state, or had a rank in the last epoch that ran.
+    /// They also cannot if the job waits for each node with a rank.
     fn is_dispensable(&self, node: NodeId, nodes: NodeSet) -> bool {
         let others = nodes.difference([node].into_iter().collect());
         let is_last_of =

@@ -1,5 +1,5 @@
-//! The coordinator: forms new epochs. It is the service that directs the recovery (`director`): the one on the node that
-//! leads the log, or the one that leads a role.
+//! The coordinator: forms new epochs. It is the service that directs the recovery (`director`): the one on the node
+//! that leads the log, or the one that leads a role.
 //!
 //! Safety does not depend on there being only one coordinator: if two services act as one, the log accepts only one of
 //! their epochs. The coordinator waits briefly after the first sign of a fault, so that several faults at once lead to
@@ -31,14 +31,15 @@ pub(super) struct Coordinator {
     has_updated_suspicions: bool,
     /// The recent conflicts and crashes of each node.
     suspicions: NodeMap<Suspicion>,
-    /// The conflicts of this epoch, and of earlier ones that failed, for nodes that have not worked together since. Each
-    /// has the last epoch in which it was seen.
-    conflicts: Vec<((NodeId, NodeId), Epoch)>,
+    /// The conflicts of this epoch, and of earlier ones that failed, for nodes that have not worked together since.
+    /// Each has the last epoch in which it was seen. A conflict ends when one of its nodes restarts.
+    conflicts: Vec<((NodeLife, NodeLife), Epoch)>,
     growth: Growth,
 }
 
-/// The number of epochs for which a conflict is remembered, for each node. An epoch reveals few conflicts. If some nodes
-/// can reach only some of the others, almost all of these conflicts must be known to find the nodes that can work together.
+/// The number of epochs for which a conflict is remembered, for each node. An epoch reveals few conflicts. If some
+/// nodes can reach only some of the others, almost all of these conflicts must be known to find the nodes that can work
+/// together.
 const REMEMBERED_EPOCHS: u64 = 3;
 
 impl Coordinator {
@@ -54,6 +55,11 @@ impl Coordinator {
             conflicts: Vec::new(),
             growth: Growth::default(),
         }
+    }
+
+    fn on_epoch(&mut self, epoch: Epoch, must_run_by: Deadline) {
+        (self.epoch, self.must_run_by, self.request_count) = (Some(epoch), must_run_by, 0);
+        (self.next_epoch_at, self.has_updated_suspicions) = (None, false);
     }
 
     /// Adds the conflicts of this epoch to the earlier ones, and counts them only once.
@@ -74,15 +80,20 @@ impl Coordinator {
             let members = table.roster.nodes();
             let oldest = table.current().0.saturating_sub(REMEMBERED_EPOCHS * node_count);
             self.conflicts.retain(|((one, other), epoch)| {
-                let have_met = members.contains(*one) && members.contains(*other);
+                let have_met = members.contains(one.node) && members.contains(other.node);
                 remembers && !table.runs && !have_met && epoch.0 >= oldest
             });
             add_points(&mut self.suspicions, conflicts);
         }
-        for conflict in conflicts {
-            match self.conflicts.iter_mut().find(|(known, _)| known == conflict) {
+        let is_alive = |life: &NodeLife| table.latest_life(life.node) == Some(*life);
+        self.conflicts.retain(|((one, other), _)| is_alive(one) && is_alive(other));
+        let lives = |(one, other): &(NodeId, NodeId)| {
+            table.latest_life(*one).zip(table.latest_life(*other))
+        };
+        for conflict in conflicts.iter().filter_map(lives) {
+            match self.conflicts.iter_mut().find(|(known, _)| *known == conflict) {
                 Some((_, epoch)) => *epoch = table.current(),
-                None => self.conflicts.push((*conflict, table.current())),
+                None => self.conflicts.push((conflict, table.current())),
             }
         }
     }
@@ -103,16 +114,13 @@ impl Manager {
         cx: &mut Cx<'_, R>,
     ) {
         if !self.directs(config, now) {
-            self.coordinator.epoch = None;
+            (self.coordinator.epoch, self.coordinator.growth) = (None, Growth::default());
             return;
         }
         let settings = config.settings();
         if self.coordinator.epoch != Some(self.table.current()) {
-            self.coordinator.epoch = Some(self.table.current());
-            self.coordinator.must_run_by = Deadline::after(now, settings.recovery);
-            self.coordinator.request_count = 0;
-            (self.coordinator.next_epoch_at, self.coordinator.has_updated_suspicions) =
-                (None, false);
+            self.coordinator
+                .on_epoch(self.table.current(), Deadline::after(now, settings.recovery));
         }
         let available = self.available_nodes(config, now);
         let has_timed_out = self.coordinator.must_run_by.is_passed(now);
@@ -139,7 +147,7 @@ impl Manager {
         let (rank_count, overlap) =
             (usize::from(settings.ranks), required_overlap(config, loss_policy));
         let conflicts = self.coordinator.conflicts.iter();
-        let conflicts: Vec<_> = conflicts.map(|(conflict, _)| *conflict).collect();
+        let conflicts: Vec<_> = conflicts.map(|((one, other), _)| (one.node, other.node)).collect();
         let selection = Selection {
             table: &self.table,
             rank_count,
@@ -149,15 +157,16 @@ impl Manager {
             suspicions: &self.coordinator.suspicions,
         };
         let available = selection.without_conflicts(available);
-        let form = selection.assign_ranks(available).map(|(ranks, spares)| {
+        let load = |rank_count| config.rules.node_load(rank_count);
+        let form = selection.assign_ranks(available, load).map(|(ranks, spares)| {
             let after = self.table.current();
             Command::Form { after, ranks, spares, link: overlap }
         });
         self.request_epoch(config, form, now, cx);
     }
 
-    /// Asks the log to form an epoch. `form` is `None` if the job must wait for nodes. Another director may hear more of
-    /// them, so this counts as an attempt, too.
+    /// Asks the log to form an epoch. `form` is `None` if the job must wait for nodes. Another director may hear more
+    /// of them, so this counts as an attempt, too.
     fn request_epoch<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -229,6 +238,9 @@ fn needs_new_epoch(table: &Epochs, available: NodeSet, has_timed_out: bool) -> b
 /// Only accusations by the members with the least progress count. Example: node 1 waits for node 0 in step 10, so node
 /// 2 soon waits for node 1 in step 11. Node 2's accusation must not count, because node 1 is not at fault.
 ///
+/// If a node has restarted since the epoch was formed, its crash explains its conflicts. They count as one failure of
+/// its own, and not against the other nodes.
+///
 /// If the epoch did not run in time and no member accused another, the ranks that are not ready are at fault. If
 /// checkpoints are missing, no rank is.
 fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
@@ -247,7 +259,14 @@ fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
         let itself = if accused.is_empty() { Some(*accuser) } else { None };
         accused.iter().chain(itself).map(|node| (*accuser, node))
     });
-    conflicts.collect()
+    let restarted =
+        table.roster.members().filter(|member| table.latest_life(member.node) != Some(*member));
+    let restarted: NodeSet = restarted.map(|member| member.node).collect();
+    let (explained, mut conflicts): (Vec<_>, Vec<_>) =
+        conflicts.partition(|(one, other)| restarted.contains(*one) || restarted.contains(*other));
+    let involved: NodeSet = explained.into_iter().flat_map(|(one, other)| [one, other]).collect();
+    conflicts.extend(involved.intersection(restarted).iter().map(|node| (node, node)));
+    conflicts
 }
 
 #[cfg(test)]
@@ -298,7 +317,7 @@ mod tests {
             suspicions,
         };
         let available = selection.without_conflicts(available);
-        let (ranks, _) = selection.assign_ranks(available)?;
+        let (ranks, _) = selection.assign_ranks(available, |rank_count| rank_count)?;
         Some(ranks.iter().map(|member| member.node.0).collect())
     }
 
@@ -345,6 +364,19 @@ mod tests {
             nodes_of_next_epoch(&table, &[0, 1, 2, 3, 4], &mut suspicions),
             Some(vec![3, 1, 2])
         );
+    }
+
+    #[test]
+    fn a_restart_ends_the_conflicts_of_a_node() {
+        let (mut table, mut coordinator) = (running_table(), Coordinator::new(5));
+        accuse(&mut table, 0, 0, &[1]);
+        accuse(&mut table, 2, 0, &[1]);
+        coordinator.update_suspicions(&table, &find_conflicts(&table), true);
+        assert_eq!(coordinator.conflicts.len(), 2);
+        let restarted = NodeLife { node: NodeId(1), start: StartNumber(2) };
+        table.apply(&Command::Join(restarted));
+        coordinator.update_suspicions(&table, &find_conflicts(&table), true);
+        assert_eq!(coordinator.conflicts, [((restarted, restarted), Epoch(1))]);
     }
 
     #[test]

@@ -95,8 +95,8 @@ impl Director {
     }
 }
 
-/// The number of beats without a change of the table after which a waiting director gives up its role. The log may have no
-/// leader for some of them.
+/// The number of beats without a change of the table after which a waiting director gives up its role. The log may have
+/// no leader for some of them.
 const MAX_STUCK_BEATS: u8 = 50;
 
 impl Manager {
@@ -114,9 +114,10 @@ impl Manager {
         }
     }
 
-    /// Gives up the role of the director if the table does not change although it must: this service waits for the effect
-    /// of a request, or others know a newer table. Example: the director receives no message from the log's leader, and so
-    /// does not learn of the accusations. But its session is renewed, because other nodes pass on its requests.
+    /// Gives up the role of the director if the table does not change although it must: this service waits for the
+    /// effect of a request, or others know a newer table. Example: the director receives no message from the log's
+    /// leader, and so does not learn of the accusations. But its session is renewed, because other nodes pass on its
+    /// requests.
     pub(super) fn step_aside_if_stuck<R: Rules>(
         &mut self,
         config: &Config<R>,

@@ -1,24 +1,29 @@
 //! Decides when a job that goes on with fewer nodes gets back to more of them.
 //!
-//! A new epoch costs the work since the last stable state. So the job first works for a while. If a node turns out to be
-//! unusable, the pause before the next attempt doubles.
+//! A new epoch costs the work since the last stable state. So the job first works for a while. If a node turns out to
+//! be unusable, the pause before the next attempt doubles.
 
-use super::assignment::highest_share;
 use crate::recovery::Settings;
 use crate::recovery::epochs::{Epoch, Epochs};
+use crate::recovery::roster::Roster;
 use crate::{Deadline, LocalTime, NodeSet, Span};
 
-/// The attempts to get back to more nodes.
+/// The attempts to get back to more nodes. An attempt is an epoch with more working nodes than the one before, whose
+/// pause was over. It has failed if it ends before a state of its own is stable.
 #[derive(Debug, Default)]
 pub(super) struct Growth {
     /// The epoch that these fields describe.
     epoch: Epoch,
-    /// The time until which this epoch works undisturbed.
-    pause_end: Deadline,
-    /// The number of attempts in a row after which no state became stable.
+    working_count: usize,
+    /// True if this epoch has more working nodes than the one before, which ran.
+    has_grown: bool,
+    is_attempt: bool,
+    /// True if this director has wanted to replace this epoch by one with more nodes.
+    was_due: bool,
+    /// The time until which this epoch works undisturbed, once it runs.
+    pause_end: Option<Deadline>,
+    /// The number of failed attempts since an epoch that has grown, or has a node for each rank, made a state stable.
     failure_count: u32,
-    /// The epoch that the last attempt forms.
-    attempt: Epoch,
 }
 
 /// The highest number of times that the pause doubles.
@@ -33,27 +38,42 @@ impl Growth {
         available: NodeSet,
         now: LocalTime,
     ) -> bool {
-        let current = table.current();
+        if self.epoch != table.current() {
+            self.on_epoch(&table.roster);
+        }
         if !table.runs {
             return false;
         }
-        if self.epoch != current {
-            self.epoch = current;
-            self.pause_end = Deadline::after(now, self.pause(settings));
-        }
-        if self.attempt == current && table.stable.state.epoch == current {
-            self.failure_count = 0;
-        }
-        let ranks = &table.roster.ranks;
-        let own_share = |node| ranks.iter().filter(|member| member.node == node).count();
-        let share_now = table.roster.working_nodes().iter().map(own_share).max().unwrap_or(0);
-        let is_better = highest_share(ranks.len(), available.len() as usize) < share_now;
-        let is_due = is_better && self.pause_end.is_passed(now);
-        if is_due && self.attempt != current.next() {
-            self.attempt = current.next();
-            self.failure_count = (self.failure_count + 1).min(MAX_DOUBLINGS);
-        }
+        let pause = self.pause(settings);
+        let pause_end = self.pause_end.get_or_insert(Deadline::after(now, pause));
+        let possible_count = (available.len() as usize).min(table.roster.ranks.len());
+        let is_due = possible_count > self.working_count && pause_end.is_passed(now);
+        self.was_due |= is_due;
         is_due
+    }
+
+    /// Judges the epoch that has ended. A director that has missed an epoch begins to count anew.
+    fn on_epoch(&mut self, next: &Roster) {
+        let is_successor = self.epoch != Epoch::default() && next.epoch == self.epoch.next();
+        let has_saved = next.stable.state.epoch == self.epoch;
+        let has_succeeded = has_saved && (self.has_grown || self.working_count == next.ranks.len());
+        let failure_count = if is_successor && !has_succeeded {
+            (self.failure_count + u32::from(self.is_attempt)).min(MAX_DOUBLINGS)
+        } else {
+            0
+        };
+        let working_count = next.working_nodes().len() as usize;
+        let has_run = next.stable.ran == self.epoch;
+        let has_grown = is_successor && has_run && working_count > self.working_count;
+        *self = Self {
+            epoch: next.epoch,
+            working_count,
+            has_grown,
+            is_attempt: has_grown && self.was_due,
+            was_due: false,
+            pause_end: None,
+            failure_count,
+        };
     }
 
     fn pause(&self, settings: &Settings) -> Span {
