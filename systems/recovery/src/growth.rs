@@ -1,16 +1,18 @@
-//! Checks FL2: a job that has shrunk uses all nodes again after the faults.
+//! Checks FL2: a job that has shrunk uses all healed nodes again after the faults.
+//!
+//! A node that is not healed but runs may disturb each attempt to grow. So a run is judged only if all such nodes are
+//! down.
 
 use super::evidence::sent_message;
 use super::properties::FL2;
 use interregnum_core::recovery::{Epoch, Message, Record, Recovery, Roster, Rules};
-use interregnum_core::{Layers, Span};
+use interregnum_core::{Layers, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
-/// The highest number of shrunk epochs in a run that is still judged. Each may double the pause before the job grows, and
-/// after more of them the pause outlasts the calm phase.
-const MAX_SHRUNK_EPOCHS: u32 = 4;
+/// The highest number of times that the pause before the job grows may double.
+const MAX_DOUBLINGS: u64 = 10;
 
 /// The check of FL2.
 #[derive(Clone, Debug)]
@@ -21,12 +23,21 @@ pub(super) struct GrowthCheck {
     /// The longest time to find a director and to form an epoch.
     forming_time: Span,
     latest_epoch: Epoch,
-    /// True if a node has several ranks in the latest epoch.
-    is_shrunk: bool,
-    shrunk_count: u32,
-    /// True in a calm phase that has healed all nodes.
-    are_all_healed: bool,
-    /// The time of the first step of the latest epoch in such a calm phase, if the epoch is shrunk.
+    rank_count: usize,
+    /// The number of nodes with a rank in the latest epoch.
+    working_count: usize,
+    /// The time at which the first node recorded the latest epoch.
+    began_at: TrueTime,
+    /// True if the latest epoch has more working nodes than the one before, which ran.
+    has_grown: bool,
+    /// True if it has grown, and the one before has lasted so long that its pause may have been over.
+    is_attempt: bool,
+    /// The number of attempts that may have failed since an epoch that has grown, or has a node for each rank, made a
+    /// state stable.
+    failure_count: u64,
+    /// The healed nodes, in a calm phase in which all others are down. Otherwise empty.
+    healed: NodeSet,
+    /// The time of the first step of the latest epoch in such a calm phase, if more nodes could work.
     shrunk_since: Option<TrueTime>,
 }
 
@@ -37,22 +48,42 @@ impl GrowthCheck {
             pause,
             forming_time,
             latest_epoch: Epoch::default(),
-            is_shrunk: false,
-            shrunk_count: 0,
-            are_all_healed: false,
+            rank_count: 0,
+            working_count: 0,
+            began_at: TrueTime::ZERO,
+            has_grown: false,
+            is_attempt: false,
+            failure_count: 0,
+            healed: NodeSet::EMPTY,
             shrunk_since: None,
         }
     }
 
-    fn is_judged(&self) -> bool {
-        self.are_all_healed && self.is_shrunk && self.shrunk_count <= MAX_SHRUNK_EPOCHS
+    /// Returns true if more healed nodes could work than do.
+    fn must_grow(&self) -> bool {
+        self.working_count < self.rank_count.min(self.healed.len() as usize)
     }
 
     fn on_roster(&mut self, roster: &Roster, now: TrueTime) {
-        self.latest_epoch = roster.epoch;
-        self.is_shrunk = (roster.working_nodes().len() as usize) < roster.ranks.len();
-        self.shrunk_count += u32::from(self.is_shrunk);
-        if let Some(since) = self.shrunk_since.take().filter(|_| !self.is_shrunk) {
+        let has_saved = roster.stable.state.epoch == self.latest_epoch;
+        let is_shrunk = self.working_count < self.rank_count;
+        if has_saved && (self.has_grown || !is_shrunk) {
+            self.failure_count = 0;
+        } else {
+            self.failure_count += u64::from(self.is_attempt);
+        }
+        let may_grow = is_shrunk && roster.stable.ran == self.latest_epoch;
+        let is_successor = roster.epoch == self.latest_epoch.next();
+        // With the highest error of clocks, 50 %, the shortest pause is a third of the longest.
+        let may_be_due = may_grow && now.since(self.began_at).times(3) >= self.pause;
+        // An epoch that no node has recorded may have been a failed attempt.
+        self.failure_count += u64::from(may_be_due && !is_successor);
+        let working_count = roster.working_nodes().len() as usize;
+        self.has_grown = may_grow && is_successor && working_count > self.working_count;
+        (self.is_attempt, self.began_at) = (self.has_grown && may_be_due, now);
+        (self.latest_epoch, self.rank_count) = (roster.epoch, roster.ranks.len());
+        self.working_count = working_count;
+        if let Some(since) = self.shrunk_since.take().filter(|_| !self.must_grow()) {
             self.counts.exercised(now);
             self.counts.took = Some(now.since(since));
         }
@@ -61,13 +92,15 @@ impl GrowthCheck {
     /// Judges a step of the latest epoch.
     fn on_step(&mut self, now: TrueTime) -> Option<Failure> {
         let waited = now.since(*self.shrunk_since.get_or_insert(now));
-        let bound = self.pause.times(1 << (self.shrunk_count - 1)) + self.forming_time;
+        let bound =
+            self.pause.times(1 << self.failure_count.min(MAX_DOUBLINGS)) + self.forming_time;
         self.counts.bound = Some(bound);
         (waited > bound).then(|| {
             self.counts.violated += 1;
-            let epoch = self.latest_epoch;
+            let (epoch, healed, working_count) = (self.latest_epoch, self.healed, self.working_count);
             let summary = format!(
-                "all nodes are healed, but for {waited} a node has had several ranks in {epoch}; the bound is {bound}"
+                "{healed} are healed, but for {waited} only {working_count} nodes have shared the ranks in {epoch}; \
+                 the bound is {bound}"
             );
             Failure::new(&FL2, summary)
         })
@@ -76,7 +109,7 @@ impl GrowthCheck {
 
 impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Durable, EventKind::Calm])
+        EventKinds::of(&[EventKind::Sent, EventKind::Durable, EventKind::Booted, EventKind::Calm])
     }
 
     fn observe(
@@ -86,13 +119,21 @@ impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
         report: &mut Report,
     ) {
         match event {
-            Event::Calm { core } => self.are_all_healed = *core == view.nodes(),
+            Event::Calm { core } => {
+                let others = view.nodes().difference(*core);
+                if !others.iter().any(|node| view.is_up(ProcessId::main(node))) {
+                    self.healed = *core;
+                }
+            }
+            Event::Booted { process, .. } if !self.healed.contains(process.node) => {
+                (self.healed, self.shrunk_since) = (NodeSet::EMPTY, None);
+            }
             Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. }
                 if roster.epoch > self.latest_epoch =>
             {
                 self.on_roster(roster, view.now());
             }
-            event if self.is_judged() => {
+            event if self.must_grow() => {
                 if let Some((_, Message::Contribute { epoch, .. })) = sent_message(event)
                     && *epoch == self.latest_epoch
                     && let Some(failure) = self.on_step(view.now())
@@ -105,7 +146,7 @@ impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
     }
 
     fn settled(&self) -> bool {
-        !self.is_judged()
+        !self.must_grow()
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -1,8 +1,8 @@
 //! Finds the nodes that the job needs in order to go on.
 //!
 //! The job can go on without several nodes at once if
-//! - as many nodes remain as the job has ranks, or two if they may share the ranks, or all working nodes if the job waits
-//!   for each of them,
+//! - as many nodes remain as the job has ranks, or two if they may share the ranks, or all working nodes if the job
+//!   waits for each of them,
 //! - a majority of the log's keepers remains: the nodes that keep the log,
 //! - a majority of them can elect a director, if the recovery follows a role,
 //! - a node remains that had a rank in the last epoch that ran, and
@@ -29,12 +29,13 @@ pub(super) fn always_needed(settings: &RecoverySettings, scenario: &Scenario) ->
     if keeper_count > 2 { NodeSet::EMPTY } else { NodeSet::first(keeper_count) }
 }
 
-/// Returns the nodes to heal after the faults. If the scenario has no faults, these are all nodes that can work, so that
-/// all are judged. Otherwise the choice is random: all nodes that can work, or all but one to three.
+/// Returns the nodes to heal after the faults. If the scenario has no faults, these are all nodes that can work, so
+/// that all are judged. Otherwise the choice is random: all nodes that can work, or all but one to three. A job that
+/// may shrink gets all of them more often, because it must then grow.
 ///
-/// In half of the runs, nodes that are down at this moment are the first to stay away. Example: n1 is down, and n2 could
-/// not read its copy of n1's checkpoint when the current epoch began. Without n1, the job depends on another attempt of
-/// n2.
+/// In half of the runs, nodes that are down at this moment are the first to stay away. Example: n1 is down, and n2
+/// could not read its copy of n1's checkpoint when the current epoch began. Without n1, the job depends on another
+/// attempt of n2.
 pub(super) fn healable_nodes(
     settings: &RecoverySettings,
     scenario: &Scenario,
@@ -55,7 +56,9 @@ pub(super) fn healable_nodes(
         let Fingerprint(word) = Fingerprint::of(&(view.local_time(NodeId(0)), number));
         u64::try_from(word >> 64).unwrap_or(0)
     };
-    let max_away = random_number(u8::MAX) % (MAX_AWAY + 1);
+    let heals_all =
+        settings.on_loss == OnLoss::Shrink && random_number(u8::MAX - 2).is_multiple_of(2);
+    let max_away = if heals_all { 0 } else { random_number(u8::MAX) % (MAX_AWAY + 1) };
     let mut order: Vec<_> = needs.usable.iter().collect();
     let prefers_up_nodes = random_number(u8::MAX - 1).is_multiple_of(2);
     let is_preferred = |node| prefers_up_nodes && view.is_up(ProcessId::main(node));
@@ -209,8 +212,8 @@ impl Needs {
 /// later one. The current epoch may also have begun to run, and the next one needs one of its ranks.
 ///
 /// The table of a service that is up may be outdated. Each service knows the last epoch in which its node had a rank.
-/// So the newest table is reliable if fewer services are down than nodes work. A service that has just restarted counts as
-/// down.
+/// So the newest table is reliable if fewer services are down than nodes work. A service that has just restarted counts
+/// as down.
 fn ranks_with_checkpoints(view: View<'_, Process>, fewest_nodes: u32) -> Option<[Vec<NodeId>; 4]> {
     let service = |node: NodeId| view.machine(ProcessId::main(node));
     let nodes = view.nodes();

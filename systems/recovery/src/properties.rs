@@ -74,12 +74,12 @@ pub const FS19: Property = Property::invariant(
      members have all of its parts. A checkpoint that cannot be read counts as lost only after ten epochs",
 );
 
-/// FS20: each proxy contributes to an epoch in one life only.
+/// FS20: each proxy and each library contributes to an epoch in one life only.
 pub const FS20: Property = Property::invariant(
     "FS20",
-    "a restarted proxy does not contribute to the same epoch again",
-    "all contributions of a node in an epoch come from one life of its proxy. A restarted proxy does not know what its \
-     previous life sent",
+    "a restarted proxy or library does not contribute to the same epoch again",
+    "all contributions of a node in an epoch come from one life of its proxy and one life of its library. A \
+     restarted process does not know what its previous life sent",
 );
 
 /// FS21: the job never returns to abandoned work.
@@ -126,28 +126,31 @@ pub const FS25: Property = Property::invariant(
 pub const FS26: Property = Property::invariant(
     "FS26",
     "the ranks of a lost node go where the settings say",
-    "once an epoch has run, `spares` gives each node at most one rank, `wait` always gives the ranks to the same nodes, and \
-     `shrink` spreads the ranks evenly over all nodes that can work",
+    "in each epoch after the first, `spares` gives each node at most one rank. `wait` gives the ranks to the same \
+     nodes as before, once an epoch has run. `shrink` spreads the ranks evenly over the members of the epoch: their \
+     numbers of ranks differ by at most one, and no member is a spare while another has several",
 );
 
 /// FL1: the job goes on after the faults.
 pub const FL1: Property = Property::liveness(
     "FL1",
     "the job goes on after the faults",
-    "once enough nodes are healed, a client gets a result that was not yet computed at that moment. Enough are one node \
-     for each rank (two with `shrink`, and with `wait` all nodes with a rank), a majority of those that keep the log, and \
-     for each rank a node that saved its part of the stable state. Up to three other nodes may stay away or reach only some nodes. The bound is the sum of three times: the \
-     log's bound for a leader, six epochs that each fail as late as possible, and the steps of a task and three \
-     checkpoint intervals",
+    "once enough nodes are healed, a client gets a result that was not yet computed at that moment. Enough are one \
+     node for each rank (two with `shrink`, and with `wait` all nodes with a rank), a majority of those that keep \
+     the log, and for each rank a node that saved its part of the stable state. Up to three other nodes may stay \
+     away or reach only some nodes. The bound is the sum of three times: the bound for a leader of the log and a \
+     director, six epochs that each fail as late as possible, and the steps of a task and three checkpoint \
+     intervals. With `shrink`, four attempts to grow may fail too, which makes ten epochs and eleven intervals",
 );
 
 /// FL2: a job that has shrunk grows again.
 pub const FL2: Property = Property::liveness(
     "FL2",
     "a job that has shrunk grows again",
-    "once all nodes are healed, a job with `shrink` gives each node at most one rank again. The bound is the pause before \
-     it grows, which each earlier shrunk epoch may double, and the time to find a director and form an epoch. Not judged \
-     after more than four shrunk epochs",
+    "if all nodes are healed or down for good, a job with `shrink` uses all healed nodes again, or one for each \
+     rank. The bound is the pause before it grows, and the time to find a director and form an epoch. The pause \
+     doubles with each attempt to grow that makes no state stable, at most ten times. It is reset when an epoch that \
+     has grown, or has a node for each rank, makes a state stable",
 );
 
 pub(super) const NOTATION: &[(&str, &str)] = &[
