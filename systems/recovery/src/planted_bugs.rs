@@ -25,7 +25,7 @@ interregnum_sim::planted_bugs! {
     "FB11" KeepsItsNewest = "keeps-its-newest", caught by "FS24":
         "each node keeps only its newest checkpoint, even if other nodes lack theirs";
     "FB13" SavedBeforeCopied = "saved-before-copied", caught by "FS13":
-        "a checkpoint counts as saved before the next rank's node has its copy";
+        "a checkpoint counts as saved before a second node has its copy";
     "FB14" NeverCopiesAgain = "never-copies-again", caught by "FS13":
         "a job goes on from a state although some of its parts exist on one node only";
     "FB60" TrustsOwnSync = "trusts-its-own-sync", caught by "FS13":
@@ -78,6 +78,12 @@ interregnum_sim::planted_bugs! {
         "a spare takes over the rank of a lost node, although the job should wait for the node";
     "FB77" NeverGrows = "never-grows", caught by "FL2":
         "a job that has shrunk keeps its few nodes, although the others are back";
+    "FB78" ShrinksUnasked = "shrinks-unasked", caught by "FS26":
+        "without a spare, the remaining nodes share the ranks of a lost node, although the job should wait for it";
+    "FB79" PilesUpRanks = "piles-up-ranks", caught by "FS26":
+        "a job that shrinks gives the ranks of all lost nodes to the same node";
+    "FB80" ReconnectsLibrary = "reconnects-library", caught by "FS20":
+        "a library that has crashed alone connects again in the same epoch";
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "A1":
         "the host reports a sync as complete before the data is durable";
     "H2" HostFiresTimersEarly = "host-fires-timers-early", caught by "FL1":
@@ -143,10 +149,22 @@ impl ManagerRules for Planted {
 
     fn loss_policy(&self, configured: LossPolicy) -> LossPolicy {
         let answer = CorrectRules.loss_policy(configured);
+        let answer = self.answer(Bug::ShrinksUnasked, answer, || match configured {
+            LossPolicy::Spares => LossPolicy::Shrink,
+            _ => configured,
+        });
         self.answer(Bug::NeverWaits, answer, || match configured {
             LossPolicy::Wait => LossPolicy::Spares,
             _ => configured,
         })
+    }
+
+    fn node_load(&self, rank_count: usize) -> usize {
+        self.answer(Bug::PilesUpRanks, CorrectRules.node_load(rank_count), || rank_count.min(1))
+    }
+
+    fn watches_library(&self) -> bool {
+        self.answer(Bug::ReconnectsLibrary, CorrectRules.watches_library(), || false)
     }
 
     fn grows(&self, is_due: bool) -> bool {
@@ -196,6 +214,10 @@ impl ProxyRules for Planted {
     fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
         let answer = CorrectRules.is_passed(entered_count, rank_count);
         self.answer(Bug::PassesBarrierEarly, answer, || entered_count > 0)
+    }
+
+    fn may_connect(&self, was_connected: bool) -> bool {
+        self.answer(Bug::ReconnectsLibrary, CorrectRules.may_connect(was_connected), || true)
     }
 
     fn awaits_broadcast(&self) -> bool {
