@@ -3,9 +3,10 @@
 
 use super::runs::{run, scenario};
 use interregnum_recovery::register;
-use interregnum_sim::run::outcome::{Observed, TraceLine};
+use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine};
 use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The node that crashes after four seconds.
 const CRASHED: &str = "n1";
@@ -62,8 +63,8 @@ fn claim_1_the_relaunched_proxy_selects_a_state_that_all_programs_have() {
     let proxy = format!("{service}/p1");
     let launch = trace.first_line("notified", &["Launch", "epoch: e2"]);
     assert!(launch.line > accusation.line);
-    // The proxy restores the program, not the service, and only once it has the inventories of the others. They come from
-    // the communication library.
+    // The proxy restores the program, not the service, and only once it has the inventories of the others. They come
+    // from the communication library.
     let restored: Vec<_> = trace.lines("notified", &["Restore", "epoch: e2"]).collect();
     let own_restore = restored.iter().find(|line| is_by(line, &proxy)).expect("a restored program");
     let inventories = trace
@@ -97,22 +98,64 @@ fn claim_2_the_program_asks_through_the_proxy() {
     );
 }
 
+/// Returns the rows of the table of the trained model, by task.
+fn trained_model(outcome: &Outcome) -> BTreeMap<u64, &Vec<String>> {
+    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    let table = outcome.tables.iter().find(|table| table.title == "Trained model");
+    let table = table.expect("a model");
+    assert!(table.columns[3].starts_with("Exact weights"));
+    table.rows.iter().map(|row| (row[0].parse().expect("a task"), row)).collect()
+}
+
+/// Requires the same exact weights after all tasks that both runs show, and returns the last of these tasks.
+fn compare_weights(with_faults: &Outcome, without_faults: &Outcome) -> u64 {
+    assert!(!with_faults.curves[0].marks.is_empty() && without_faults.curves[0].marks.is_empty());
+    let expected = trained_model(without_faults);
+    let mut rows = trained_model(with_faults);
+    rows.retain(|task, _| expected.contains_key(task));
+    for (task, row) in &rows {
+        assert_eq!(*row, expected[task]);
+    }
+    *rows.keys().last().expect("a common task")
+}
+
 /// The weights are those of the data that all programs have, and no fault changes them.
 #[test]
 fn claim_3_the_programs_train_a_model_together() {
-    let weights = |faults: Value| {
-        let outcome = run(&scenario(4, faults), 1);
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-        let table =
-            outcome.tables.iter().find(|table| table.title == "Trained model").expect("a model");
-        let curve = outcome.curves.first().expect("a curve");
-        assert!(curve.points[0].1 > 5 * curve.points.last().expect("points").1);
-        (table.rows[0][2].clone(), curve.marks.len())
+    // The crash is early, while each step still changes the weights.
+    let crash = json!([{ "at": "2s", "crash": { "target": { "node": 1 } } }]);
+    let [with_fault, without_fault] = [crash, json!([])].map(|faults| run(&scenario(4, faults), 1));
+    let last_task = compare_weights(&with_fault, &without_fault);
+    let model = trained_model(&with_fault);
+    assert!(last_task >= 8 && model[&4][3] != model[&8][3], "{model:?}");
+    let points = &with_fault.curves[0].points;
+    assert!(points[0].1 > 5 * points.last().expect("points").1);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
+    let text = include_str!("../../../scenarios/recovery/hour-of-training.json");
+    let mut job: Value = serde_json::from_str(text).expect("a scenario");
+    let with_faults = run(&job, 0);
+    job.as_object_mut().expect("an object").remove("chaos");
+    job["duration"] = json!("1h");
+    let last_task = compare_weights(&with_faults, &run(&job, 0));
+    let task_count = *trained_model(&with_faults).keys().last().expect("a task");
+    assert!(2 * last_task > task_count && last_task >= 16, "{last_task} of {task_count}");
+}
+
+#[test]
+fn rollbacks_without_a_mark_are_counted() {
+    let crash = |second| {
+        let target = json!({ "node": 1, "part": "program" });
+        json!({ "at": format!("{second}s"), "for": "10ms", "crash": { "target": target } })
     };
-    let (with_fault, rollback_count) =
-        weights(json!([{ "at": "4s", "crash": { "target": { "node": 1 } } }]));
-    assert!(rollback_count > 0 && with_fault.contains("0.5"), "{with_fault}");
-    assert_eq!(weights(json!([])).1, 0);
+    let mut job = scenario(2, (3..208).map(crash).collect());
+    job["duration"] = json!("210s");
+    let outcome = run(&job, 0);
+    let (_, label) = outcome.curves[0].marks.last().expect("a mark");
+    assert!(label.ends_with("; 5 later rollbacks are not marked"), "{label}");
 }
 
 #[test]
