@@ -5,8 +5,8 @@
 //!
 //! Training forgives mistakes: after a wrong step, the weights still approach the same values. So each rank also
 //! contributes a number that depends on all its previous work, including private data. If a rank resumes from a wrong
-//! state, repeats a step or omits one, every later sum of these numbers changes. A simple loop over the ranks computes the
-//! same result without nodes, messages or disks.
+//! state, repeats a step or omits one, every later sum of these numbers changes. A simple loop over the ranks computes
+//! the same result without nodes, messages or disks.
 
 use crate::recovery::Epoch;
 use crate::recovery::training::{Gradient, Shard, Weights};
@@ -30,8 +30,7 @@ impl Rank {
         (0..u8::try_from(rank_count).unwrap_or(u8::MAX)).map(Self)
     }
 
-    /// Returns the next rank, which keeps the second copy of this rank's checkpoints. The first rank follows
-    /// the last.
+    /// Returns the next rank. The first rank follows the last.
     #[must_use]
     pub fn next(self, rank_count: usize) -> Self {
         if self.index() + 1 < rank_count { Self(self.0 + 1) } else { Self(0) }

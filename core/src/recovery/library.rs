@@ -4,8 +4,8 @@
 //! - a message from one proxy to another,
 //! - a **broadcast**: all ranks get a value of the first rank,
 //! - an **all-reduce**: all ranks get the total of their contributions to a step,
-//! - a **barrier**: all ranks learn that each of them has saved a state. It costs no messages, because contributions also
-//!   name the last barrier that their sender has entered.
+//! - a **barrier**: all ranks learn that each of them has saved a state. It costs no messages, because contributions
+//!   also name the last barrier that their sender has entered.
 //!
 //! The library keeps nothing when its process ends, and its connections are lost with it. It does not connect again by
 //! itself: the other ranks may have received contributions that it no longer knows. So the service then launches a new
@@ -220,8 +220,8 @@ impl Connections {
 
     /// Sends a rank's contribution to the other nodes.
     ///
-    /// If the proxy repeats the request, some contributions are missing. Then the library repeats its own to the nodes that
-    /// have not answered, and asks for theirs.
+    /// If the proxy repeats the request, some contributions are missing. Then the library repeats its own to the nodes
+    /// that have not answered, and asks for theirs.
     fn reduce<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -270,11 +270,12 @@ impl Connections {
         send(to, LIBRARY, Message::Contribute { epoch, step, own, saved, asks }, cx);
     }
 
-    /// Handles the contribution of another node. It may be for the current step, or for the next one if that node is ahead.
+    /// Handles the contribution of another node. It may be for the current step, or for the next one if that node is
+    /// ahead.
     ///
     /// If the sender asks for an answer, it has missed this node's contribution to that step. This node may have all
-    /// contributions, and then repeats nothing on its own. Or it misses that of a third node, which misses the sender's.
-    /// So it answers with its contribution to this step or the previous one, which it keeps for this purpose.
+    /// contributions, and then repeats nothing on its own. Or it misses that of a third node, which misses the
+    /// sender's. So it answers with its contribution to this step or the previous one, which it keeps for this purpose.
     fn on_contribution<R: Rules>(
         &mut self,
         config: &Config<R>,

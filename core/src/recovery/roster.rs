@@ -10,8 +10,7 @@ use alloc::vec::Vec;
 pub struct StableStates {
     /// The newest stable state.
     pub state: JobState,
-    /// The node of each rank when the state was saved. A rank's checkpoint is on its own node and on the node of the
-    /// next rank.
+    /// The node of each rank when the state was saved. A rank's checkpoint is on two of them ([`holders`]).
     pub nodes: Vec<NodeId>,
     /// The previous stable state. It is kept in case the newest one is damaged before there is another.
     pub before: JobState,
@@ -45,8 +44,8 @@ impl StableStates {
     }
 }
 
-/// Returns the two nodes that save the checkpoints of a rank, given the node of each rank: its own node, and that of the
-/// next rank on another node.
+/// Returns the two nodes that save the checkpoints of a rank, given the node of each rank: its own node, and that of
+/// the next rank on another node.
 #[must_use]
 pub fn holders(nodes: &[NodeId], rank: Rank) -> NodeSet {
     let Some(own_node) = nodes.get(rank.index()) else { return NodeSet::EMPTY };

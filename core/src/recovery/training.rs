@@ -2,8 +2,8 @@
 //!
 //! The model predicts the width of a flower's petals from three other measurements: it multiplies each by a weight, and
 //! adds the products. Training begins with small weights and goes step by step against the gradient of the squared
-//! error. Each rank computes the gradient for its shard, a part of the flowers. The sum of these gradients is exact, so it
-//! does not depend on the number of ranks or on the order of additions.
+//! error. Each rank computes the gradient for its shard, a part of the flowers. The sum of these gradients is exact, so
+//! it does not depend on the number of ranks or on the order of additions.
 
 use crate::StableHash;
 use crate::recovery::Rank;
@@ -30,8 +30,8 @@ pub struct Gradient {
     pub loss: u64,
 }
 
-/// The flowers on which a rank trains: every `count`-th one, beginning with the number `first`. If `count` is 0, there are
-/// none.
+/// The flowers on which a rank trains: every `count`-th one, beginning with the number `first`. If `count` is 0, there
+/// are none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Shard {
     first: u8,

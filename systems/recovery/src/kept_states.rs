@@ -1,8 +1,8 @@
 //! Checks FS24: nodes keep the checkpoints of the last two stable states.
 //!
-//! The check follows each disk slot, and knows stable states only from the reports of proxies. A mistake in the table of
-//! epochs or in a proxy's list of checkpoints therefore shows as soon as it destroys a checkpoint. No later fault has to
-//! make the job need it.
+//! The check follows each disk slot, and knows stable states only from the reports of proxies. A mistake in the table
+//! of epochs or in a proxy's list of checkpoints therefore shows as soon as it destroys a checkpoint. No later fault
+//! has to make the job need it.
 
 use super::evidence::sent_notice;
 use super::properties::FS24;

@@ -31,7 +31,7 @@
 //! | `accusations` | checks that accusations have a cause: FS16 |
 //! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
 //! | `progress` | checks that the job goes on after the faults: FL1 |
-//! | `growth` | checks that a job that has shrunk uses all nodes again: FL2 |
+//! | `growth` | checks that a job that has shrunk uses all healed nodes again: FL2 |
 //! | `needed_nodes` | the nodes that the job needs in order to go on |
 //! | `recovery_counts`, `recoveries` | the counters, and a table of all recoveries for reports |
 //! | `training` | the curve of the trained model's error |
@@ -234,9 +234,9 @@ impl System for RecoverySystem {
         checks
     }
 
-    /// The log survives damage on a minority of its keepers. Checkpoints decay on one node only: if both copies were lost,
-    /// the job would repeat all its work, and liveness has no bound for that. A job that waits for each node goes on only if
-    /// no disk is lost.
+    /// The log survives damage on a minority of its keepers. Checkpoints decay on one node only: if both copies were
+    /// lost, the job would repeat all its work, and liveness has no bound for that. A job that waits for each node goes
+    /// on only if no disk is lost.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let has_other_keepers = setup.settings.keeper_count(setup.scenario) > 2;
         let waits = setup.settings.on_loss == OnLoss::Wait;

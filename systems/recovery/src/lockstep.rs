@@ -1,5 +1,5 @@
 //! Checks FS4, FS5 and FS20: only one epoch goes on, all its ranks build on the same history, and each node contributes
-//! in one life of its proxy.
+//! in one life of its proxy and its library.
 //!
 //! The evidence is the contributions that proxies give to their libraries, and those that libraries send. A rank that
 //! contributes to a step has completed the step before, and needed all other ranks for that. So

@@ -1,8 +1,8 @@
 //! Checks FS23: what the log learns about an epoch comes from that epoch.
 //!
-//! The program of a rank tells its proxy about each step, the proxy reports its progress to the service, and the service
-//! asks the log to record it. Each of them may be restarted or delayed, so an outdated report must not count in a later
-//! epoch. For example, if the log believes too early that a rank is ready, it forgets the newest stable state.
+//! The program of a rank tells its proxy about each step, the proxy reports its progress to the service, and the
+//! service asks the log to record it. Each of them may be restarted or delayed, so an outdated report must not count in
+//! a later epoch. For example, if the log believes too early that a rank is ready, it forgets the newest stable state.
 
 use super::evidence::{sent_message, sent_notice};
 use super::properties::FS23;

@@ -80,8 +80,8 @@ enum Choice {
     /// A node hears of the current epoch.
     Hear(u8),
     Ready(Rank),
-    /// A rank of a running epoch saves the next state, on its own node and on that of the next rank. The number is the
-    /// epoch's index in `running`.
+    /// A rank of a running epoch saves the next state, on its own node and on the one with the second copy. The number
+    /// is the epoch's index in `running`.
     Save(usize, Rank),
     /// The log records that all ranks of a running epoch have saved a state.
     Stable(usize),
