@@ -86,7 +86,7 @@ pub use roster::{Roster, StableStates, holders};
 pub use rules::{
     CorrectRules, Inventory, ManagerRules, ProgramRules, ProxyRules, Rules, select_state,
 };
-pub use training::{Gradient, Shard, Weights};
+pub use training::{FLOWERS, Gradient, Shard, Weights};
 
 use self::library::Library;
 use self::linked::LinkedProxy;

@@ -124,7 +124,7 @@ impl fmt::Debug for Weights {
 /// Four measurements of each of 150 irises, in millimetres: length and width of a sepal, length and width of a petal.
 /// Measured by E. Anderson, published by R. A. Fisher, "The use of multiple measurements in taxonomic problems" (1936).
 #[rustfmt::skip]
-static FLOWERS: [u8; 600] = [
+pub static FLOWERS: [u8; 600] = [
     51, 35, 14, 2, 49, 30, 14, 2, 47, 32, 13, 2, 46, 31, 15, 2, 50, 36, 14, 2,
     54, 39, 17, 4, 46, 34, 14, 3, 50, 34, 15, 2, 44, 29, 14, 2, 49, 31, 15, 1,
     54, 37, 15, 2, 48, 34, 16, 2, 48, 30, 14, 1, 43, 30, 11, 1, 58, 40, 12, 2,

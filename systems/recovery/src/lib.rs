@@ -26,7 +26,7 @@
 //! | `abandoned_work` | checks that the job never returns to abandoned work: FS21 |
 //! | `saved_states` | checks that saved states are durable on two nodes: FS13 |
 //! | `kept_states` | checks that nodes keep the checkpoints of two stable states: FS24 |
-//! | `results` | compares the results with those of a plain loop: FS11 |
+//! | `results`, `plain_training` | compares the results with those of a plain loop: FS11 |
 //! | `idle_programs` | checks that programs are idle during a recovery: FS14 |
 //! | `accusations` | checks that accusations have a cause: FS16 |
 //! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
@@ -59,6 +59,7 @@ mod idle_programs;
 mod kept_states;
 mod lockstep;
 mod needed_nodes;
+mod plain_training;
 mod planted_bugs;
 mod progress;
 pub mod properties;

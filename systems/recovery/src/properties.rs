@@ -46,7 +46,7 @@ pub const FS13: Property = Property::invariant(
     "FS13",
     "saved states are durable on two nodes",
     "when a rank reports that it can go on from a state, its part of the state is durable on two nodes of the epoch. \
-     When a state is reported as stable, every part of it is",
+     An epoch runs only after all its ranks have reported that. When a state is reported as stable, every part of it is",
 );
 
 /// FS14: programs are idle during a recovery.

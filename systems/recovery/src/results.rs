@@ -1,6 +1,7 @@
 //! Checks FS11: the job has the same results as a plain loop, whatever fails.
 
 use super::evidence::sent_message;
+use super::plain_training::train;
 use super::properties::FS11;
 use interregnum_core::recovery::{
     Call, Epoch, Gradient, JobResult, Message, Rank, RankData, Recovery, Reply, Rules, Total,
@@ -15,7 +16,9 @@ use litemap::LiteMap;
 /// The job as a plain loop over its ranks, without nodes, messages and disks.
 #[derive(Clone, Debug)]
 pub(super) struct PlainLoop {
+    /// The ranks without their training data.
     ranks: Vec<RankData>,
+    weights: Weights,
     steps: Vec<PlainStep>,
 }
 
@@ -30,8 +33,8 @@ struct PlainStep {
 
 impl PlainLoop {
     pub(super) fn new(rank_count: usize) -> Self {
-        let ranks = Rank::all(rank_count).map(|rank| RankData::at_start(rank, rank_count));
-        Self { ranks: ranks.collect(), steps: Vec::new() }
+        let ranks = Rank::all(rank_count).map(RankData::initial).collect();
+        Self { ranks, weights: Weights::initial(), steps: Vec::new() }
     }
 
     /// Returns a step. Computes it if necessary.
@@ -39,11 +42,10 @@ impl PlainLoop {
         let index = usize::try_from(step).unwrap_or(usize::MAX);
         while self.steps.len() <= index {
             let contributions: Vec<_> = self.ranks.iter().map(RankData::contribution).collect();
-            let shared = self.ranks.first().map(|rank| (rank.shared, rank.weights));
-            self.steps.push(PlainStep {
-                contributions: contributions.iter().map(|own| (own.value, own.gradient)).collect(),
-                shared: shared.unwrap_or_default(),
-            });
+            let shared = (self.ranks.first().map_or(0, |rank| rank.shared), self.weights);
+            let gradients = train(&mut self.weights, self.ranks.len());
+            let values = contributions.iter().map(|own| own.value);
+            self.steps.push(PlainStep { contributions: values.zip(gradients).collect(), shared });
             let total = Total::of(Epoch::default(), step, &contributions);
             self.ranks.iter_mut().for_each(|rank| *rank = rank.after_step(total));
         }

@@ -5,7 +5,9 @@
 
 use super::evidence::{RostersByEpoch, sent_notice};
 use super::properties::FS13;
-use interregnum_core::recovery::{Notice, Rank, Record, Recovery, Report as Progress, Rules};
+use interregnum_core::recovery::{
+    Epoch, Notice, Rank, Record, Recovery, Report as Progress, Rules,
+};
 use interregnum_core::{Layers, NodeId, NodeSet};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -22,6 +24,8 @@ pub(super) struct SavedStateCheck {
     nodes_with_part: LiteMap<u64, LiteMap<Rank, NodeSet>>,
     /// The last report of each node.
     last_reports: Vec<Progress>,
+    /// The nodes that have reported in each epoch that they can go on.
+    ready_nodes: LiteMap<Epoch, NodeSet>,
 }
 
 impl SavedStateCheck {
@@ -31,6 +35,7 @@ impl SavedStateCheck {
             rosters: RostersByEpoch::default(),
             nodes_with_part: LiteMap::new(),
             last_reports: vec![Progress::default(); usize::from(nodes)],
+            ready_nodes: LiteMap::new(),
         }
     }
 
@@ -38,6 +43,9 @@ impl SavedStateCheck {
     /// part needs two durable copies. For a stable state, every part does.
     fn on_report(&mut self, now: TrueTime, node: NodeId, progress: &Progress) -> Option<Failure> {
         let last_report = std::mem::replace(self.last_reports.get_mut(node.index())?, *progress);
+        if progress.ready.is_some() {
+            self.ready_nodes.entry(progress.epoch).or_default().insert(node);
+        }
         let roster = self.rosters.get(progress.epoch)?;
         let ready = progress.ready.filter(|_| last_report.ready != progress.ready);
         let own_part = ready.map(|state| (state, roster.ranks_of(node).collect::<Vec<_>>()));
@@ -65,6 +73,18 @@ impl SavedStateCheck {
         }
         None
     }
+
+    /// Judges that a service lets an epoch run. A node that is not ready may still lack the second copy of its part.
+    fn on_run(&mut self, now: TrueTime, node: NodeId, epoch: Epoch) -> Option<Failure> {
+        let ready = self.ready_nodes.get(&epoch).copied().unwrap_or_default();
+        let missing = self.rosters.get(epoch)?.working_nodes().difference(ready);
+        self.counts.checked();
+        (!missing.is_empty()).then(|| {
+            self.counts.violated += 1;
+            let summary = format!("lets {epoch} run before {missing} has saved its part twice");
+            Failure::new(&FS13, format!("{node} {summary}")).because(now, node, summary)
+        })
+    }
 }
 
 impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
@@ -88,11 +108,14 @@ impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
             let parts = self.nodes_with_part.entry(work.step).or_default();
             parts.entry(*rank).or_default().insert(*node);
         }
-        if let Some((from, Notice::Report(progress))) = sent_notice(event)
-            && let Some(failure) = self.on_report(view.now(), from.node, progress)
-        {
-            report.fail(failure);
-        }
+        let failure = match sent_notice(event) {
+            Some((from, Notice::Report(progress))) => {
+                self.on_report(view.now(), from.node, progress)
+            }
+            Some((from, Notice::Run { epoch, .. })) => self.on_run(view.now(), from.node, *epoch),
+            _ => None,
+        };
+        failure.into_iter().for_each(|failure| report.fail(failure));
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
