@@ -14,6 +14,7 @@ use crate::{
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::any::Any;
 use core::fmt::{self, Debug};
 use core::num::NonZeroU32;
 use serde::Serialize;
@@ -107,6 +108,16 @@ type BootFn =
 
 trait ErasedMachine: Debug {
     fn step(&mut self, input: Input<EncodedMachine>, cx: &mut Context<'_, EncodedMachine>);
+
+    fn as_any(&self) -> &dyn Any;
+}
+
+impl EncodedMachine {
+    /// Returns the wrapped machine, or `None` if it has another type.
+    #[must_use]
+    pub fn downcast_ref<M: Machine>(&self) -> Option<&M> {
+        self.0.as_any().downcast_ref()
+    }
 }
 
 impl Debug for EncodedMachineConfig {
@@ -168,6 +179,10 @@ impl<M: EncodableMachine> ErasedMachine for ConfiguredMachine<M> {
         let me = cx.me();
         let host = &mut EncodingHost { host: cx.host() };
         self.machine.step(&self.config, input, &mut Context::new(me, host));
+    }
+
+    fn as_any(&self) -> &dyn Any {
+        &self.machine
     }
 }
 

@@ -89,6 +89,8 @@ pub enum RecordedInput {
     },
     /// The monotonic clock of the node has another rate now.
     Clock(ClockPeriod),
+    /// The process ended. It cannot record this itself, so the mark is added later, and may be missing.
+    End,
 }
 
 /// A period in which a node's monotonic clock has a constant rate. It lasts until the next one begins.

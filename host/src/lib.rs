@@ -10,7 +10,10 @@
 //! | `keys`, `secure` | the secret keys of a cluster, and encrypted connections |
 //! | `links`, `peers`, `listener` | outgoing and incoming connections |
 //! | `node` | the main loop: passes inputs to the machine and carries out its effects |
-//! | `recorder` | records the inputs of the machine, for `interregnum judge` |
+//! | `control` | lets the program around a node give it inputs and follow its steps |
+//! | `local` | a process without disk and connections, whose owner passes its notices on |
+//! | `step` | the clock, random numbers and effects of one step |
+//! | `recorder`, `replay` | record the inputs of the machine, for `interregnum judge`, and execute them again |
 //! | `client` | lets other programs call a node |
 //! | `faults` | injects faults into a node, for tests |
 //!
@@ -21,6 +24,7 @@
 
 mod client;
 mod clock;
+mod control;
 mod disk;
 mod error;
 mod faults;
@@ -28,17 +32,24 @@ mod folder;
 mod keys;
 mod links;
 mod listener;
+mod local;
 mod node;
 mod peers;
 mod recorder;
+mod replay;
 mod secure;
+mod step;
 
 pub use client::Client;
 pub use clock::now;
+pub use control::{NodeControl, NodeHooks};
 pub use error::Error;
 pub use faults::{ClockFaults, DiskFault, DiskOperation, LinkEffect, LinkFault, NodeFaults};
 pub use folder::{DataFolder, Identity};
 pub use keys::{Key, Keys};
 pub use listener::ConnectionCounters;
-pub use node::{ClusterSettings, Node, NodeControl, random_number};
-pub use recorder::{RunningRecording, read_recording};
+pub use local::LocalProcess;
+pub use node::{ClusterSettings, Node};
+pub use recorder::{RunningRecording, read_recording, write_recording};
+pub use replay::{ReplayedProcess, replay};
+pub use step::random_number;

@@ -35,8 +35,8 @@ const MAX_QUEUED_ANSWERS: usize = 256;
 pub(crate) enum NodeEvent {
     /// A message arrived.
     Message { from: ProcessId, life: Life, number: u64, message: Vec<u8> },
-    /// A call arrived. Its answers go to `answer_queue`.
-    Call { id: CallId, call: Vec<u8>, answer_queue: SyncSender<Vec<u8>> },
+    /// A call arrived. Its answers go to `answer_queue`, if they are needed.
+    Call { id: CallId, call: Vec<u8>, answer_queue: Option<SyncSender<Vec<u8>>> },
     /// A read or sync completed, or the disk failed.
     Disk(Result<Completion, Error>),
     /// A notice arrived from another process of this node.
@@ -210,7 +210,7 @@ impl Listener {
         while let Ok(frame) = reader.next_frame()
             && let Some((id, call)) = decode_frame(&frame)
         {
-            let (id, call, answer_queue) = (CallId(id), call.to_vec(), answer_queue.clone());
+            let (id, call, answer_queue) = (CallId(id), call.to_vec(), Some(answer_queue.clone()));
             if self.events.send(NodeEvent::Call { id, call, answer_queue }).is_err() {
                 break;
             }

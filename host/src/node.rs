@@ -5,6 +5,7 @@
 
 use crate::Error;
 use crate::clock::{NodeClocks, now};
+use crate::control::{NodeControl, NodeHooks};
 use crate::disk::{Completion, Operation};
 use crate::faults::{FaultInjector, NodeFaults};
 use crate::folder::{DataFolder, Identity};
@@ -13,11 +14,12 @@ use crate::links::encode_frame;
 use crate::listener::{ConnectionCounters, Listener, NodeEvent};
 use crate::peers::Peers;
 use crate::recorder::Recorder;
+use crate::step::{StepHost, begin_life, random_number};
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, ProcessRng, checksum};
 use interregnum_core::recorded::{ClockPeriod, RecordedInput};
 use interregnum_core::{
-    CallId, Context, DiskImage, Effect, Host, Input, Life, LocalTime, Machine as _, NodeId,
-    NodePart, ProcessId, Span, Volume, WallTime, Window,
+    CallId, Context, DiskImage, Effect, Input, Life, LocalTime, Machine as _, NodeId, NodePart,
+    ProcessId, Span, Volume, Window,
 };
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{SocketAddr, TcpListener};
@@ -57,37 +59,6 @@ pub struct Node {
     faults: FaultInjector,
     event_sender: SyncSender<NodeEvent>,
     events: Receiver<NodeEvent>,
-}
-
-/// Informs a process about its node while it runs: about injected faults, and about the ends of other processes.
-#[derive(Clone, Debug)]
-pub struct NodeControl {
-    faults: FaultInjector,
-    events: SyncSender<NodeEvent>,
-}
-
-impl NodeControl {
-    /// Replaces all injected faults. Messages that are already delayed stay delayed.
-    pub fn replace_faults(&self, faults: NodeFaults) {
-        let has_clock_fault = faults.clocks != self.faults.clock_faults();
-        self.faults.replace(faults);
-        if has_clock_fault {
-            // Sending fails only after the process has stopped.
-            let _ = self.events.send(NodeEvent::ClockFault);
-        }
-    }
-
-    /// Returns true if an injected fault made a disk operation fail. The process stops because of that.
-    #[must_use]
-    pub fn has_failed_disk(&self) -> bool {
-        self.faults.has_failed_disk()
-    }
-
-    /// Reports that another process of the node has ended. The caller must be certain, because protocols rely on it: a
-    /// lost connection is not enough.
-    pub fn report_exit(&self, part: NodePart, life: Life) {
-        let _ = self.events.send(NodeEvent::Exited { part, life });
-    }
 }
 
 /// The most inputs that wait for the machine. Then connections must wait.
@@ -149,24 +120,23 @@ impl Node {
     /// # Errors
     /// If the disk fails, or if the machine requests an effect that this host does not support.
     pub fn run(self) -> Result<&'static str, Error> {
+        self.run_with(&mut ())
+    }
+
+    /// Runs the process like [`Self::run`], with hooks.
+    ///
+    /// # Errors
+    /// If the disk fails, or if the machine requests an effect that this host does not support.
+    pub fn run_with(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
         let faults = self.faults.clone();
-        let result = self.run_to_end();
+        let result = self.run_to_end(hooks);
         // The disk's thread may wait for the end of a fault. It must release the data folder.
         faults.replace(NodeFaults::default());
         result
     }
 
-    fn run_to_end(self) -> Result<&'static str, Error> {
-        let Self {
-            machine_config,
-            folder,
-            cluster,
-            listener,
-            counters,
-            faults,
-            event_sender,
-            events,
-        } = self;
+    fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
+        let Self { folder, cluster, listener, counters, faults, event_sender, .. } = self;
         let DataFolder { path, identity, life, image, durable_changes, disk, lock: _lock } = folder;
         let Identity { process: own_process, .. } = identity;
         Listener::start(
@@ -185,6 +155,7 @@ impl Node {
             begin_life(life, &clocks, durable_changes, random_number()?, &mut recorder);
         let running = RunningNode {
             own_process,
+            hooks,
             host,
             recorder,
             timers: BTreeMap::new(),
@@ -205,68 +176,7 @@ impl Node {
             clocks,
             clock_period,
         };
-        running.run(&machine_config, image, &events)
-    }
-}
-
-/// Records the start of the process. Returns the host of its first step, and the present period of the clock if a fault
-/// has changed its rate.
-fn begin_life(
-    life: Life,
-    clocks: &NodeClocks,
-    durable: Vec<u64>,
-    picks: u64,
-    recorder: &mut Recorder,
-) -> (StepHost, Option<ClockPeriod>) {
-    let (now, wall) = (now(), clocks.wall_offset());
-    let clock_period = clocks.period(now).copied();
-    if let Some(period) = clock_period {
-        recorder.add(now, &RecordedInput::Clock(period));
-    }
-    recorder.add(now, &RecordedInput::Start { life, picks, wall, durable });
-    let rng = ProcessRng::new(picks);
-    let host =
-        StepHost { now: clocks.reading(now), wall_offset: wall, rng, life, effects: Vec::new() };
-    (host, clock_period)
-}
-
-/// Returns a random number from the operating system.
-///
-/// # Errors
-/// If the operating system cannot provide one.
-pub fn random_number() -> Result<u64, Error> {
-    getrandom::u64().map_err(Error::new)
-}
-
-/// The host of the machine during a step. It collects the effects.
-struct StepHost {
-    now: LocalTime,
-    /// The difference between the wall clock and the monotonic clock, in nanoseconds.
-    wall_offset: i64,
-    rng: ProcessRng,
-    life: Life,
-    effects: Vec<Effect<EncodedMachine>>,
-}
-
-impl Host<EncodedMachine> for StepHost {
-    fn now(&mut self) -> LocalTime {
-        self.now
-    }
-
-    fn wall(&mut self) -> WallTime {
-        WallTime(i64::try_from(self.now.0).unwrap_or(i64::MAX).saturating_add(self.wall_offset))
-    }
-
-    fn pick(&mut self, bound: NonZeroU32) -> u32 {
-        self.rng.below(bound)
-    }
-
-    fn life(&mut self) -> Life {
-        self.life
-    }
-
-    fn emit(&mut self, effect: Effect<EncodedMachine>) {
-        self.effects.push(effect);
+        running.run(&self.machine_config, image, &self.events)
     }
 }
 
@@ -275,8 +185,9 @@ type StepMachine<'s> = &'s mut dyn FnMut(Input<EncodedMachine>, &mut StepHost);
 
 /// The state of a running process, except for its machine. [`Node::run`] owns the machine and passes a function that
 /// runs one step of it.
-struct RunningNode {
+struct RunningNode<'h> {
     own_process: ProcessId,
+    hooks: &'h mut dyn NodeHooks,
     host: StepHost,
     recorder: Recorder,
     /// The armed timers by encoded name, with the time on the node's clock at which each fires.
@@ -298,8 +209,8 @@ struct RunningNode {
     /// the last batch.
     next_events: VecDeque<NodeEvent>,
     operations: Sender<Operation>,
-    /// The queues for answers to the latest calls.
-    answer_queues: BTreeMap<CallId, SyncSender<Vec<u8>>>,
+    /// The queues for answers to the latest calls. A call has none if its answer is not needed.
+    answer_queues: BTreeMap<CallId, Option<SyncSender<Vec<u8>>>>,
     /// The latest calls, oldest first.
     recent_calls: VecDeque<CallId>,
     counters: Arc<ConnectionCounters>,
@@ -309,7 +220,7 @@ struct RunningNode {
     clock_period: Option<ClockPeriod>,
 }
 
-impl RunningNode {
+impl RunningNode<'_> {
     /// Runs the machine until it stops itself. Returns its reason.
     fn run(
         mut self,
@@ -325,6 +236,7 @@ impl RunningNode {
         loop {
             self.recorder.flush();
             self.carry_out_effects()?;
+            self.hooks.observe(&machine);
             if let Some(reason) = self.halt_reason {
                 return Ok(reason);
             }
@@ -378,12 +290,13 @@ impl RunningNode {
                 (recorded, Input::Message { from, message })
             }
             NodeEvent::Call { id, call, answer_queue } => {
-                self.answer_queues.insert(id, answer_queue);
-                self.recent_calls.push_back(id);
-                if self.recent_calls.len() > MAX_RECENT_CALLS
-                    && let Some(oldest) = self.recent_calls.pop_front()
-                {
-                    self.answer_queues.remove(&oldest);
+                let is_from_client = answer_queue.is_some();
+                self.remember_call(id, answer_queue);
+                if is_from_client && let Some(reply) = self.hooks.answer_call(&call) {
+                    self.answer(id, &reply);
+                    // The queue would keep the connection's memory after its end.
+                    self.answer_queues.remove(&id);
+                    return Ok(());
                 }
                 (RecordedInput::Call { id, call: call.clone() }, Input::Call { id, call })
             }
@@ -415,6 +328,16 @@ impl RunningNode {
         };
         self.record_and_step(&recorded, input, step_machine);
         Ok(())
+    }
+
+    fn remember_call(&mut self, id: CallId, answer_queue: Option<SyncSender<Vec<u8>>>) {
+        self.answer_queues.insert(id, answer_queue);
+        self.recent_calls.push_back(id);
+        if self.recent_calls.len() > MAX_RECENT_CALLS
+            && let Some(oldest) = self.recent_calls.pop_front()
+        {
+            self.answer_queues.remove(&oldest);
+        }
     }
 
     /// Records an input and passes it to the machine. The clock does not advance during the step.
@@ -533,8 +456,12 @@ impl RunningNode {
     }
 
     fn answer(&mut self, call: CallId, reply: &[u8]) {
-        let sent = self.answer_queues.get(&call).map(|to| to.try_send(encode_frame(call.0, reply)));
-        if !matches!(sent, Some(Ok(()))) {
+        let is_dropped = match self.answer_queues.get(&call) {
+            Some(Some(queue)) => queue.try_send(encode_frame(call.0, reply)).is_err(),
+            Some(None) => false,
+            None => true,
+        };
+        if is_dropped {
             self.counters.add_dropped_frame();
         }
     }
@@ -560,11 +487,14 @@ impl RunningNode {
 
     /// Sends a notice to another process of this node. Faults of messages do not affect it.
     fn notify(&mut self, to: NodePart, notice: &[u8]) {
-        let Some(queue) = self.peers.notice_queue(to) else { return };
-        if queue.try_send(encode_frame(self.sent_notice_count, notice)).is_err() {
+        let number = self.sent_notice_count;
+        self.sent_notice_count += 1;
+        let Some(queue) = self.peers.notice_queue(to) else {
+            return self.hooks.send_notice(to, number, notice);
+        };
+        if queue.try_send(encode_frame(number, notice)).is_err() {
             self.counters.add_dropped_frame();
         }
-        self.sent_notice_count += 1;
     }
 }
 

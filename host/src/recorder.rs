@@ -124,6 +124,20 @@ impl Recorder {
     }
 }
 
+/// Writes a recording to a folder, in which [`read_recording`] finds it.
+///
+/// # Errors
+/// If the folder has a recording already, or cannot be written.
+pub fn write_recording(folder: &Path, recording: &Recording) -> Result<(), Error> {
+    let mut recorder = Recorder::create(folder, Life(1), u64::MAX)?;
+    for batch in recording.entries.chunks(1_024) {
+        batch.iter().for_each(|TimedInput { at, input }| recorder.add(*at, input));
+        recorder.flush();
+    }
+    let error = || Error::new(format!("{}: the file cannot be written", recorder.path.display()));
+    recorder.file.as_ref().map(drop).ok_or_else(error)
+}
+
 /// Reads all recordings in the data folder of a process.
 ///
 /// # Errors

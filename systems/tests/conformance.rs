@@ -42,11 +42,12 @@ fn every_property_catches_a_planted_bug() {
 }
 
 /// The settings that random runs keep, each with the reason.
-const KEPT_SETTINGS: [(&str, &str, &str); 6] = [
+const KEPT_SETTINGS: [(&str, &str, &str); 7] = [
     ("paxos", "heartbeat", "random delays and slow nodes change its relation to the network"),
     ("paxos", "abdication_rounds", "it counts heartbeats, and messages of any number are lost"),
     ("leadership", "session", "longer ones make all bounds longer, so that fewer runs reach them"),
     ("leadership", "library", "programs that contain the service have a swarm of their own"),
+    ("leadership", "clients", "two already compete on one node, and more make runs slower"),
     ("election", "substrate", "each substrate has a swarm of its own"),
     ("election", "disks", "only the swarm on shared disks could have it"),
 ];

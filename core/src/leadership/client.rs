@@ -73,6 +73,12 @@ impl<N: RoleKey> Client<N> {
         (!until.is_passed(now) && !role_state.period.is_over(now)).then_some(epoch)
     }
 
+    /// Returns the last deadline that the client has heard for a role, or `None` if it has left its last epoch.
+    #[must_use]
+    pub fn deadline(&self, role: N) -> Option<Deadline> {
+        Some(self.roles.get(&role)?.leadership?.1)
+    }
+
     /// Returns the roles that the client leads when its node's clock shows `now`.
     pub fn led_roles(&self, now: LocalTime) -> impl Iterator<Item = (N, Epoch)> {
         self.roles.keys().filter_map(move |role| Some((*role, self.leading_epoch(*role, now)?)))

@@ -450,6 +450,7 @@ pub enum Call<N = RoleId> {
         role: N,
     },
     /// Asks the client to have a role that it leads moved to another node. It leads until the service asks it to stop.
+    /// The service of any node accepts this call, too.
     HandOver {
         /// The role to move.
         role: N,

@@ -13,8 +13,8 @@ mod sessions;
 
 use super::client_state::{ClientState, LeaderAction, missing_change};
 use super::message::{
-    Change, Command, Epoch, Message, Notice, RoleId, RoleKey, SessionId, Status, Ticket, Timer,
-    Wish,
+    Call, Change, Command, Epoch, Message, Notice, Reply, RoleId, RoleKey, SessionId, Status,
+    Ticket, Timer, Wish,
 };
 use super::roles::Role;
 use super::rules::Rules;
@@ -22,8 +22,8 @@ use super::{Config, LeadershipProcess, Log, SERVICE};
 use crate::consensus::{Consensus, ProposeError};
 use crate::starts::StartCounter;
 use crate::{
-    Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, Life, LocalTime, Machine,
-    NodeId, NodeMap, NodePart, ProcessId, StableHash, Window,
+    CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, Life, LocalTime,
+    Machine, NodeId, NodeMap, NodePart, ProcessId, StableHash, Window,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -156,9 +156,10 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
                 // This is not repeated: the user sees if the role has moved, and may ask again.
                 self.propose(config, Change::Move { role, epoch, to, goes_home: false }, cx);
             }
-            Err(Input::Exited { part, life }) => {
-                self.on_exited(config, part, life, cx);
+            Err(Input::Call { id, call: Layers::Upper(Call::HandOver { role, to }) }) => {
+                self.on_hand_over(config, id, role, to, cx);
             }
+            Err(Input::Exited { part, life }) => self.on_exited(config, part, life, cx),
             Err(Input::Disk { ticket: Layers::Upper(Ticket::Start(number)), outcome }) => {
                 match outcome {
                     DiskOutcome::Synced => self.starts.on_synced(number, cx),
@@ -167,6 +168,23 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
             }
             Err(_) => {}
         }
+    }
+
+    /// Handles a user's request to move a role, which a client of any node may lead. If this node's table is stale, the
+    /// request names an old epoch and has no effect.
+    fn on_hand_over(
+        &mut self,
+        config: &Config<R>,
+        call: CallId,
+        role: N,
+        to: NodeId,
+        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+    ) {
+        let Some(&Role { epoch, holder: Some(_), .. }) = self.log.app().role(role) else {
+            return cx.reply(call, Layers::Upper(Reply::NotLeader));
+        };
+        cx.reply(call, Layers::Upper(Reply::PassedOn));
+        self.propose(config, Change::Move { role, epoch, to, goes_home: false }, cx);
     }
 
     /// Stores the status of a client and reconciles the roles that have changed in it.

@@ -15,11 +15,9 @@ use interregnum_sim::system::{ClientContext, Workload};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
+use std::ops::RangeInclusive;
 
 use crate::planted_bugs::Planted;
-
-/// The number of client processes on each node.
-pub(super) const CLIENTS_PER_NODE: u8 = 2;
 
 /// The probability that the next call of a leader's user renews its period.
 const RENEWALS: Ratio = Ratio::ppm(50_000);
@@ -136,11 +134,9 @@ struct User {
 }
 
 impl UsersAndWatchers {
-    /// If programs contain the service as a library, `has_library` is true, and each node has one program.
-    pub(super) fn new(settings: &Users, scenario: &Scenario, has_library: bool) -> Self {
-        let first_part = if has_library { NodePart::MAIN.0 } else { STORE.0 + 1 };
-        let last_part = if has_library { first_part } else { STORE.0 + CLIENTS_PER_NODE };
-        let parts = (first_part..=last_part).map(NodePart);
+    /// `parts` are the client processes of each node.
+    pub(super) fn new(settings: &Users, scenario: &Scenario, parts: RangeInclusive<u8>) -> Self {
+        let parts = parts.map(NodePart);
         let nodes = NodeId::first(scenario.cluster.nodes);
         let processes =
             nodes.flat_map(|node| parts.clone().map(move |part| ProcessId { node, part }));
@@ -231,7 +227,14 @@ impl UsersAndWatchers {
             } else {
                 want
             };
-        user.pending = Some(clients.call(caller, user.process, Layers::Upper(call)));
+        let receiver = match call {
+            // Every other user asks the service of the target node instead, as an operator does.
+            Call::HandOver { to, .. } if user.process.part > STORE && caller.0 % 2 == 1 => {
+                ProcessId::main(to)
+            }
+            _ => user.process,
+        };
+        user.pending = Some(clients.call(caller, receiver, Layers::Upper(call)));
         clients.set_alarm(caller, self.settings.answer_timeout());
     }
 

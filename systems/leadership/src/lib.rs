@@ -125,8 +125,10 @@ const PART_NAMES: &[&str] = &["service", "store", "client-1", "client-2"];
 
 /// Returns the name of a process in reports, such as `n1/client-2`.
 fn process_name(process: ProcessId) -> String {
-    let name = PART_NAMES.get(usize::from(process.part.0)).copied().unwrap_or_default();
-    format!("{}/{name}", process.node)
+    match PART_NAMES.get(usize::from(process.part.0)) {
+        Some(name) => format!("{}/{name}", process.node),
+        None => format!("{}/client-{}", process.node, process.part.0 - STORE.0),
+    }
 }
 
 /// The message classes of the log and of the service.
@@ -182,8 +184,8 @@ impl System for LeadershipSystem {
         let ids: Vec<_> = match setup.scenario.explore {
             Some(_) => explore::processes(members).collect(),
             None => {
-                let clients = if setup.settings.library { 0 } else { clients::CLIENTS_PER_NODE };
-                let parts = (0..=STORE.0 + clients).map(NodePart);
+                let last_client = *setup.settings.client_parts(setup.scenario).end();
+                let parts = (0..=last_client.max(STORE.0)).map(NodePart);
                 let processes_of = |node| parts.clone().map(move |part| ProcessId { node, part });
                 NodeId::first(members).flat_map(processes_of).collect()
             }
@@ -197,9 +199,9 @@ impl System for LeadershipSystem {
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
         let mistakes = setup.load.mistakes();
-        let has_library = setup.settings.library && setup.scenario.explore.is_none();
+        let parts = setup.settings.client_parts(setup.scenario);
         if mistakes.is_empty() {
-            Ok(Box::new(clients::UsersAndWatchers::new(setup.load, setup.scenario, has_library)))
+            Ok(Box::new(clients::UsersAndWatchers::new(setup.load, setup.scenario, parts)))
         } else {
             Err(mistakes)
         }

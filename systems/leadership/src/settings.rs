@@ -1,7 +1,7 @@
 //! The settings of a scenario, the configurations made from them, and the bounds that follow.
 
 use crate::planted_bugs::Planted;
-use interregnum_core::leadership::{Config, ProcessLayout, Terms};
+use interregnum_core::leadership::{Config, ProcessLayout, SERVICE, STORE, Terms};
 use interregnum_core::{NodeId, Ppm, Span, paxos};
 use interregnum_paxos::{PaxosSettings, stack};
 use interregnum_sim::scenario::{Duration, Mistake, Scenario};
@@ -9,6 +9,7 @@ use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use std::ops::RangeInclusive;
 
 /// Settings of the leader-election service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -25,6 +26,9 @@ pub struct LeadershipSettings {
     /// If true, each node runs one program that contains the service as a library. Otherwise, the service is a process of
     /// its own for all programs of the node.
     pub library: bool,
+    /// The number of client processes on each node; two by default. It has no effect with `library`.
+    #[schemars(range(min = 1, max = 254))]
+    pub clients: Option<u8>,
     /// The settings of the log below. Its bound on clock rates also applies to sessions.
     pub log: PaxosSettings,
 }
@@ -32,7 +36,18 @@ pub struct LeadershipSettings {
 /// The least number of beats within a session, so that a session survives several lost renewals.
 const MIN_BEATS_PER_SESSION: u64 = 8;
 
+/// The most client processes on a node: all numbers of processes but those of the service and the store.
+const MAX_CLIENTS: u8 = u8::MAX - STORE.0;
+
 impl LeadershipSettings {
+    /// Returns the processes of a node that are clients.
+    pub(super) fn client_parts(&self, scenario: &Scenario) -> RangeInclusive<u8> {
+        if self.library && scenario.explore.is_none() {
+            return SERVICE.0..=SERVICE.0;
+        }
+        STORE.0 + 1..=STORE.0 + self.clients.unwrap_or(2).clamp(1, MAX_CLIENTS)
+    }
+
     /// Returns the timing of sessions, with defaults for the settings that are missing.
     pub(super) fn session_terms(&self, scenario: &Scenario) -> Terms {
         let session = self
@@ -105,6 +120,10 @@ impl LeadershipSettings {
             let help =
                 format!("make it longer than {}", terms.rate.shortest_grant(min_renewal_time));
             mistakes.push(Mistake::new("settings.session", message).with_help(help));
+        }
+        if let Some(count) = self.clients.filter(|count| !(1..=MAX_CLIENTS).contains(count)) {
+            let message = format!("found `{count}`, expected 1 to {MAX_CLIENTS}");
+            mistakes.push(Mistake::new("settings.clients", message));
         }
         let max_beat = terms.session.mul_div_floor(1, MIN_BEATS_PER_SESSION);
         if terms.beat > max_beat {

@@ -37,6 +37,14 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         }
     }
 
+    /// Returns true if the table has a session from the present start of this node, open or not. The table is then at
+    /// least as new as that start.
+    #[must_use]
+    pub fn is_in_table(&self, me: NodeId) -> bool {
+        let Some(session) = self.log.app().session(me) else { return false };
+        session.next.map_or(session.id, |(next, _)| next).start == self.starts.current
+    }
+
     /// Returns true if a session of this node from before this start is still open.
     fn has_earlier_session(&self, me: NodeId) -> bool {
         let session = self.log.app().session(me);

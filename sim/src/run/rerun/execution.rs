@@ -178,6 +178,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         let process = &mut self.state.processes[process_index];
         match input {
             RecordedInput::Full => {}
+            RecordedInput::End => self.end_process(process_index),
             RecordedInput::Wall(wall) => {
                 let step = process.clock.set_wall_ahead(*wall);
                 self.show_clock_change(process_index, ClockChange::Step(step));

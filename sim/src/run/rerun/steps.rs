@@ -59,9 +59,11 @@ pub(super) fn recorded_steps<'a, S: System>(
                 steps.push(timed(ended_at, RecordedStep::End));
             }
             steps.push(timed(*at, RecordedStep::Input(input)));
-            // A changed clock is recorded before the start of the process.
-            if !matches!(input, RecordedInput::Clock(_)) {
-                last_input_at = Some(*at);
+            match input {
+                // A changed clock is recorded before the start of the process.
+                RecordedInput::Clock(_) => {}
+                RecordedInput::End => last_input_at = None,
+                _ => last_input_at = Some(*at),
             }
             if *input == RecordedInput::Full {
                 complete_until = Some(complete_until.map_or(*at, |until| until.min(*at)));

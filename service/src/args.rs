@@ -1,0 +1,193 @@
+//! The command line.
+
+use crate::cluster::{Member, parse_member, parse_term};
+use clap::{Parser, Subcommand, ValueEnum};
+use interregnum_core::Span;
+use interregnum_core::leadership::RoleName;
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+/// Runs exactly one instance of a program in a cluster
+#[derive(Debug, Parser)]
+#[command(name = "regent", version)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    pub(crate) place: Place,
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+/// The cluster and the node that a command uses.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Cluster", about = None, long_about = None)]
+pub(crate) struct Place {
+    /// The folder with cluster.toml [default: the current one if it has that file, else /var/lib/regent]
+    #[arg(long, global = true, env = "REGENT_DIR", value_name = "FOLDER")]
+    pub(crate) dir: Option<PathBuf>,
+    /// The node on this computer [default: the first one whose service runs]
+    #[arg(long, global = true, env = "REGENT_NODE", value_name = "NAME")]
+    pub(crate) node: Option<String>,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Found a cluster in the current folder, or with --node create the data folder of a further computer
+    Init(InitArgs),
+    /// Run the service of a node
+    Serve(ServeArgs),
+    /// Wait for a role, and run a program while it has the role
+    #[command(after_help = LEAD_HELP)]
+    Lead(LeadArgs),
+    /// Show the nodes and the leader of each role; exits with 1 without a majority
+    Status(StatusArgs),
+    /// Print the leader of a role, and then each change
+    Watch(WatchArgs),
+    /// Stop the program that leads a role, and start the one that waits on another node
+    Move(MoveArgs),
+    /// Stop all programs of a node, and start none there until --undo
+    Drain(DrainArgs),
+    /// Convert the recordings of a cluster on this computer for `interregnum judge`
+    Export(ExportArgs),
+    #[command(hide = true)]
+    Guard,
+    #[command(hide = true)]
+    Launch(LaunchArgs),
+}
+
+const LEAD_HELP: &str = "\
+The program gets REGENT_ROLE, REGENT_NODE and REGENT_EPOCH. The epoch grows with each new leader.
+
+Exit codes:
+  the program's  it has ended by itself; 128 + N after signal N
+  2              wrong usage
+  69             the service cannot be reached, or refuses the program
+  75             the role was not obtained (--try, --timeout)
+  76             the role was lost (--once)
+  126, 127       the program cannot be executed, or was not found";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct InitArgs {
+    /// The nodes, such as a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400
+    #[arg(long, value_delimiter = ',', value_name = "NAME=ADDRESS", value_parser = parse_member)]
+    pub(crate) nodes: Vec<Member>,
+    /// The time after which a silent node loses its roles, from 1s to 1h [default: 10s]
+    #[arg(long, value_name = "TIME", value_parser = parse_term)]
+    pub(crate) term: Option<Span>,
+    /// Found the cluster anew, with higher epochs: to replace a lost disk, or to change the nodes
+    #[arg(long)]
+    pub(crate) again: bool,
+    /// Record the inputs of all processes, for `regent export`
+    #[arg(long)]
+    pub(crate) record: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ServeArgs {
+    /// Answer `GET /metrics` at this address, such as 127.0.0.1:7401
+    #[arg(long, value_name = "ADDRESS", env = "REGENT_METRICS")]
+    pub(crate) metrics: Option<SocketAddr>,
+    /// Create no cgroups; processes that leave the program's process group are then not killed
+    #[arg(long)]
+    pub(crate) no_cgroups: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct LeadArgs {
+    /// The name of the role, at most 32 bytes
+    #[arg(value_parser = parse_role)]
+    pub(crate) role: RoleName,
+    /// Exit with 75 if another program has the role, or after one term without a majority
+    #[arg(long = "try")]
+    pub(crate) only_try: bool,
+    /// Exit with 75 if the program has not started after this time
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub(crate) timeout: Option<Span>,
+    /// The time between SIGTERM and SIGKILL, at most half the term [default: a fifth of it]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub(crate) grace: Option<Span>,
+    /// Exit with 76 after losing the role, instead of waiting for it again
+    #[arg(long)]
+    pub(crate) once: bool,
+    /// Print only warnings and errors
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
+    /// The program and its arguments
+    #[arg(last = true, required = true)]
+    pub(crate) program: Vec<OsString>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    Text,
+    Json,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct StatusArgs {
+    /// Show only this role
+    #[arg(value_parser = parse_role)]
+    pub(crate) role: Option<RoleName>,
+    /// The form of the output
+    #[arg(long, value_enum, default_value = "text")]
+    pub(crate) format: Format,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct WatchArgs {
+    /// The name of the role
+    #[arg(value_parser = parse_role)]
+    pub(crate) role: RoleName,
+    /// The form of the output; JSON has one object on each line
+    #[arg(long, value_enum, default_value = "text")]
+    pub(crate) format: Format,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct MoveArgs {
+    /// The name of the role
+    #[arg(value_parser = parse_role)]
+    pub(crate) role: RoleName,
+    /// The node that is to lead it
+    #[arg(value_name = "NODE")]
+    pub(crate) target: String,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct DrainArgs {
+    /// The node to drain
+    #[arg(value_name = "NODE")]
+    pub(crate) target: String,
+    /// Let the node's programs lead again
+    #[arg(long)]
+    pub(crate) undo: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExportArgs {
+    /// The folder to create
+    pub(crate) out: PathBuf,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct LaunchArgs {
+    /// A `LaunchOrder` as JSON.
+    pub(crate) order: String,
+    #[arg(last = true, required = true)]
+    pub(crate) program: Vec<OsString>,
+}
+
+/// Parses the name of a role. Control characters are refused, because they could forge lines of a log.
+pub(crate) fn parse_role(name: &str) -> Result<RoleName, String> {
+    if name.contains(char::is_control) {
+        return Err("expected a name without control characters".to_owned());
+    }
+    RoleName::new(name)
+        .ok_or_else(|| format!("found {} bytes, expected 1 to {}", name.len(), RoleName::MAX_BYTES))
+}
+
+pub(crate) fn parse_time(text: &str) -> Result<Span, String> {
+    let expected = || format!("found `{text}`, expected a time such as 500ms, 10s or 2m");
+    let duration = humantime::parse_duration(text).map_err(|_| expected())?;
+    u64::try_from(duration.as_nanos()).map(Span::nanos).map_err(|_| expected())
+}

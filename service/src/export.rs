@@ -1,0 +1,196 @@
+//! `regent export`: converts the recordings of a cluster into a folder for `interregnum judge`.
+//!
+//! The simulator numbers its roles. So the recordings are executed twice: with names, which must give the messages that
+//! really arrived, and with numbers in the order of the names, which gives the messages that the simulator expects.
+
+use crate::args::{ExportArgs, Place};
+use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, write_whole};
+use crate::election::{self, CLOCK_ERROR, Election, encode_call, heartbeat};
+use crate::exit::{self, Failure, Outcome};
+use crate::log;
+use interregnum_core::encoded::decode;
+use interregnum_core::leadership::{Call, RoleId, RoleKey, RoleName, STORE};
+use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
+use interregnum_core::{CallId, Layers, LocalTime, NodePart, ProcessId, Span};
+use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
+    let cluster = Cluster::read(place)?;
+    if args.out.exists() {
+        return Err(Failure::usage(format!(
+            "{} exists; expected a new folder",
+            args.out.display()
+        )));
+    }
+    let mut recordings = read_recordings(&cluster)?;
+    if !execute::<RoleName>(&cluster, &recordings).is_ok_and(|executed| executed == recordings) {
+        return Err(Failure::failed(
+            "the processes behave differently when they are executed again; all starts must be recorded completely, with \
+             one term and this version",
+        ));
+    }
+    let roles = number_roles(&mut recordings);
+    let mut recordings = execute::<RoleId>(&cluster, &recordings)?;
+    mark_ends(&mut recordings, cluster.settings.term);
+    write_folder(&cluster, &recordings, &roles, &args.out)?;
+    log::result(format!("{}\nJudge the recording with:", legend(&cluster, &roles)));
+    log::result(format!("  interregnum judge {0} --out {0}/report", args.out.display()));
+    Ok(exit::SUCCESS)
+}
+
+fn read_recordings(cluster: &Cluster) -> Result<Vec<Recording>, Failure> {
+    if !cluster.settings.record {
+        return Err(Failure::usage(format!(
+            "nothing is recorded; that needs `record = true` in {SETTINGS_FILE} from the first start on"
+        )));
+    }
+    let mut recordings = Vec::new();
+    for node in cluster.nodes() {
+        for process in (0..=u8::MAX).map(|part| ProcessId { node, part: NodePart(part) }) {
+            let folder = cluster.recording_folder(process);
+            if process.part == NodePart::MAIN || folder.exists() {
+                recordings.push(read_recording(&folder, process)?);
+            }
+        }
+    }
+    // Later inputs may refer to messages that a full recording lacks.
+    let inputs = recordings.iter().flat_map(|recording| &recording.entries);
+    let full_at =
+        inputs.filter(|entry| entry.input == RecordedInput::Full).map(|entry| entry.at).min();
+    for recording in &mut recordings {
+        recording.entries.retain(|entry| full_at.is_none_or(|full_at| entry.at < full_at));
+    }
+    recordings.retain(|recording| !recording.entries.is_empty());
+    Ok(recordings)
+}
+
+fn execute<N: RoleKey + Serialize + DeserializeOwned>(
+    cluster: &Cluster,
+    recordings: &[Recording],
+) -> Result<Vec<Recording>, Failure> {
+    let to_process = |recording: &Recording| {
+        let ProcessId { node, part } = recording.process;
+        let election =
+            Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
+        let records =
+            if part == NodePart::MAIN { election.initial_records::<N>() } else { Vec::new() };
+        ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
+    };
+    Ok(replay(&recordings.iter().map(to_process).collect::<Vec<_>>())?)
+}
+
+/// Returns a call of `regent` with another identifier of its role.
+fn with_role<N>(call: &[u8], mut convert: impl FnMut(RoleName) -> N) -> Option<Call<N>> {
+    let Layers::Upper(call) = decode::<election::Call>(call)? else { return None };
+    match call {
+        Call::Want { role, priority } => Some(Call::Want { role: convert(role), priority }),
+        Call::Leave { role } => Some(Call::Leave { role: convert(role) }),
+        Call::HandOver { role, to } => Some(Call::HandOver { role: convert(role), to }),
+        _ => None,
+    }
+}
+
+/// Replaces the names of roles by numbers, and gives the calls unique ids. Returns the names.
+fn number_roles(recordings: &mut [Recording]) -> Vec<RoleName> {
+    let mut calls = Vec::new();
+    for (client, recording) in (0_u64..).zip(recordings) {
+        for (number, entry) in (0..).zip(&mut recording.entries) {
+            if let RecordedInput::Call { id, call } = &mut entry.input {
+                *id = CallId(client << 32 | number);
+                calls.push(call);
+            }
+        }
+    }
+    let mut names = BTreeSet::new();
+    for call in &calls {
+        with_role(call, |name| names.insert(name));
+    }
+    let names: Vec<_> = names.into_iter().collect();
+    let number =
+        |name| RoleId(u32::try_from(names.partition_point(|other| *other < name)).unwrap_or(0));
+    for call in calls {
+        *call = with_role(call, number).map(encode_call).unwrap_or_default();
+    }
+    names
+}
+
+/// Marks the ends of the services that were killed for good, so that the page shows them. A silent `regent lead` may only
+/// have been stopped, so its end is not assumed.
+fn mark_ends(recordings: &mut [Recording], term: Span) {
+    let last_input =
+        |recording: &Recording| recording.entries.last().map_or(LocalTime(0), |entry| entry.at);
+    let end = recordings.iter().map(last_input).max().unwrap_or_default();
+    for recording in
+        recordings.iter_mut().filter(|recording| recording.process.part == NodePart::MAIN)
+    {
+        let at = last_input(recording);
+        if end.since(at) > term.mul_div_floor(1, 2) {
+            recording.entries.push(TimedInput { at, input: RecordedInput::End });
+        }
+    }
+}
+
+fn legend(cluster: &Cluster, roles: &[RoleName]) -> String {
+    let nodes = cluster.nodes().map(|node| format!("{node} is node {}", cluster.name(node)));
+    let roles = roles.iter().enumerate().map(|(number, name)| format!("role {number} is {name}"));
+    format!("In the report, {}.", nodes.chain(roles).collect::<Vec<_>>().join(", "))
+}
+
+/// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
+fn scenario(cluster: &Cluster, recordings: &[Recording], roles: &[RoleName]) -> Value {
+    let (term, time) = (cluster.settings.term, |span: Span| span.to_string());
+    let last_part = recordings.iter().map(|recording| recording.process.part.0).max().unwrap_or(0);
+    let longest = |divisor| {
+        let span = time(term.mul_div_floor(1, divisor));
+        json!({ "min": "0s", "mean": span, "max": span })
+    };
+    json!({
+        "version": 1,
+        "title": "A recording of regent",
+        "why": legend(cluster, roles),
+        "system": "leadership",
+        "cluster": { "nodes": cluster.node_count() },
+        "settings": {
+            "session": time(term),
+            "clients": last_part.saturating_sub(STORE.0).max(1),
+            "log": {
+                "heartbeat": { "min": time(heartbeat(term).min), "max": time(heartbeat(term).max) },
+                "clock_rate_bound_ppm": CLOCK_ERROR.0,
+            },
+        },
+        "workload": { "roles": roles.len().max(1), "users": 1 },
+        "network": { "delay": longest(500) },
+        "disks": { "sync": longest(200) },
+    })
+}
+
+fn write_folder(
+    cluster: &Cluster,
+    recordings: &[Recording],
+    roles: &[RoleName],
+    out: &Path,
+) -> Result<(), Failure> {
+    fs::create_dir_all(out).map_err(Failure::of_file(out))?;
+    for recording in recordings {
+        write_recording(&out.join(recording.process.to_string().replace('/', "-")), recording)?;
+    }
+    // The format requires a key. That of the cluster must stay secret.
+    Keys::create(&out.join(KEY_FILE))?;
+    let processes =
+        recordings.iter().map(|Recording { process, .. }| (process, cluster.address(process.node)));
+    let processes: Vec<_> = processes.collect();
+    let settings =
+        json!({ "version": 1, "cluster": "0", "processes": processes, "record": 0, "seed": "0" });
+    write_whole(
+        &out.join("scenario.json"),
+        &format!("{:#}\n", scenario(cluster, recordings, roles)),
+        0o644,
+    )?;
+    write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)
+}

@@ -1,0 +1,75 @@
+//! The means by which all processes of a program are found and killed.
+
+use crate::cgroup::Cgroup;
+use crate::log;
+use crate::protocol::Welcome;
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Enclosure {
+    Cgroup(Cgroup),
+    /// All other processes of the container whose first process is this one. The kernel kills them when this one ends.
+    Container,
+    /// A process group, once its id is known. Daemons leave it, so it does not keep the promise.
+    ProcessGroup(Option<i32>),
+}
+
+impl Enclosure {
+    /// Returns the best enclosure that this process can use. Warns if that is a process group.
+    pub(super) fn choose(welcome: &Welcome) -> Self {
+        let reason = match welcome.cgroup.clone().map(Cgroup) {
+            Ok(cgroup) if cgroup.may_kill() => return Self::Cgroup(cgroup),
+            _ if std::process::id() == 1 => return Self::Container,
+            Ok(cgroup) => format!("this process cannot write to {}", cgroup.0.display()),
+            Err(reason) => reason,
+        };
+        log::note(format!(
+            "warning: the program gets no cgroup, because {reason}. Processes that leave its process group may outlive its term"
+        ));
+        Self::ProcessGroup(None)
+    }
+
+    /// Returns the number by which `kill` addresses all processes, if there is one.
+    fn target(&self) -> Option<Pid> {
+        match self {
+            Self::Cgroup(_) => None,
+            Self::Container => (std::process::id() == 1).then_some(Pid::from_raw(-1)),
+            // The group 1 would mean all processes of the computer.
+            Self::ProcessGroup(group) => {
+                group.filter(|group| *group > 1).map(|group| Pid::from_raw(-group))
+            }
+        }
+    }
+
+    /// Sends SIGTERM to all processes. `main` is the program's first process, which may not be in the cgroup yet.
+    pub(super) fn terminate(&self, main: Option<Pid>) {
+        let mut targets: Vec<_> = self.target().into_iter().collect();
+        if let Self::Cgroup(cgroup) = self {
+            let others =
+                cgroup.processes().into_iter().map(Pid::from_raw).filter(|pid| Some(*pid) != main);
+            targets.extend(main.into_iter().chain(others));
+        }
+        for target in targets {
+            // The process may have ended, or belong to another user. SIGKILL follows in any case.
+            let _ = kill(target, Signal::SIGTERM);
+        }
+    }
+
+    pub(super) fn kill(&self) {
+        match (self, self.target()) {
+            (Self::Cgroup(cgroup), _) => cgroup.kill(),
+            (_, Some(target)) => drop(kill(target, Signal::SIGKILL)),
+            (_, None) => {}
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        match self {
+            Self::Cgroup(cgroup) => cgroup.is_empty(),
+            _ => self.target().is_none_or(|target| kill(target, None) == Err(Errno::ESRCH)),
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! `regent`: runs exactly one instance of a program in a cluster of Linux computers.
+//!
+//! The election is that of `interregnum_core::leadership`, unchanged from the simulator. `regent serve` runs its service,
+//! and each `regent lead` one of its clients. This crate adds the processes around them.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `args`, `exit`, `log` | the command line, exit codes, and lines for the operator |
+//! | `cluster`, `init` | `cluster.toml` and the folders of the nodes, and their creation |
+//! | `election` | the configuration of the machines, which follows from the term |
+//! | `protocol`, `socket` | the messages on a node's local socket, and their transport |
+//! | `peers` | requests to the services of other nodes |
+//! | `cgroup`, `procfs` | the kernel's view of a program's processes |
+//! | `serve` | the service of a node |
+//! | `lead` | waits for a role, runs the program, and kills it in time |
+//! | `operator` | `status`, `watch`, `move` and `drain` |
+//! | `export` | converts recordings for `interregnum judge` |
+
+#![forbid(unsafe_code)]
+
+use std::process::ExitCode;
+
+#[cfg(target_os = "linux")]
+mod args;
+#[cfg(target_os = "linux")]
+mod cgroup;
+#[cfg(target_os = "linux")]
+mod cluster;
+#[cfg(target_os = "linux")]
+mod election;
+#[cfg(target_os = "linux")]
+mod exit;
+#[cfg(target_os = "linux")]
+mod export;
+#[cfg(target_os = "linux")]
+mod init;
+#[cfg(target_os = "linux")]
+mod lead;
+#[cfg(target_os = "linux")]
+mod log;
+#[cfg(target_os = "linux")]
+mod operator;
+#[cfg(target_os = "linux")]
+mod peers;
+#[cfg(target_os = "linux")]
+mod procfs;
+#[cfg(target_os = "linux")]
+mod protocol;
+#[cfg(target_os = "linux")]
+mod serve;
+#[cfg(target_os = "linux")]
+mod socket;
+
+#[cfg(target_os = "linux")]
+fn main() -> ExitCode {
+    use args::{Args, Command};
+    let Args { place, command } = clap::Parser::parse();
+    let result = match command {
+        Command::Init(args) => init::init(&place, &args),
+        Command::Serve(args) => serve::serve(&place, &args),
+        Command::Lead(args) => lead::lead(&place, &args),
+        Command::Status(args) => operator::status(&place, &args),
+        Command::Watch(args) => operator::watch(&place, &args),
+        Command::Move(args) => operator::move_role(&place, &args),
+        Command::Drain(args) => operator::drain(&place, &args),
+        Command::Export(args) => export::export(&place, &args),
+        Command::Guard => lead::guard(),
+        Command::Launch(args) => lead::launch(&args),
+    };
+    ExitCode::from(result.unwrap_or_else(|failure| {
+        log::note(&failure.message);
+        failure.code
+    }))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn main() -> ExitCode {
+    eprintln!("regent: this program runs only on Linux");
+    ExitCode::FAILURE
+}

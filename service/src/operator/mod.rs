@@ -1,0 +1,20 @@
+//! The commands of operators. Each asks the service on this computer.
+
+mod moves;
+mod status;
+mod watch;
+
+pub(crate) use moves::{drain, move_role};
+pub(crate) use status::status;
+pub(crate) use watch::watch;
+
+use crate::exit::Failure;
+use crate::protocol::{ClusterStatus, Request, Response};
+use crate::socket::LocalService;
+
+fn ask_status(service: &LocalService, asks_nodes: bool) -> Result<ClusterStatus, Failure> {
+    match service.ask(&Request::Status { asks_nodes })? {
+        Response::Status(status) => Ok(status),
+        _ => Err(Failure::failed("the service gave an unknown answer")),
+    }
+}

@@ -1,0 +1,81 @@
+//! `regent move` and `regent drain`. Both wait until the programs have stopped.
+
+use super::ask_status;
+use crate::args::{DrainArgs, MoveArgs, Place};
+use crate::cluster::Cluster;
+use crate::election::beat;
+use crate::exit::{self, Failure, Outcome};
+use crate::log;
+use crate::protocol::{Request, RoleStatus};
+use crate::socket::{LocalService, RETRY_INTERVAL};
+use interregnum_core::{LocalTime, Span};
+use interregnum_host::now;
+use std::thread;
+
+/// Returns the longest wait: one term for a silent leader, and one as a margin.
+const fn patience(cluster: &Cluster) -> Span {
+    cluster.settings.term.times(2)
+}
+
+fn print_leader(role: &RoleStatus) {
+    log::result(match role.holder.as_ref().zip(role.epoch) {
+        Some((node, epoch)) => format!("{}: node {node} leads in epoch {epoch}", role.role),
+        None => format!("{}: no leader, because no other node has a program for it", role.role),
+    });
+}
+
+pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
+    let cluster = Cluster::read(place)?;
+    let (service, MoveArgs { role, target }) = (LocalService::find(&cluster, place)?, args);
+    cluster.find(target)?;
+    let (give_up_at, mut ask_at) = (now().after(patience(&cluster)), LocalTime(0));
+    while now() < give_up_at {
+        if ask_at <= now() {
+            service.ask(&Request::Move { role: role.to_string(), to: target.clone() })?;
+            ask_at = now().after(beat(cluster.settings.term).times(2));
+        }
+        let status = ask_status(&service, false)?;
+        let has_moved = |other: &&RoleStatus| {
+            other.role == role.as_str() && other.leader.as_ref() == Some(target)
+        };
+        if let Some(role) = status.roles.iter().find(has_moved) {
+            print_leader(role);
+            return Ok(exit::SUCCESS);
+        }
+        thread::sleep(RETRY_INTERVAL);
+    }
+    let patience = patience(&cluster);
+    Err(Failure::failed(format!(
+        "`{role}` has not moved within {patience}, but may still; see `regent status`"
+    )))
+}
+
+pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
+    let cluster = Cluster::read(place)?;
+    let (service, target) = (LocalService::find(&cluster, place)?, &args.target);
+    cluster.find(target)?;
+    let is_there = |role: &RoleStatus| role.holder.as_ref() == Some(target);
+    let mut led = ask_status(&service, false)?.roles;
+    led.retain(is_there);
+    service.ask(&Request::Drain { node: target.clone(), is_drained: !args.undo })?;
+    if args.undo {
+        log::result(format!("Node {target} may lead again."));
+        return Ok(exit::SUCCESS);
+    }
+    let give_up_at = now().after(patience(&cluster));
+    while now() < give_up_at {
+        let status = ask_status(&service, false)?;
+        let is_involved = |role: &RoleStatus| is_there(role) || role.waiting.contains(target);
+        if status.has_majority && !status.roles.iter().any(is_involved) {
+            let was_led = |role: &&RoleStatus| led.iter().any(|old| old.role == role.role);
+            status.roles.iter().filter(was_led).for_each(print_leader);
+            log::result(format!("Node {target} is drained, until `regent drain {target} --undo`."));
+            return Ok(exit::SUCCESS);
+        }
+        thread::sleep(RETRY_INTERVAL);
+    }
+    Err(Failure::failed(format!(
+        "node {target} is drained, but no majority has confirmed within {} that its programs have stopped",
+        patience(&cluster)
+    )))
+}

@@ -1,0 +1,108 @@
+//! `regent status`.
+
+use super::ask_status;
+use crate::args::{Format, Place, StatusArgs};
+use crate::cluster::Cluster;
+use crate::exit::{self, Failure, Outcome};
+use crate::log;
+use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};
+use crate::socket::LocalService;
+
+pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
+    let mut status = ask_status(&LocalService::find(&Cluster::read(place)?, place)?, true)?;
+    if let Some(name) = args.role {
+        status.roles.retain(|role| role.role == name.as_str());
+        if status.roles.is_empty() {
+            status.roles.push(unknown_role(name.as_str(), &status));
+        }
+    }
+    log::result(match args.format {
+        Format::Json => serde_json::to_string_pretty(&status).map_err(Failure::failed)?,
+        Format::Text => text(&status),
+    });
+    Ok(if status.has_majority { exit::SUCCESS } else { exit::FAILED })
+}
+
+fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
+    let no_majority = || format!("node {} has no majority", status.node);
+    RoleStatus {
+        role: name.to_owned(),
+        leader: None,
+        holder: None,
+        epoch: None,
+        pid: None,
+        waiting: Vec::new(),
+        reason: Some(if status.has_majority { UNWANTED.to_owned() } else { no_majority() }),
+        term_ends_in_ms: None,
+    }
+}
+
+fn text(status: &ClusterStatus) -> String {
+    let nodes = table(["NODE", "ADDRESS", "STATE", "VERSION"], status.nodes.iter().map(node_row));
+    let roles = match status.roles.is_empty() {
+        true if status.has_majority => "No program wants a role.".to_owned(),
+        true => String::new(),
+        false => table(
+            ["ROLE", "LEADER", "EPOCH", "PID", "WAITING", ""],
+            status.roles.iter().map(role_row),
+        ),
+    };
+    let needed = status.nodes.len() / 2 + 1;
+    let warning = (!status.has_majority).then(|| {
+        format!(
+            "Node {} has no majority: {needed} nodes must run and reach each other.",
+            status.node
+        )
+    });
+    let parts = [nodes, roles].into_iter().chain(warning).filter(|part| !part.is_empty());
+    parts.collect::<Vec<_>>().join("\n\n")
+}
+
+fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or("-".to_owned(), |value| value.to_string())
+}
+
+fn node_row(node: &NodeStatus) -> [String; 4] {
+    let state = match node.state {
+        NodeState::Up => "up",
+        NodeState::Silent => "silent",
+        NodeState::Down => "down",
+        NodeState::Unknown if node.version.is_some() => "reachable",
+        NodeState::Unknown => "unreachable",
+    };
+    let drained = if node.drained == Some(true) { ", drained" } else { "" };
+    [
+        node.name.clone(),
+        node.address.clone(),
+        format!("{state}{drained}"),
+        or_dash(node.version.as_ref()),
+    ]
+}
+
+fn role_row(role: &RoleStatus) -> [String; 6] {
+    let waiting = or_dash(Some(role.waiting.join(",")).filter(|nodes| !nodes.is_empty()));
+    let reason = role.reason.clone().unwrap_or_default();
+    [
+        role.role.clone(),
+        or_dash(role.leader.as_ref()),
+        or_dash(role.epoch),
+        or_dash(role.pid),
+        waiting,
+        reason,
+    ]
+}
+
+fn table<const COLUMNS: usize>(
+    titles: [&str; COLUMNS],
+    rows: impl Iterator<Item = [String; COLUMNS]>,
+) -> String {
+    let rows: Vec<_> = [titles.map(str::to_owned)].into_iter().chain(rows).collect();
+    let widths: [_; COLUMNS] = std::array::from_fn(|column| {
+        rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0)
+    });
+    let line = |row: &[String; COLUMNS]| {
+        let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}  "));
+        cells.collect::<String>().trim_end().to_owned()
+    };
+    rows.iter().map(line).collect::<Vec<_>>().join("\n")
+}

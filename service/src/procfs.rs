@@ -1,0 +1,115 @@
+//! Facts about processes from `/proc`.
+
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::PathBuf;
+
+/// A process. Its id may be reused, but not together with its start time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ProcessStart {
+    pub(crate) pid: i32,
+    /// In clock ticks since the computer started.
+    started_at: u64,
+}
+
+/// The fields of `/proc/PID/stat` that are needed.
+#[derive(Debug, PartialEq, Eq)]
+struct Stat {
+    has_ended: bool,
+    parent: i32,
+    started_at: u64,
+}
+
+fn parse_stat(bytes: &[u8]) -> Option<Stat> {
+    // The name before the fields may contain any byte.
+    let fields = bytes.rsplit(|byte| *byte == b')').next()?;
+    let fields: Vec<_> = str::from_utf8(fields).ok()?.split_whitespace().collect();
+    Some(Stat {
+        has_ended: ["Z", "X"].contains(fields.first()?),
+        parent: fields.get(1)?.parse().ok()?,
+        started_at: fields.get(19)?.parse().ok()?,
+    })
+}
+
+fn stat(pid: i32) -> Option<Stat> {
+    parse_stat(&fs::read(format!("/proc/{pid}/stat")).ok()?)
+}
+
+impl ProcessStart {
+    /// Returns `None` if the process cannot be seen, for example from another container.
+    pub(crate) fn of(pid: i32) -> Option<Self> {
+        Some(Self { pid, started_at: stat(pid)?.started_at })
+    }
+
+    /// Returns true if the process has certainly ended.
+    pub(crate) fn has_ended(self) -> bool {
+        match stat(self.pid) {
+            Some(stat) => stat.has_ended || stat.started_at != self.started_at,
+            // Reading also fails without free file descriptors.
+            None => fs::exists(format!("/proc/{}", self.pid)).is_ok_and(|exists| !exists),
+        }
+    }
+
+    pub(crate) fn is_parent_of(self, pid: i32) -> bool {
+        stat(pid).is_some_and(|stat| stat.parent == self.pid) && !self.has_ended()
+    }
+}
+
+/// Returns a text that changes with each start of the computer.
+pub(crate) fn boot_id() -> String {
+    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
+}
+
+/// Returns true if this process was started with the signal ignored, as by `nohup`.
+pub(crate) fn is_ignored(signal: i32) -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
+}
+
+/// Returns the folder of a process's cgroup v2.
+pub(crate) fn cgroup_folder(pid: i32) -> Option<PathBuf> {
+    let memberships = fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;
+    let mounts = fs::read("/proc/self/mountinfo").ok()?;
+    find_cgroup_folder(&memberships, &String::from_utf8_lossy(&mounts))
+}
+
+fn find_cgroup_folder(memberships: &str, mounts: &str) -> Option<PathBuf> {
+    let cgroup = PathBuf::from(memberships.lines().find_map(|line| line.strip_prefix("0::"))?);
+    // A cgroup outside this process's namespace begins with `/..`.
+    if cgroup.iter().any(|name| name == "..") {
+        return None;
+    }
+    mounts.lines().filter(|line| line.contains(" - cgroup2 ")).find_map(|line| {
+        let mut fields = line.split(' ').skip(3);
+        let (root, mount_point) = (fields.next()?, fields.next()?);
+        Some(PathBuf::from(mount_point).join(cgroup.strip_prefix(root).ok()?))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+
+    proptest! {
+        #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn no_name_of_a_process_changes_its_fields(name in proptest::string::bytes_regex("(?s-u)([) Z1\n]|.){0,15}").unwrap()) {
+            let fields = b") S 7 9 9 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 4711 0 0\n";
+            let expected = Stat { has_ended: false, parent: 7, started_at: 4711 };
+            prop_assert_eq!(parse_stat(&[b"9 (", &name[..], fields].concat()), Some(expected));
+        }
+    }
+
+    #[test]
+    fn a_cgroup_is_found_below_the_mount_that_contains_it() {
+        let mounts = "30 24 0:26 /other /mnt rw - cgroup2 none rw\n31 24 0:26 /a /sys/fs/cgroup rw - cgroup2 none rw";
+        let find = |memberships| find_cgroup_folder(memberships, mounts);
+        assert_eq!(find("1:cpu:/\n0::/a/b"), Some("/sys/fs/cgroup/b".into()));
+        assert_eq!([find("0::/c"), find("0::/a/../c"), find("1:cpu:/a")], [None, None, None]);
+    }
+}

@@ -1,0 +1,213 @@
+//! The messages on a node's local socket, and between services. They are JSON.
+//!
+//! A `regent lead` outlives upgrades of its service, and nodes are upgraded one by one. So names never change, a new field
+//! needs a default, and a receiver ignores unknown fields and messages.
+
+use interregnum_core::{Life, NodeId, NodePart, Span};
+use serde::{Deserialize, Serialize};
+use std::path::PathBuf;
+
+/// The reason why a free role has no leader.
+pub(crate) const UNWANTED: &str = "no program wants the role";
+
+/// A message to the service.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Request {
+    /// The first message of a `regent lead`. It has a ticket if it was connected before.
+    Join {
+        role: String,
+        ticket: Option<Ticket>,
+    },
+    /// An encoded notice of the election's client.
+    Notice {
+        number: u64,
+        bytes: Vec<u8>,
+    },
+    /// The program has stopped. The reason is for the log.
+    Stopped {
+        reason: String,
+    },
+    /// The `regent lead` ends, and no process of its program is left.
+    Done,
+    /// Moves the sender into the cgroup of a program, which it is about to execute.
+    Enter {
+        ticket: Ticket,
+    },
+    /// With `asks_nodes`, the answer includes what only the other services know, and may take a second.
+    Status {
+        asks_nodes: bool,
+    },
+    Watch {
+        role: String,
+    },
+    Move {
+        role: String,
+        to: String,
+    },
+    Drain {
+        node: String,
+        is_drained: bool,
+    },
+}
+
+/// A message of the service.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Response {
+    Accepted,
+    Refused {
+        reason: String,
+    },
+    Welcome(Welcome),
+    /// The ticket is not valid any more. The `regent lead` must stop its program and join without it.
+    Forgotten,
+    /// An encoded notice of the election's service.
+    Notice {
+        number: u64,
+        bytes: Vec<u8>,
+    },
+    Standing(Standing),
+    Status(ClusterStatus),
+    Change(Change),
+}
+
+/// The identity of a `regent lead` in the election. It is never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Ticket {
+    pub(crate) cluster: u64,
+    pub(crate) part: NodePart,
+    pub(crate) life: Life,
+}
+
+/// The answer to [`Request::Join`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Welcome {
+    pub(crate) ticket: Ticket,
+    pub(crate) node: NodeId,
+    pub(crate) node_name: String,
+    pub(crate) node_count: u8,
+    pub(crate) generation: u32,
+    pub(crate) term: Span,
+    pub(crate) service_life: Life,
+    /// The folder of the program's cgroup, or the reason why it has none.
+    pub(crate) cgroup: Result<PathBuf, String>,
+    pub(crate) recording_folder: PathBuf,
+    /// In bytes. Zero disables the recording.
+    pub(crate) recording_limit: u64,
+    pub(crate) standing: Standing,
+}
+
+/// The place of a `regent lead` in its node's copy of the table of roles. It gives no right to run the program: only a
+/// notice with a deadline does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Standing {
+    pub(crate) is_drained: bool,
+    pub(crate) is_leader: bool,
+    /// True if the table shows that it waits behind another leader.
+    pub(crate) is_queued: bool,
+    /// The reason why it must wait, if there is one.
+    pub(crate) obstacle: Option<String>,
+}
+
+/// The output of `regent status --format json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ClusterStatus {
+    /// The node that answers.
+    pub(crate) node: String,
+    pub(crate) has_majority: bool,
+    pub(crate) generation: u32,
+    pub(crate) term_ms: u64,
+    pub(crate) nodes: Vec<NodeStatus>,
+    pub(crate) roles: Vec<RoleStatus>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct NodeStatus {
+    pub(crate) name: String,
+    pub(crate) address: String,
+    pub(crate) state: NodeState,
+    /// `None` if the node did not answer.
+    pub(crate) drained: Option<bool>,
+    pub(crate) version: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum NodeState {
+    /// The node renews its session.
+    Up,
+    /// Its renewals are overdue, but its term is not over.
+    Silent,
+    /// It has no session.
+    Down,
+    /// The answering node has no majority.
+    Unknown,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct RoleStatus {
+    pub(crate) role: String,
+    /// The node whose program leads. `None` if there is a `reason`.
+    pub(crate) leader: Option<String>,
+    /// The node that has the role in the table, even if it is silent.
+    pub(crate) holder: Option<String>,
+    pub(crate) epoch: Option<u64>,
+    /// The process id of the leader's `regent lead`.
+    pub(crate) pid: Option<i32>,
+    /// The node of each waiting program.
+    pub(crate) waiting: Vec<String>,
+    /// The reason why no program is known to lead.
+    pub(crate) reason: Option<String>,
+    /// The time until the term of a silent holder ends.
+    pub(crate) term_ends_in_ms: Option<u64>,
+}
+
+/// A line of `regent watch --format json`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Change {
+    pub(crate) time: String,
+    pub(crate) role: String,
+    pub(crate) leader: Option<String>,
+    /// The epoch of the leader, or the one that has ended.
+    pub(crate) epoch: Option<u64>,
+    pub(crate) reason: String,
+}
+
+impl std::fmt::Display for Change {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { role, leader, epoch, reason, .. } = self;
+        match leader.as_ref().zip(*epoch) {
+            Some((node, epoch)) => {
+                write!(f, "{role}: node {node} leads in epoch {epoch}: {reason}")
+            }
+            None => write!(f, "{role}: no leader: {reason}"),
+        }
+    }
+}
+
+/// A request to the service of another node. The answer is a [`NodeReport`], or the text of an error.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum PeerRequest {
+    Report,
+    Drain { is_drained: bool },
+}
+
+/// The state of a node that is not in the replicated table.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct NodeReport {
+    pub(crate) version: String,
+    pub(crate) is_drained: bool,
+    /// The nodes that have ever had a session.
+    pub(crate) known_nodes: Vec<NodeId>,
+    pub(crate) programs: Vec<ProgramReport>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct ProgramReport {
+    pub(crate) part: NodePart,
+    pub(crate) pid: Option<i32>,
+    /// The rest of its term, if the `regent lead` does not answer.
+    pub(crate) silent_for: Option<Span>,
+}

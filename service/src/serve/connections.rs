@@ -1,0 +1,249 @@
+//! The local socket of a node. Each connection has a thread.
+
+use super::programs::Caller;
+use super::state::{Shared, Watcher};
+use super::status::cluster_status;
+use crate::args::parse_role;
+use crate::cluster::suggestion;
+use crate::election::encode_call;
+use crate::exit::Failure;
+use crate::peers;
+use crate::procfs::ProcessStart;
+use crate::protocol::{PeerRequest, Request, Response, Ticket, Welcome};
+use crate::socket::{self, RETRY_INTERVAL, Receiver, Sender, with_short_path};
+use interregnum_core::leadership::{Call, RoleName};
+use interregnum_core::{CallId, ProcessId};
+use interregnum_host::now;
+use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
+use nix::unistd::Group;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+/// The group of the socket if the settings name none, and if it exists.
+const DEFAULT_GROUP: &str = "regent";
+/// The most connections. Each needs two descriptors, and a process usually has 1,024.
+const MAX_CONNECTIONS: usize = 400;
+const STACK_BYTES: usize = 256 << 10;
+/// The longest wait for the first message of a connection.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Creates the socket, and accepts connections in a new thread.
+pub(super) fn start(shared: Arc<Shared>) -> Result<(), Failure> {
+    let listener = listen(&shared)?;
+    thread::spawn(move || {
+        // Each connection's thread has a clone, so the count of references is that of connections.
+        let open = Arc::new(());
+        for (connection, stream) in (1..).zip(listener.incoming()) {
+            let Ok(stream) = stream else {
+                thread::sleep(RETRY_INTERVAL);
+                continue;
+            };
+            let (shared, open) = (Arc::clone(&shared), Arc::clone(&open));
+            let is_full = Arc::strong_count(&open) > MAX_CONNECTIONS;
+            let serve = move || {
+                // After an error, the other side sees the closed connection.
+                let _ = serve_connection(&shared, stream, connection, is_full);
+                drop(open);
+            };
+            let _ = thread::Builder::new().stack_size(STACK_BYTES).spawn(serve);
+        }
+    });
+    Ok(())
+}
+
+/// Creates the socket in the node's private folder, and moves it to its place once it has its group and mode.
+fn listen(shared: &Shared) -> Result<UnixListener, Failure> {
+    let name = shared.cluster.settings.group.as_deref();
+    let group = Group::from_name(name.unwrap_or(DEFAULT_GROUP)).ok().flatten();
+    if let (Some(name), None) = (name, &group) {
+        return Err(Failure::usage(format!("this computer has no group `{name}` for the socket")));
+    }
+    let (new, path) = (
+        shared.cluster.node_folder(shared.node).join("new.sock"),
+        shared.cluster.socket(shared.node),
+    );
+    let create = || {
+        let _ = fs::remove_file(&new);
+        let listener = with_short_path(&new, |new| UnixListener::bind(new))?;
+        let changed = chown(&new, None, group.map(|group| group.gid.as_raw()));
+        // A user who tries a cluster need not be in the default group.
+        changed.or_else(|error| if name.is_some() { Err(error) } else { Ok(()) })?;
+        fs::set_permissions(&new, Permissions::from_mode(0o660))?;
+        fs::rename(&new, &path)?;
+        io::Result::Ok(listener)
+    };
+    create().map_err(Failure::of_file(&path))
+}
+
+fn serve_connection(
+    shared: &Shared,
+    stream: UnixStream,
+    connection: u64,
+    is_full: bool,
+) -> io::Result<()> {
+    let credentials = getsockopt(&stream, PeerCredentials)?;
+    let caller = Caller {
+        connection,
+        process: ProcessStart::of(credentials.pid()),
+        user: credentials.uid(),
+    };
+    let (sender, mut receiver) = socket::split(stream)?;
+    let accepted = |()| Some(Response::Accepted);
+    let response = match receiver.receive(Some(REQUEST_TIMEOUT))? {
+        Some(Request::Join { role, ticket }) => parse_role(&role)
+            .and_then(|role| serve_program(shared, role, ticket, caller, (&sender, &mut receiver))),
+        Some(Request::Watch { .. }) if is_full => {
+            Err(format!("the service has {MAX_CONNECTIONS} connections"))
+        }
+        Some(Request::Watch { role }) => parse_role(&role).map(|role| {
+            serve_watcher(shared, role, caller, (&sender, &mut receiver));
+            None
+        }),
+        Some(Request::Enter { ticket }) => {
+            shared.lock().programs.enter(ticket.part, ticket.life, caller).map(accepted)
+        }
+        Some(Request::Status { asks_nodes }) => {
+            Ok(Some(Response::Status(cluster_status(shared, asks_nodes))))
+        }
+        Some(Request::Move { role, to }) => move_role(shared, &role, &to, connection).map(accepted),
+        Some(Request::Drain { node, is_drained }) => drain(shared, &node, is_drained).map(accepted),
+        _ => Err("this version of the service does not know the request".to_owned()),
+    };
+    let response = response.unwrap_or_else(|reason| Some(Response::Refused { reason }));
+    response.map_or(Ok(()), |response| sender.send_and_wait(&response))
+}
+
+/// Serves a `regent lead` until its connection ends. Returns a last message for it.
+fn serve_program(
+    shared: &Shared,
+    role: RoleName,
+    ticket: Option<Ticket>,
+    caller: Caller,
+    (sender, receiver): (&Sender, &mut Receiver),
+) -> Result<Option<Response>, String> {
+    let Some(Ticket { part, life, .. }) = welcome(shared, role, ticket, caller, sender)? else {
+        return Ok(Some(Response::Forgotten));
+    };
+    for request in receiver.messages() {
+        let mut state = shared.lock();
+        let Some(program) = state.programs.get_mut(part, life) else { break };
+        program.heard_at = now();
+        match request {
+            Request::Notice { number, bytes } => {
+                drop(state);
+                shared.control.deliver_notice(part, life, number, bytes);
+            }
+            Request::Stopped { reason } => shared.note_stop(&mut state, part, role, &reason),
+            Request::Done => {
+                program.is_done = true;
+                break;
+            }
+            _ => {}
+        }
+    }
+    shared.lock().programs.disconnect(part, life, caller);
+    shared.wake_supervisor.notify_one();
+    Ok(None)
+}
+
+/// Admits or recognises a `regent lead`, and answers it. Returns `None` if its ticket is not valid.
+fn welcome(
+    shared: &Shared,
+    role: RoleName,
+    ticket: Option<Ticket>,
+    caller: Caller,
+    sender: &Sender,
+) -> Result<Option<Ticket>, String> {
+    let (cluster, node, mut state) = (&shared.cluster, shared.node, shared.lock());
+    let (part, life) = match ticket {
+        Some(ticket) if ticket.cluster != cluster.number() => return Ok(None),
+        Some(ticket) => (ticket.part, ticket.life),
+        None => {
+            let prefix = format!("regent-{:08x}-{}", cluster.number() >> 32, cluster.name(node));
+            state.programs.admit(role, caller, &prefix)?
+        }
+    };
+    let Some(cgroup) = state.programs.connect((part, life), caller, sender) else {
+        return Ok(None);
+    };
+    let standing = shared.standing(&state.table, (part, life), role, state.programs.is_drained());
+    state
+        .programs
+        .get_mut(part, life)
+        .into_iter()
+        .for_each(|program| program.standing = standing.clone());
+    let ticket = Ticket { cluster: cluster.number(), part, life };
+    sender.send(&Response::Welcome(Welcome {
+        ticket,
+        node,
+        node_name: cluster.name(node).to_owned(),
+        node_count: cluster.node_count(),
+        generation: cluster.settings.generation,
+        term: cluster.settings.term,
+        service_life: shared.life,
+        cgroup: cgroup.map(|cgroup| cgroup.0),
+        recording_folder: cluster.recording_folder(ProcessId { node, part }),
+        recording_limit: cluster.recording_limit(),
+        standing,
+    }));
+    Ok(Some(ticket))
+}
+
+fn serve_watcher(
+    shared: &Shared,
+    role: RoleName,
+    caller: Caller,
+    (sender, receiver): (&Sender, &mut Receiver),
+) {
+    let mut state = shared.lock();
+    state
+        .watchers
+        .insert(caller.connection, Watcher { role, sender: sender.clone(), is_informed: false });
+    shared.publish(&mut state);
+    drop(state);
+    receiver.messages::<Request>().for_each(drop);
+    shared.lock().watchers.remove(&caller.connection);
+}
+
+/// Asks the election once to move a role. The request may be lost, so the operator's command repeats it.
+fn move_role(shared: &Shared, role: &str, target: &str, connection: u64) -> Result<(), String> {
+    let (role, to) =
+        (parse_role(role)?, shared.cluster.find(target).map_err(|failure| failure.message)?);
+    let state = shared.lock();
+    if !state.table.has_majority(now()) {
+        return Err(format!("node {} has no majority", shared.cluster.name(shared.node)));
+    }
+    let Some(holder) = state.table.holder(role) else {
+        let led = state.table.roles.iter().filter(|(_, other)| other.holder.is_some());
+        let hint = suggestion(role.as_str(), led.map(|(name, _)| name.as_str()));
+        return Err(format!("no program leads `{role}`{hint}"));
+    };
+    if holder.client.node == to {
+        return Ok(());
+    }
+    if !state.table.roles[&role].waiting.iter().any(|program| program.node == to) {
+        return Err(format!(
+            "no program waits for `{role}` on node {target}; it needs a `regent lead` there, and must not be drained"
+        ));
+    }
+    drop(state);
+    shared.control.call(CallId(connection), encode_call(Call::HandOver { role, to }));
+    Ok(())
+}
+
+fn drain(shared: &Shared, name: &str, is_drained: bool) -> Result<(), String> {
+    let node = shared.cluster.find(name).map_err(|failure| failure.message)?;
+    let request = PeerRequest::Drain { is_drained };
+    let answer = match node == shared.node {
+        true => Some(shared.answer_peer(request)),
+        false => {
+            peers::ask(&shared.cluster, &shared.keys, [node].into_iter(), request).remove(&node)
+        }
+    };
+    answer.ok_or_else(|| format!("the service of node {name} does not answer"))?.map(drop)
+}

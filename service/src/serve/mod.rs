@@ -1,0 +1,114 @@
+//! `regent serve`: the service of a node.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `state` | the state that all threads share, and the hooks by which the election's main loop updates it |
+//! | `table` | a summary of the table of roles, and the reasons for its changes |
+//! | `programs`, `program_file` | the node's `regent lead` processes, in memory and on disk |
+//! | `connections` | the local socket, with a thread for each connection |
+//! | `status`, `metrics` | the answers to operators and to Prometheus |
+
+mod connections;
+mod metrics;
+mod program_file;
+mod programs;
+mod state;
+mod status;
+mod table;
+
+pub(crate) use program_file::ProgramFile;
+
+use crate::args::{Place, ServeArgs};
+use crate::cluster::{Cluster, SETTINGS_FILE};
+use crate::election::{Election, duration};
+use crate::exit::{Failure, Outcome};
+use crate::log;
+use interregnum_core::NodeId;
+use interregnum_core::leadership::RoleName;
+use interregnum_host::{ClusterSettings, DataFolder, Node};
+use programs::Programs;
+use state::{Hooks, Shared};
+use std::sync::Arc;
+use std::thread;
+
+pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
+    end_on_panic();
+    let cluster = Cluster::read(place)?;
+    let node = own_node(&cluster, place)?;
+    let keys = cluster.keys()?;
+    let folder = open_folder(&cluster, node)?;
+    let life = folder.life();
+    let election = Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
+    let settings = ClusterSettings {
+        processes: ClusterSettings::one_each(cluster.nodes().map(|node| cluster.address(node))),
+        keys: keys.clone(),
+        recording_limit: cluster.recording_limit(),
+    };
+    let host = Node::new(election.machine::<RoleName>(), folder, settings)?;
+    let mut file = ProgramFile::read(&cluster.node_folder(node))?;
+    await_earlier_generation(&cluster, &mut file)?;
+    let programs = Programs::recover(file, cluster.settings.term, !args.no_cgroups);
+    let shared = Arc::new(Shared::new(cluster, node, life, keys, host.control(), programs));
+    if let Some(address) = args.metrics {
+        metrics::start(address, Arc::clone(&shared), host.connection_counters())?;
+    }
+    connections::start(Arc::clone(&shared))?;
+    let (name, address) = (shared.cluster.name(node), shared.cluster.address(node));
+    log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
+    let supervisor = Arc::clone(&shared);
+    thread::spawn(move || supervisor.supervise_programs());
+    let reason = host.run_with(&mut Hooks(&shared))?;
+    Err(Failure::failed(format!("node {name} stops: {reason}")))
+}
+
+/// Makes a panic of any thread end the process. Without the thread that kills programs, the node must not renew its session.
+fn end_on_panic() {
+    let print = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        print(panic);
+        std::process::abort();
+    }));
+}
+
+fn own_node(cluster: &Cluster, place: &Place) -> Result<NodeId, Failure> {
+    match (&place.node, &cluster.local_nodes()[..]) {
+        (Some(name), _) => cluster.find(name),
+        (None, [node]) => Ok(*node),
+        (None, _) => {
+            let names: Vec<_> = cluster.nodes().map(|node| cluster.name(node)).collect();
+            Err(Failure::usage(format!("expected `--node` with one of: {}", names.join(", "))))
+        }
+    }
+}
+
+fn open_folder(cluster: &Cluster, node: NodeId) -> Result<DataFolder, Failure> {
+    let (path, name) = (cluster.log_folder(node), cluster.name(node));
+    if path.try_exists().is_ok_and(|exists| !exists) {
+        return Err(Failure::usage(format!(
+            "{}: no such folder. If node {name} has never run, create it with `regent init --node {name}`. If its data is \
+             lost, found the cluster anew with `regent init --again`",
+            path.display()
+        )));
+    }
+    let folder = DataFolder::open(&path)?;
+    if folder.identity() != cluster.identity(node) {
+        return Err(Failure::usage(format!(
+            "{}: this folder does not fit {SETTINGS_FILE}; only `regent init --again` may change the id, and the names and \
+             order of the nodes",
+            path.display()
+        )));
+    }
+    Ok(folder)
+}
+
+/// Waits at the first start of a generation until the programs of the earlier one have been killed. Its services were
+/// stopped before this one was founded, so no deadline is more than one term away.
+fn await_earlier_generation(cluster: &Cluster, file: &mut ProgramFile) -> Result<(), Failure> {
+    let generation = cluster.settings.generation;
+    if let Some(term) = cluster.settings.earlier_term.filter(|_| file.generation != generation) {
+        log::event(format!("waiting {term} for the terms of the earlier generation to end"));
+        thread::sleep(duration(term));
+    }
+    file.generation = generation;
+    file.save()
+}

@@ -1,0 +1,62 @@
+//! `programs.json`: the programs of a node, so that a restarted service finds them and their cgroups.
+
+use crate::cgroup::Cgroup;
+use crate::cluster::write_whole;
+use crate::exit::Failure;
+use crate::procfs::ProcessStart;
+use interregnum_core::{Life, Span};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const NAME: &str = "programs.json";
+
+/// The content of the file. Like the messages, it may only gain fields with defaults.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ProgramFile {
+    #[serde(skip)]
+    path: PathBuf,
+    /// The last generation that has outwaited its predecessor on this node.
+    pub(super) generation: u32,
+    /// The start of the computer in which the programs ran.
+    pub(super) boot_id: String,
+    pub(super) is_drained: bool,
+    /// The last life of each number. A life that was used twice would inherit the epoch of its first user.
+    pub(super) lives: BTreeMap<u8, Life>,
+    /// The programs by their numbers, which are the election's parts of a node.
+    pub(super) programs: BTreeMap<u8, StoredProgram>,
+}
+
+/// A `regent lead`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct StoredProgram {
+    pub(super) role: String,
+    /// `None` if the service cannot see the process.
+    pub(super) process: Option<ProcessStart>,
+    pub(super) user: u32,
+    /// The cgroup, or the reason why there is none.
+    pub(super) cgroup: Result<Cgroup, String>,
+    /// The longest term for which it may have received a deadline.
+    pub(super) term: Span,
+}
+
+impl ProgramFile {
+    /// Creates the file. That of an earlier generation stays, because its programs may still run.
+    pub(crate) fn create_if_missing(node_folder: &Path) -> Result<(), Failure> {
+        let path = node_folder.join(NAME);
+        if path.exists() { Ok(()) } else { Self { path, ..Self::default() }.save() }
+    }
+
+    pub(super) fn read(node_folder: &Path) -> Result<Self, Failure> {
+        let path = node_folder.join(NAME);
+        let text = fs::read(&path).map_err(Failure::of_file(&path))?;
+        let file: Self = serde_json::from_slice(&text).map_err(Failure::of_file(&path))?;
+        Ok(Self { path, ..file })
+    }
+
+    pub(super) fn save(&self) -> Result<(), Failure> {
+        let text = serde_json::to_string(self).map_err(Failure::of_file(&self.path))?;
+        write_whole(&self.path, &text, 0o600)
+    }
+}

@@ -1,0 +1,281 @@
+//! The state that the threads of the service share.
+//!
+//! The election's main loop takes the lock in its hooks. So no thread may hold the lock while it gives that loop an input.
+
+use super::programs::Programs;
+use super::table::{Cause, Table, Transition};
+use crate::cluster::Cluster;
+use crate::election::{Notice, Process, beat, duration, public_epoch};
+use crate::log;
+use crate::protocol::{Change, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED};
+use crate::socket::Sender;
+use interregnum_core::encoded::{EncodedMachine, decode};
+use interregnum_core::leadership::{self, RoleName};
+use interregnum_core::{Layers, Life, LocalTime, NodeId, NodePart, ProcessId};
+use interregnum_host::{Keys, NodeControl, NodeHooks, now};
+use std::collections::BTreeMap;
+use std::sync::{Condvar, Mutex, MutexGuard};
+
+pub(super) struct Shared {
+    pub(super) cluster: Cluster,
+    pub(super) node: NodeId,
+    pub(super) life: Life,
+    pub(super) keys: Keys,
+    pub(super) control: NodeControl,
+    state: Mutex<State>,
+    /// Wakes the supervisor of the programs when one of them may have ended.
+    pub(super) wake_supervisor: Condvar,
+}
+
+pub(super) struct State {
+    pub(super) programs: Programs,
+    pub(super) table: Table,
+    /// The connections of `regent watch`, by their numbers.
+    pub(super) watchers: BTreeMap<u64, Watcher>,
+    /// The reason why this node's leader of a role has stopped, until the table shows that.
+    stop_reasons: BTreeMap<RoleName, String>,
+    /// The state of each node that was last logged.
+    logged_states: BTreeMap<NodeId, NodeState>,
+    /// The number of changes of leaders since the service started.
+    pub(super) change_count: u64,
+}
+
+pub(super) struct Watcher {
+    pub(super) role: RoleName,
+    pub(super) sender: Sender,
+    /// False until it has got the role's present leader.
+    pub(super) is_informed: bool,
+}
+
+impl Shared {
+    pub(super) fn new(
+        cluster: Cluster,
+        node: NodeId,
+        life: Life,
+        keys: Keys,
+        control: NodeControl,
+        programs: Programs,
+    ) -> Self {
+        let state = Mutex::new(State {
+            programs,
+            table: Table::new(cluster.settings.term, cluster.node_count()),
+            watchers: BTreeMap::new(),
+            stop_reasons: BTreeMap::new(),
+            logged_states: BTreeMap::new(),
+            change_count: 0,
+        });
+        Self { cluster, node, life, keys, control, state, wake_supervisor: Condvar::new() }
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("a panic ends the process")
+    }
+
+    /// Kills programs when it is due, and tells the election of those that have ended. Never returns.
+    pub(super) fn supervise_programs(&self) {
+        let mut ended = self.lock().programs.ended_lives();
+        loop {
+            ended.drain(..).for_each(|(part, life)| self.control.report_exit(part, life));
+            let mut state = self.lock();
+            while ended.is_empty() {
+                let supervision = state.programs.supervise(now());
+                for (part, role, reason) in supervision.stopped {
+                    self.note_stop(&mut state, part, role, reason);
+                }
+                self.publish(&mut state);
+                ended = supervision.ended;
+                if ended.is_empty() {
+                    let waited =
+                        self.wake_supervisor.wait_timeout(state, duration(supervision.next_look));
+                    state = waited.expect("a panic ends the process").0;
+                }
+            }
+        }
+    }
+
+    /// Keeps the first reason why a program has stopped, if it leads.
+    pub(super) fn note_stop(
+        &self,
+        state: &mut State,
+        part: NodePart,
+        role: RoleName,
+        reason: &str,
+    ) {
+        let program = ProcessId { node: self.node, part };
+        if state.table.holder(role).is_some_and(|holder| holder.client == program) {
+            state.stop_reasons.entry(role).or_insert_with(|| reason.replace(char::is_control, " "));
+        }
+    }
+
+    /// Tells the log, the programs and new watchers how things stand, as far as that has changed.
+    pub(super) fn publish(&self, state: &mut State) {
+        let (now, is_drained) = (now(), state.programs.is_drained());
+        self.log_node_states(state, now);
+        for (part, life, program) in state.programs.iter_mut() {
+            let Some((role, sender)) = program.role.zip(program.sender.as_ref()) else { continue };
+            let standing = self.standing(&state.table, (part, life), role, is_drained);
+            if standing != program.standing {
+                sender.send(&Response::Standing(standing.clone()));
+                program.standing = standing;
+            }
+        }
+        let has_majority = state.table.has_majority(now);
+        for watcher in
+            state.watchers.values_mut().filter(|watcher| has_majority && !watcher.is_informed)
+        {
+            let role = state.table.roles.get(&watcher.role);
+            let leader = role.and_then(|role| role.holder).map(|holder| holder.client.node);
+            let reason = if leader.is_some() { "the present state" } else { UNWANTED };
+            let epoch = role.map(|role| role.epoch);
+            watcher.sender.send(&Response::Change(self.change(
+                watcher.role,
+                epoch,
+                leader,
+                reason.to_owned(),
+            )));
+            watcher.is_informed = true;
+        }
+    }
+
+    pub(super) fn standing(
+        &self,
+        table: &Table,
+        (part, life): (NodePart, Life),
+        role: RoleName,
+        is_drained: bool,
+    ) -> Standing {
+        let (program, holder) = (ProcessId { node: self.node, part }, table.holder(role));
+        let is_leader =
+            holder.is_some_and(|holder| (holder.client, holder.number.life) == (program, life));
+        let has_majority = table.has_majority(now());
+        let is_waiting = table.roles.get(&role).is_some_and(|role| role.waiting.contains(&program));
+        let own_name = self.cluster.name(self.node);
+        let obstacle = match holder.filter(|_| is_waiting) {
+            _ if is_drained => Some(format!("node {own_name} is drained")),
+            _ if !has_majority => Some(format!("node {own_name} has no majority")),
+            Some(holder) => {
+                Some(format!("node {} has the role", self.cluster.name(holder.client.node)))
+            }
+            None => None,
+        };
+        Standing { is_drained, is_leader, is_queued: is_waiting && has_majority, obstacle }
+    }
+
+    fn log_node_states(&self, state: &mut State, now: LocalTime) {
+        for node in self.cluster.nodes().filter(|_| state.table.has_caught_up()) {
+            let node_state = state.table.node_state(node, now);
+            let old_state = state.logged_states.insert(node, node_state);
+            let text = match node_state {
+                _ if old_state == Some(node_state) => continue,
+                NodeState::Up => "is up",
+                NodeState::Silent => "is silent",
+                NodeState::Down if old_state.is_some() => "is down",
+                NodeState::Unknown if node == self.node => "has no majority",
+                NodeState::Down | NodeState::Unknown => continue,
+            };
+            log::event(format!("node {} {text}", self.cluster.name(node)));
+        }
+    }
+
+    fn change(
+        &self,
+        role: RoleName,
+        epoch: Option<leadership::Epoch>,
+        leader: Option<NodeId>,
+        reason: String,
+    ) -> Change {
+        Change {
+            time: log::timestamp(),
+            role: role.to_string(),
+            leader: leader.map(|node| self.cluster.name(node).to_owned()),
+            epoch: epoch.map(|epoch| public_epoch(self.cluster.settings.generation, epoch)),
+            reason,
+        }
+    }
+
+    /// Logs a change of a leader with its reason, and sends it to the role's watchers.
+    fn announce(
+        &self,
+        state: &mut State,
+        Transition { role, epoch, leader, previous }: Transition,
+    ) {
+        let own_reason = state.stop_reasons.remove(&role);
+        let reason = previous.map_or("the role was free".to_owned(), |(node, cause)| {
+            let name = self.cluster.name(node);
+            match (cause, own_reason.filter(|_| node == self.node)) {
+                (Cause::Expired, _) => format!("the term of node {name} ended without a renewal"),
+                (Cause::Moved, _) => format!("an operator moved the role away from node {name}"),
+                (Cause::Released, Some(reason)) => {
+                    format!("the program on node {name} stopped: {reason}")
+                }
+                (Cause::Released, None) => format!("the program on node {name} stopped"),
+            }
+        });
+        let change = self.change(role, Some(epoch), leader, reason);
+        log::event(&change);
+        state.change_count += 1;
+        for watcher in
+            state.watchers.values().filter(|watcher| watcher.role == role && watcher.is_informed)
+        {
+            watcher.sender.send(&Response::Change(change.clone()));
+        }
+    }
+
+    /// Answers a request of this node's operator or of another service.
+    pub(super) fn answer_peer(&self, request: PeerRequest) -> Result<NodeReport, String> {
+        let mut state = self.lock();
+        if let PeerRequest::Drain { is_drained } = request {
+            state.programs.set_drained(is_drained)?;
+            let text = if is_drained { "is drained" } else { "is no longer drained" };
+            log::event(format!("node {} {text}", self.cluster.name(self.node)));
+            self.publish(&mut state);
+        }
+        Ok(NodeReport {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            is_drained: state.programs.is_drained(),
+            known_nodes: state.table.known_nodes(),
+            programs: state.programs.reports(now()),
+        })
+    }
+}
+
+/// Connects the election's main loop with the shared state.
+pub(super) struct Hooks<'s>(pub(super) &'s Shared);
+
+impl NodeHooks for Hooks<'_> {
+    fn send_notice(&mut self, to: NodePart, number: u64, bytes: &[u8]) {
+        let (life, deadline) = match decode::<Notice>(bytes) {
+            Some(Layers::Upper(leadership::Notice::Elected { life, until, .. })) => {
+                (life, Some(until))
+            }
+            Some(Layers::Upper(leadership::Notice::Yield { life, .. })) => (life, None),
+            _ => return,
+        };
+        let mut state = self.0.lock();
+        let Some(program) = state.programs.get_mut(to, life) else { return };
+        if let Some(deadline) = deadline {
+            // The `regent lead` kills one beat before the deadline. The service does it only if that has not happened.
+            let (now, margin) = (now(), beat(self.0.cluster.settings.term).mul_div_floor(1, 2));
+            program.kill_at = Some(now.after(deadline.remaining(now) - margin));
+        }
+        if let Some(sender) = &program.sender {
+            sender.send(&Response::Notice { number, bytes: bytes.to_vec() });
+        }
+    }
+
+    fn answer_call(&mut self, call: &[u8]) -> Option<Vec<u8>> {
+        let request = serde_json::from_slice(call)
+            .or(Err("this version does not know the request".to_owned()));
+        let answer = request.and_then(|request| self.0.answer_peer(request));
+        Some(serde_json::to_vec(&answer).unwrap_or_default())
+    }
+
+    fn observe(&mut self, machine: &EncodedMachine) {
+        let Some(Process::Service(service)) = machine.downcast_ref::<Process>() else { return };
+        let mut state = self.0.lock();
+        if let Some(transitions) = state.table.update(service, self.0.node, now()) {
+            transitions.into_iter().for_each(|transition| self.0.announce(&mut state, transition));
+            self.0.publish(&mut state);
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! Lines of JSON on a Unix socket.
+
+use crate::args::Place;
+use crate::cluster::Cluster;
+use crate::exit::{self, Failure};
+use crate::protocol::{Request, Response};
+use interregnum_core::NodeId;
+use nix::sys::socket::{MsgFlags, send};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read as _};
+use std::net::Shutdown;
+use std::os::fd::AsRawFd as _;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The longest line in bytes. The status of 128 nodes with 254 roles each fits.
+const MAX_LINE_BYTES: u64 = 16 << 20;
+/// The time between two attempts to reach a service.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The longest wait for an answer of the service.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The sending side of a connection.
+#[derive(Clone, Debug)]
+pub(crate) struct Sender(Arc<UnixStream>);
+
+/// The receiving side of a connection.
+#[derive(Debug)]
+pub(crate) struct Receiver {
+    stream: BufReader<UnixStream>,
+    /// The beginning of a line whose rest has not arrived.
+    line: Vec<u8>,
+}
+
+pub(crate) fn split(stream: UnixStream) -> io::Result<(Sender, Receiver)> {
+    let sender = Sender(Arc::new(stream.try_clone()?));
+    Ok((sender, Receiver { stream: BufReader::new(stream), line: Vec::new() }))
+}
+
+fn encode_line(message: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(message)?;
+    line.push(b'\n');
+    Ok(line)
+}
+
+impl Sender {
+    /// Sends a short message without waiting: a stopped receiver must not keep the sender from killing a program. If the
+    /// message does not fit, the connection is closed, so that the receiver notices the gap.
+    pub(crate) fn send(&self, message: &impl Serialize) {
+        let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
+        let is_sent = |line: Vec<u8>| send(self.0.as_raw_fd(), &line, flags) == Ok(line.len());
+        if !encode_line(message).is_ok_and(is_sent) {
+            self.close();
+        }
+    }
+
+    /// Sends a message of any length, and waits until the receiver has taken it.
+    pub(crate) fn send_and_wait(&self, message: &impl Serialize) -> io::Result<()> {
+        self.0.set_write_timeout(Some(ANSWER_TIMEOUT))?;
+        io::Write::write_all(&mut &*self.0, &encode_line(message)?)
+    }
+
+    pub(crate) fn close(&self) {
+        // The other side may already have closed it.
+        let _ = self.0.shutdown(Shutdown::Both);
+    }
+}
+
+impl Receiver {
+    /// Returns the next message, or `None` if it is of an unknown kind. After a timeout, the error is `WouldBlock`.
+    pub(crate) fn receive<T: DeserializeOwned>(
+        &mut self,
+        timeout: Option<Duration>,
+    ) -> io::Result<Option<T>> {
+        // A timeout of zero is not allowed.
+        let timeout = timeout.map(|timeout| timeout.max(Duration::from_micros(1)));
+        self.stream.get_ref().set_read_timeout(timeout)?;
+        let room = MAX_LINE_BYTES - self.line.len() as u64;
+        self.stream.by_ref().take(room).read_until(b'\n', &mut self.line)?;
+        if !self.line.ends_with(b"\n") {
+            return Err(ErrorKind::UnexpectedEof.into());
+        }
+        Ok(serde_json::from_slice(&std::mem::take(&mut self.line)).ok())
+    }
+
+    /// Returns the known messages until the connection ends.
+    pub(crate) fn messages<T: DeserializeOwned>(&mut self) -> impl Iterator<Item = T> {
+        std::iter::from_fn(|| self.receive(None).ok()).flatten()
+    }
+}
+
+/// Calls `act` with a short name of the socket, because the kernel accepts only 107 bytes.
+pub(crate) fn with_short_path<T>(
+    path: &Path,
+    act: impl FnOnce(&Path) -> io::Result<T>,
+) -> io::Result<T> {
+    match path.parent().zip(path.file_name()).filter(|_| path.as_os_str().len() > 100) {
+        None => act(path),
+        Some((folder, name)) => {
+            let folder = File::open(folder)?;
+            act(&PathBuf::from(format!("/proc/self/fd/{}", folder.as_raw_fd())).join(name))
+        }
+    }
+}
+
+pub(crate) fn connect(path: &Path) -> io::Result<(Sender, Receiver)> {
+    split(with_short_path(path, |path| UnixStream::connect(path))?)
+}
+
+/// Sends one request and returns the answer.
+pub(crate) fn ask(path: &Path, request: &Request) -> io::Result<Response> {
+    let (sender, mut receiver) = connect(path)?;
+    sender.send_and_wait(request)?;
+    receiver.receive(Some(ANSWER_TIMEOUT))?.ok_or_else(|| io::Error::other("unknown answer"))
+}
+
+/// The socket of a node on this computer.
+#[derive(Clone, Debug)]
+pub(crate) struct LocalService {
+    pub(crate) path: PathBuf,
+    pub(crate) node_name: String,
+}
+
+impl LocalService {
+    /// Finds the named node, or else the first one that runs.
+    pub(crate) fn find(cluster: &Cluster, place: &Place) -> Result<Self, Failure> {
+        let local_nodes = cluster.local_nodes();
+        let runs =
+            |node: &&NodeId| local_nodes.len() == 1 || connect(&cluster.socket(**node)).is_ok();
+        let node = match &place.node {
+            Some(name) => Some(cluster.find(name)?).filter(|node| local_nodes.contains(node)),
+            None => local_nodes.iter().find(runs).or(local_nodes.first()).copied(),
+        };
+        let node = node.ok_or_else(|| {
+            let node =
+                place.node.as_ref().map_or("a node".to_owned(), |name| format!("node {name}"));
+            let folder = cluster.folder.display();
+            Failure::usage(format!(
+                "{folder} has no data folder of {node}; run this on the node's computer"
+            ))
+        })?;
+        Ok(Self { path: cluster.socket(node), node_name: cluster.name(node).to_owned() })
+    }
+
+    /// Explains an error of the connection.
+    pub(crate) fn failure(&self, error: &io::Error) -> Failure {
+        let (name, path) = (&self.node_name, self.path.display());
+        let message = match error.kind() {
+            ErrorKind::NotFound | ErrorKind::ConnectionRefused => {
+                format!(
+                    "the service of node {name} does not run; start it with `regent serve --node {name}`"
+                )
+            }
+            ErrorKind::PermissionDenied => {
+                format!(
+                    "{path}: permission denied; only the owner and the group of this socket may use it"
+                )
+            }
+            ErrorKind::WouldBlock => format!("the service of node {name} does not answer"),
+            _ => format!("{path}: {error}"),
+        };
+        Failure::new(exit::UNAVAILABLE, message)
+    }
+
+    /// Sends one request. A refusal is a failure.
+    pub(crate) fn ask(&self, request: &Request) -> Result<Response, Failure> {
+        match ask(&self.path, request).map_err(|error| self.failure(&error))? {
+            Response::Refused { reason } => Err(Failure::failed(reason)),
+            response => Ok(response),
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! `regent init`, and mistakes in the folder of a cluster.
+
+use crate::support::{Cluster, Process, REGENT, text, wait_for};
+use std::fs;
+use std::path::Path;
+
+#[test]
+fn mistakes_are_refused_with_their_reason() {
+    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let init = |nodes| ["init", "--dir", "new", "--nodes", nodes];
+    cluster.fail(0, &init("a=127.0.0.1:1,a=127.0.0.1:2"), 2, "two nodes have the name a");
+    cluster.fail(0, &init("a=127.0.0.1:1,b=127.0.0.1:1"), 2, "two nodes have the address");
+    cluster.fail(0, &init("../a=127.0.0.1:1"), 2, "expected a name");
+    cluster.fail(0, &init("a=127.0.0.1"), 2, "such as a=10.0.0.1:7400");
+    assert!(!cluster.path("a/new").exists());
+    cluster.fail(0, &["init", "--nodes", "a=127.0.0.1:1"], 2, "cluster.toml exists");
+    cluster.fail(1, &["init"], 2, "this node exists already");
+    cluster.fail(0, &["status"], 69, "start it with `regent serve --node a`");
+    cluster.fail(0, &["status", "--node", "b"], 2, "has no data folder of node b");
+    cluster.fail(0, &["status", "--dir", "new"], 2, "no such file");
+    cluster.edit_settings(1, "term =", "trem =");
+    cluster.fail(1, &["serve"], 2, "unknown field `trem`");
+    // With fewer nodes, this one would count another majority.
+    let last_node = format!("[[nodes]]\nname = \"c\"\naddress = \"{}\"", cluster.addresses[2]);
+    cluster.edit_settings(0, &last_node, "");
+    cluster.fail(0, &["serve"], 2, "does not fit cluster.toml");
+}
+
+#[test]
+fn a_folder_may_have_a_path_that_is_too_long_for_a_socket() {
+    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let (folder, nodes) = ("long/".repeat(30), format!("a={}", cluster.addresses[0]));
+    cluster.succeed(0, &["init", "--dir", &folder, "--term", "2s", "--nodes", &nodes]);
+    let _service = cluster.spawn(0, &["serve", "--dir", &folder], "a.log");
+    assert_eq!(
+        cluster.succeed(0, &["lead", "--dir", &folder, "job", "--", "echo", "alone"]),
+        "alone\n"
+    );
+}
+
+/// Runs the lines of the README as they stand, at other addresses.
+#[test]
+fn the_lines_of_the_readme_show_a_program_that_moves() {
+    let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap();
+    let block = readme.split("```bash\n").find(|block| block.starts_with("regent init")).unwrap();
+    let block = block.split("```").next().unwrap();
+    assert_eq!(block.lines().count(), 5);
+    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let script = block.replace("127.0.0.1", &cluster.addresses[0].ip().to_string());
+    let folder = cluster.path("a/demo");
+    fs::create_dir(&folder).unwrap();
+    let path = format!(
+        "{}:{}",
+        Path::new(REGENT).parent().unwrap().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let mut shell = cluster.command_of(0, Path::new("bash"));
+    shell
+        .args(["-c", &format!("{script}\nkill $(jobs -p); wait")])
+        .current_dir(folder)
+        .env("PATH", path)
+        .env_remove("REGENT_NODE");
+    let mut shell = Process::spawn(&mut shell, &cluster.path("demo.log"));
+    wait_for("the end of the shell", || shell.has_ended().then_some(()));
+    let log = text(&fs::read(cluster.path("demo.log")).unwrap());
+    let mut nodes: Vec<_> =
+        log.lines().filter_map(|line| line.strip_prefix("working on ")).collect();
+    nodes.dedup();
+    assert!(nodes.len() == 2 && nodes[0] == "a", "{log}");
+}

@@ -1,0 +1,182 @@
+//! The options, exit codes and signals of `regent lead`.
+
+use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, not_run, text};
+use nix::sys::signal::Signal::{SIGHUP, SIGTERM, SIGUSR1};
+use nix::unistd::getuid;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::Path;
+use std::process::Command;
+
+#[test]
+fn exit_codes_and_output_are_those_of_the_program() {
+    let cluster = Cluster::start("2s");
+    let output = cluster
+        .run(0, &["lead", "größe 1", "--", "sh", "-c", "echo $REGENT_ROLE $REGENT_NODE; exit 7"]);
+    assert_eq!((output.status.code(), &*text(&output.stdout)), (Some(7), "größe 1 a\n"));
+    cluster.fail(0, &["lead", ROLE, "--", "sh", "-c", "kill -40 $$"], 168, "leads in epoch");
+    cluster.fail(0, &["lead", ROLE, "--", "./missing"], 127, "./missing: No such file");
+    cluster.fail(0, &["lead", ROLE, "--", "./key"], 126, "./key: Permission denied");
+    cluster.fail(
+        0,
+        &["lead", ROLE, "--grace", "1001ms", "--", "true"],
+        2,
+        "at most half the term, 1s",
+    );
+    cluster.fail(
+        0,
+        &["lead", &"x".repeat(33), "--", "true"],
+        2,
+        "found 33 bytes, expected 1 to 32",
+    );
+}
+
+#[test]
+fn try_and_timeout_give_up_only_while_the_role_is_taken() {
+    let mut cluster = Cluster::start("2s");
+    for node in [0, 1, 1, 2] {
+        cluster.succeed(node, &["lead", ROLE, "--try", "--", "true"]);
+    }
+    let _leader = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    cluster.await_text("lead.log", "leads");
+    cluster.fail(
+        1,
+        &["lead", ROLE, "--try", "--", "true"],
+        75,
+        "not started, because node a has the role",
+    );
+    cluster.fail(0, &["lead", ROLE, "--timeout", "300ms", "--", "true"], 75, "not started");
+    (cluster.services[0], cluster.services[1]) = (None, None);
+    cluster.fail(2, &["lead", "other", "--try", "--", "true"], 75, "node c has no majority");
+    cluster.fail(
+        0,
+        &["lead", "other", "--try", "--", "true"],
+        69,
+        "the service of node a does not run",
+    );
+}
+
+#[test]
+fn signals_reach_the_program_and_end_a_waiting_lead() {
+    let cluster = Cluster::start("2s");
+    let script = "trap 'echo got HUP' HUP; trap 'echo got USR1' USR1; trap 'exit 3' TERM; echo ready; while :; do sleep 0.05; done";
+    let mut leader = cluster.spawn(0, &["lead", ROLE, "--", "sh", "-c", script], "leader.log");
+    cluster.await_text("leader.log", "ready");
+    let mut waiting = cluster.spawn(1, &["lead", ROLE, "--", "true"], "waiting.log");
+    cluster.await_text("waiting.log", "waiting, because node a has the role");
+    waiting.signal(SIGUSR1);
+    waiting.signal(SIGTERM);
+    assert_eq!(waiting.exit_code(), Some(143));
+    cluster.await_waiting(0);
+    leader.signal(SIGUSR1);
+    cluster.await_text("leader.log", "got USR1");
+    // Under `nohup`, this test and all its children ignore SIGHUP.
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    if !status
+        .lines()
+        .any(|line| line.starts_with("SigIgn:") && line.ends_with(['1', '3', '5', '7']))
+    {
+        leader.signal(SIGHUP);
+        cluster.await_text("leader.log", "got HUP");
+    }
+    leader.signal(SIGTERM);
+    assert_eq!(leader.exit_code(), Some(3));
+}
+
+#[test]
+fn a_program_gets_its_grace_before_the_next_one_starts() {
+    let cluster = Cluster::start("4s");
+    let script = "trap 'sleep 0.3; echo saved; exit' TERM; echo ready; sleep 300 & wait";
+    let mut leader = cluster.spawn(
+        0,
+        &["lead", ROLE, "--once", "--grace", "2s", "--", "sh", "-c", script],
+        "both.log",
+    );
+    cluster.await_text("both.log", "ready");
+    let _next = cluster.spawn(
+        1,
+        &["lead", ROLE, "--", "sh", "-c", "echo next; exec sleep 300"],
+        "both.log",
+    );
+    cluster.await_waiting(1);
+    cluster.succeed(2, &["move", ROLE, "b"]);
+    cluster.await_text("both.log", "next\n");
+    let log = cluster.read("both.log");
+    assert!(log.find("saved").unwrap() < log.find("next\n").unwrap(), "{log}");
+    assert_eq!(leader.exit_code(), Some(76));
+}
+
+#[test]
+fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    if !getuid().is_root() {
+        return not_run("only root can act as another user");
+    }
+    if !cluster.has_cgroups() {
+        return;
+    }
+    cluster.edit_settings(0, "term = ", "group = \"daemon\"\nterm = ");
+    cluster.serve_all(&[]);
+    let socket = fs::metadata(cluster.path("a/a.sock")).unwrap();
+    assert_eq!(socket.mode() & 0o777, 0o660);
+    fs::set_permissions(cluster.path(""), Permissions::from_mode(0o755)).unwrap();
+    let installed =
+        Command::new("install").arg(REGENT).arg(cluster.path("a/regent")).status().unwrap();
+    assert!(installed.success());
+    let lead_as = |group: u32| {
+        let mut command = cluster.command_of(0, Path::new("setpriv"));
+        command.args([
+            "--reuid",
+            "54321",
+            "--regid",
+            &group.to_string(),
+            "--clear-groups",
+            "./regent",
+            "lead",
+            ROLE,
+        ]);
+        command
+            .args(["--", "sh", "-c", "id -u; cat /proc/self/cgroup; setsid sleep 300 &"])
+            .output()
+            .unwrap()
+    };
+    let (member, stranger) = (lead_as(socket.gid()), lead_as(54321));
+    let printed = text(&member.stdout);
+    assert!(printed.starts_with("54321\n") && printed.contains("/a/regent-"), "{member:?}");
+    assert!(member.status.success() && !text(&member.stderr).contains("warning"), "{member:?}");
+    assert!(
+        stranger.status.code() == Some(69) && text(&stranger.stderr).contains("permission denied"),
+        "{stranger:?}"
+    );
+}
+
+#[test]
+fn the_first_process_of_a_container_needs_no_cgroup() {
+    let container = ["--pid", "--fork", "--kill-child", "--mount-proc"];
+    if !Command::new("unshare")
+        .args(container)
+        .arg("true")
+        .output()
+        .is_ok_and(|output| output.status.success())
+    {
+        return not_run("no namespace for processes can be created");
+    }
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.serve_all(&["--no-cgroups"]);
+    let start = |node| {
+        let mut command = cluster.command_of(node, Path::new("unshare"));
+        command.args(container).args([REGENT, "lead", ROLE, "--", "sh", "-c", STUBBORN]);
+        Process::spawn(&mut command, &cluster.path("containers.log"))
+    };
+    let _first = start(0);
+    let epoch = cluster.await_start_after(0).epoch;
+    let second = start(1);
+    cluster.await_waiting(1);
+    cluster.succeed(0, &["move", ROLE, "b"]);
+    let epoch = cluster.await_start_after(epoch).epoch;
+    cluster.await_waiting(1);
+    drop(second);
+    cluster.await_start_after(epoch);
+    cluster.assert_one_at_a_time();
+    assert!(!cluster.read("containers.log").contains("warning"));
+}

@@ -1,0 +1,150 @@
+//! `status`, `watch`, `move`, `drain`, the log and the metrics.
+
+use crate::support::{Cluster, REGENT, ROLE, text, wait_for};
+use nix::sys::signal::Signal::SIGSTOP;
+use serde_json::{Value, json};
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+
+fn has_reason(status: &Value, reason: &str) -> bool {
+    status["roles"][0]["reason"].as_str().is_some_and(|text| text.contains(reason))
+}
+
+#[test]
+fn the_status_says_why_no_program_leads() {
+    let mut cluster = Cluster::start("3s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    cluster.await_status(0, "an unwanted role", |status| {
+        has_reason(status, "no program wants the role")
+    });
+    let first = cluster.lead_everywhere();
+    let role = &cluster
+        .await_status(2, "a leader", |status| status["roles"][0]["waiting"] == json!(["b", "c"]))["roles"]
+        [0];
+    let pid = cluster.leads[0].as_ref().unwrap().pid();
+    assert_eq!(
+        [&role["leader"], &role["epoch"], &role["pid"]],
+        [&json!("a"), &json!(first.epoch), &json!(pid)]
+    );
+    cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+    cluster.await_status(2, "a silent program", |status| {
+        has_reason(status, "`regent lead` on node a is silent")
+    });
+    assert_eq!(cluster.await_start_after(first.epoch).node, 1);
+    cluster.kill_computer(1);
+    let status = cluster.await_status(2, "a silent node", |status| {
+        has_reason(status, "node b is silent; its term ends in")
+    });
+    assert!(
+        status["roles"][0]["term_ends_in_ms"].as_u64().unwrap() <= 3_000
+            && status["roles"][0]["leader"].is_null()
+    );
+    cluster.await_text(
+        "c.log",
+        "job: node c leads in epoch 3: the term of node b ended without a renewal",
+    );
+    cluster.kill_computer(0);
+    cluster.await_status(2, "no majority", |status| has_reason(status, "node c has no majority"));
+    let output = cluster.run(2, &["status"]);
+    assert!(
+        output.status.code() == Some(1) && text(&output.stdout).contains("2 nodes must run"),
+        "{output:?}"
+    );
+}
+
+#[test]
+fn a_watcher_sees_each_move_with_its_reason() {
+    let mut cluster = Cluster::start("3s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    let _watcher = cluster.spawn(2, &["watch", ROLE, "--format", "json"], "changes");
+    cluster.await_text("changes", "no program wants the role");
+    cluster.fail(1, &["move", ROLE, "b"], 1, "no program leads `job`");
+    cluster.lead(0);
+    cluster.await_start_after(0);
+    cluster.fail(1, &["move", "jbo", "b"], 1, "did you mean `job`?");
+    cluster.fail(1, &["move", ROLE, "b"], 1, "no program waits for `job` on node b");
+    cluster.fail(1, &["move", ROLE, "bb"], 2, "did you mean `b`?");
+    for node in 1..3 {
+        cluster.lead(node);
+        cluster.await_waiting(node);
+    }
+    assert_eq!(cluster.succeed(1, &["move", ROLE, "c"]), "job: node c leads in epoch 2\n");
+    cluster.await_start_after(1);
+    cluster.await_waiting(2);
+    assert_eq!(cluster.succeed(0, &["move", ROLE, "a"]), "job: node a leads in epoch 3\n");
+    cluster.await_start_after(2);
+    cluster.await_text("changes", r#""epoch":3"#);
+    let changes: Vec<Value> =
+        cluster.read("changes").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let seen: Vec<_> = changes
+        .iter()
+        .map(|change| json!([change["leader"], change["epoch"], change["reason"]]))
+        .collect();
+    let expected = json!([
+        [null, null, "no program wants the role"],
+        ["a", 1, "the role was free"],
+        ["c", 2, "an operator moved the role away from node a"],
+        ["a", 3, "an operator moved the role away from node c"],
+    ]);
+    assert_eq!(json!(seen), expected);
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn a_drained_node_stays_drained_after_a_restart() {
+    let mut cluster = Cluster::start("2s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    let first = cluster.lead_everywhere();
+    let report = cluster.succeed(2, &["drain", "a"]);
+    assert!(
+        report.contains("job: node b leads") && report.contains("Node a is drained"),
+        "{report}"
+    );
+    let second = cluster.await_start_after(first.epoch);
+    cluster.serve(0, &[]);
+    cluster.await_status(1, "a drained node", |status| status["nodes"][0]["drained"] == true);
+    cluster.fail(0, &["lead", "other", "--try", "--", "true"], 75, "node a is drained");
+    cluster.succeed(1, &["drain", "c"]);
+    assert!(cluster.succeed(1, &["drain", "b"]).contains("job: no leader"));
+    cluster.succeed(1, &["drain", "a", "--undo"]);
+    assert_eq!(cluster.await_start_after(second.epoch).node, 0);
+    cluster.assert_one_at_a_time();
+}
+
+fn get(address: SocketAddr, request: &str) -> String {
+    let mut stream = wait_for("the port of the metrics", || TcpStream::connect(address).ok());
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    answer
+}
+
+#[test]
+fn metrics_show_the_leader_and_escape_names() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
+    cluster.serve(0, &["--metrics", &address.to_string()]);
+    let metrics = || get(address, "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n");
+    assert!(
+        metrics().starts_with("HTTP/1.1 200") && metrics().contains("\nregent_has_majority 0\n")
+    );
+    cluster.serve(1, &[]);
+    let _leader = cluster.spawn(0, &["lead", r#"a"b\"#, "--", "sleep", "300"], "lead.log");
+    let expected = [
+        "\nregent_has_majority 1\n",
+        "\nregent_role_leads_here{role=\"a\\\"b\\\\\"} 1\n",
+        "\nregent_node_up{node=\"b\"} 1\nregent_node_up{node=\"c\"} 0\n",
+    ];
+    wait_for("the metrics", || {
+        Some(metrics()).filter(|text| expected.iter().all(|line| text.contains(line)))
+    });
+    assert!(get(address, "GET / HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404"));
+    assert!(get(address, "\0\r\n\r\n").starts_with("HTTP/1.1 400"));
+}

@@ -1,0 +1,205 @@
+//! The schedules that break simpler designs. `docs/regent.md` names the simulated scenario of each.
+
+use crate::support::{Cluster, REGENT, ROLE, Start, is_running, signal, wait_for};
+use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, thread};
+
+/// Lets `strike` hit node `a` while its program runs, and requires that the next program finds nothing left of it.
+fn fails_over(strike: impl FnOnce(&mut Cluster, Start)) -> Option<Cluster> {
+    let mut cluster = Some(Cluster::start("2s")).filter(Cluster::has_cgroups)?;
+    let first = cluster.lead_everywhere();
+    strike(&mut cluster, first);
+    cluster.await_start_after(first.epoch);
+    assert!(!is_running(first.main) && !is_running(first.daemon));
+    cluster.assert_one_at_a_time();
+    Some(cluster)
+}
+
+fn guard_of_a(cluster: &Cluster) -> i32 {
+    wait_for("a guard", || cluster.leads[0].as_ref()?.guard())
+}
+
+#[test]
+fn the_service_kills_the_program_of_a_killed_lead() {
+    let strike = |cluster: &mut Cluster, _| {
+        // A stopped guard would be woken up when its parent ends.
+        cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+        signal(guard_of_a(cluster), SIGKILL);
+        cluster.leads[0] = None;
+    };
+    if let Some(cluster) = fails_over(strike) {
+        cluster.await_text("a.log", "the program on node a stopped: its `regent lead` was killed");
+    }
+}
+
+/// This shows that the tests can see two programs at once.
+#[test]
+fn without_a_cgroup_the_daemon_of_a_killed_lead_lives_on() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.serve_all(&["--no-cgroups"]);
+    let first = cluster.lead_everywhere();
+    cluster.leads[0] = None;
+    let second = cluster.await_start_after(first.epoch);
+    let survivors = (is_running(first.main), is_running(first.daemon));
+    [first, second].iter().for_each(|start| signal(start.daemon, SIGKILL));
+    assert_eq!(survivors, (false, true));
+    assert_ne!(cluster.read("overlaps"), "");
+    assert!(cluster.read("lead-a.log").contains("warning: the program gets no cgroup"));
+}
+
+#[test]
+fn the_guard_kills_the_program_if_lead_and_service_are_killed() {
+    fails_over(|cluster, _| (cluster.services[0], cluster.leads[0]) = (None, None));
+}
+
+#[test]
+fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
+    let strike = |cluster: &mut Cluster, _| {
+        cluster.services[0]
+            .iter()
+            .chain(&cluster.leads[0])
+            .for_each(|process| process.signal(SIGSTOP));
+    };
+    if let Some(cluster) = fails_over(strike) {
+        cluster.services[0]
+            .iter()
+            .chain(&cluster.leads[0])
+            .for_each(|process| process.signal(SIGCONT));
+        cluster.await_text("lead-a.log", "stopped, because its term was not renewed in time");
+        cluster.await_waiting(2);
+        cluster.assert_one_at_a_time();
+    }
+}
+
+#[test]
+fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
+    fails_over(|cluster, _| {
+        cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+        signal(guard_of_a(cluster), SIGSTOP);
+    });
+}
+
+#[test]
+fn lead_kills_the_program_if_service_and_guard_are_stopped() {
+    fails_over(|cluster, _| {
+        cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
+        signal(guard_of_a(cluster), SIGSTOP);
+    });
+}
+
+#[test]
+fn children_are_killed_when_the_main_process_ends() {
+    if let Some(mut cluster) = fails_over(|_, first| signal(first.main, SIGKILL)) {
+        assert_eq!(cluster.leads[0].as_mut().unwrap().exit_code(), Some(137));
+    }
+}
+
+/// With its longer term, node `a` keeps its program for longer than the others would wait by their own setting.
+#[test]
+fn nodes_wait_for_the_term_of_the_silent_node() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    if !cluster.has_cgroups() {
+        return;
+    }
+    cluster.edit_settings(0, "term = \"2s\"", "term = \"4s\"");
+    cluster.serve_all(&[]);
+    let first = cluster.lead_everywhere();
+    cluster.services[0] = None;
+    let second = cluster.await_start_after(first.epoch);
+    // The change goes on at the leader's node, and its program ends under the new term.
+    cluster.serve(0, &[]);
+    cluster.await_all_up(0);
+    cluster.edit_settings(second.node, "term = \"2s\"", "term = \"4s\"");
+    cluster.serve(second.node, &[]);
+    cluster.await_all_up(second.node);
+    cluster.services[second.node] = None;
+    cluster.await_start_after(second.epoch);
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn a_program_outlives_a_restart_of_its_service() {
+    let mut cluster = Cluster::start("4s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    let first = cluster.lead_everywhere();
+    // Only a session with thirty renewals is taken over.
+    thread::sleep(Duration::from_secs(7));
+    cluster.serve(0, &[]);
+    thread::sleep(Duration::from_secs(5));
+    assert_eq!(cluster.starts(), [first]);
+    assert!(is_running(first.main));
+    // The new service knows the program's cgroup.
+    cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+    signal(guard_of_a(&cluster), SIGKILL);
+    cluster.leads[0] = None;
+    cluster.await_start_after(first.epoch);
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
+    let mut cluster = Cluster::start("2s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    cluster.lead_everywhere();
+    cluster.kill_computer(2);
+    fs::remove_dir_all(cluster.path("c/c")).unwrap();
+    cluster.fail(2, &["serve"], 2, "regent init --again");
+    cluster.fail(2, &["init"], 1, "node c has run before");
+    cluster.services[1] = None;
+    cluster.await_status(0, "no majority", |status| status["has_majority"] == false);
+    cluster.fail(0, &["init", "--again"], 1, "node a still runs");
+    cluster.services[0] = None;
+    cluster.succeed(0, &["init", "--again"]);
+    cluster.distribute();
+    cluster.serve_all(&[]);
+    // The processes of `regent lead` have waited all the time.
+    assert_eq!(cluster.await_start_after(u32::MAX.into()).epoch, (1 << 32) + 1);
+    assert!(cluster.read("a.log").contains("waiting 2s for the terms of the earlier generation"));
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn unused_roles_are_deleted_and_their_epochs_go_on() {
+    let cluster = Cluster::start("2s");
+    let epoch = |role| {
+        cluster
+            .succeed(1, &["lead", role, "--", "printenv", "REGENT_EPOCH"])
+            .trim()
+            .parse::<u64>()
+            .unwrap()
+    };
+    let last = [epoch(ROLE), epoch(ROLE), epoch(ROLE)];
+    assert!(last.is_sorted_by(|one, next| one < next), "{last:?}");
+    wait_for("the deletion", || {
+        cluster.succeed(1, &["status"]).contains("No program wants a role").then_some(())
+    });
+    assert!(epoch(ROLE) > last[2] && epoch("another") > last[2]);
+}
+
+#[test]
+fn the_255th_program_of_a_node_is_refused() {
+    // With a long term, the service keeps silent programs.
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1h"]);
+    cluster.serve(0, &["--no-cgroups"]);
+    let join = |_| {
+        let mut socket =
+            wait_for("the socket", || UnixStream::connect(cluster.path("a/a.sock")).ok());
+        writeln!(socket, r#"{{"join":{{"role":"other"}}}}"#).unwrap();
+        let answer = BufReader::new(&socket).lines().next().unwrap().unwrap();
+        assert!(answer.contains("welcome"), "{answer}");
+        socket
+    };
+    let mut programs: Vec<_> = (0..254).map(join).collect();
+    let lead = ["lead", ROLE, "--timeout", "200ms", "--", "true"];
+    cluster.fail(0, &lead, 69, "this node has 254 programs");
+    writeln!(programs[7], r#""done""#).unwrap();
+    wait_for("a free number", || (cluster.run(0, &lead).status.code() == Some(75)).then_some(()));
+}

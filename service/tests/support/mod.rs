@@ -1,0 +1,350 @@
+//! A cluster of real processes. Each node has a folder and a cgroup of its own, like a computer.
+
+mod links;
+mod process;
+
+pub(crate) use process::{Process, is_running, signal};
+
+use links::Links;
+use serde_json::Value;
+use std::fs;
+use std::io::Write as _;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::thread;
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+
+pub(crate) const REGENT: &str = env!("CARGO_BIN_EXE_regent");
+pub(crate) const NODES: [&str; 3] = ["a", "b", "c"];
+pub(crate) const ROLE: &str = "job";
+
+/// A program that is hard to stop: it ignores SIGTERM and starts a daemon. All its processes hold a lock, so the kernel
+/// tells the next program if one of them is left.
+pub(crate) const STUBBORN: &str = r#"
+    trap '' TERM
+    exec 9>> ../lock
+    flock -n 9 || echo "$REGENT_NODE $REGENT_EPOCH" >> ../overlaps
+    setsid sleep 300 &
+    echo "$REGENT_NODE $REGENT_EPOCH $$ $!" >> ../starts
+    wait"#;
+
+/// A start of [`STUBBORN`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Start {
+    pub(crate) node: usize,
+    pub(crate) epoch: u64,
+    pub(crate) main: i32,
+    pub(crate) daemon: i32,
+}
+
+/// Says that a test was not run. The test runner hides `println!` of tests that pass.
+pub(crate) fn not_run(reason: &str) {
+    let name = thread::current().name().unwrap_or_default().to_owned();
+    writeln!(std::io::stderr(), "{name}: not run, because {reason}").unwrap();
+}
+
+pub(crate) fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+/// Waits until `find` returns something. The limit only ends a test that would hang.
+#[track_caller]
+pub(crate) fn wait_for<T>(awaited: &str, mut find: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    loop {
+        if let Some(found) = find() {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "waited in vain for {awaited}");
+        thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// Creates a cgroup below that of this process, if the computer allows that.
+fn create_cgroup(name: &str) -> Option<PathBuf> {
+    let own = fs::read_to_string("/proc/self/cgroup").ok()?;
+    let own = own.lines().find_map(|line| line.strip_prefix("0::/"))?;
+    let mounts = fs::read_to_string("/proc/self/mounts").ok()?;
+    let mount = mounts.lines().find(|line| line.contains(" cgroup2 "))?.split(' ').nth(1)?;
+    let cgroup = Path::new(mount).join(own).join(name);
+    fs::create_dir(&cgroup).ok()?;
+    NODES.iter().try_for_each(|node| fs::create_dir(cgroup.join(node))).ok()?;
+    if !cgroup.join("cgroup.kill").exists() {
+        remove_cgroup(&cgroup);
+        return None;
+    }
+    Some(cgroup)
+}
+
+fn remove_cgroup(cgroup: &Path) {
+    let below = fs::read_dir(cgroup).into_iter().flatten().flatten().map(|entry| entry.path());
+    below.filter(|path| path.is_dir()).for_each(|path| remove_cgroup(&path));
+    let _ = fs::remove_dir(cgroup);
+}
+
+fn kill_cgroup(cgroup: &Path) {
+    fs::write(cgroup.join("cgroup.kill"), "1").unwrap();
+    let events = || fs::read_to_string(cgroup.join("cgroup.events")).unwrap();
+    wait_for("an empty cgroup", || events().contains("populated 0").then_some(()));
+}
+
+pub(crate) struct Cluster {
+    pub(crate) services: [Option<Process>; 3],
+    /// The `regent lead` of each node that runs [`STUBBORN`].
+    pub(crate) leads: [Option<Process>; 3],
+    /// The command that starts processes from now on.
+    pub(crate) binary: PathBuf,
+    pub(crate) links: Links,
+    pub(crate) addresses: [SocketAddr; 3],
+    cgroup: Option<PathBuf>,
+    pub(crate) folder: TempDir,
+}
+
+impl Cluster {
+    /// Founds a cluster with these options of `regent init`. No service runs yet.
+    pub(crate) fn found(binary: &Path, options: &[&str]) -> Self {
+        static COUNT: AtomicU8 = AtomicU8::new(0);
+        // Each cluster has loopback addresses of its own, so that ports never collide.
+        let (number, pid) = (COUNT.fetch_add(1, Relaxed), std::process::id());
+        let network = u8::try_from(pid % 250 + 1).unwrap();
+        let addresses =
+            [1, 2, 3].map(|host| (Ipv4Addr::new(127, network, number, host), 17_400).into());
+        let cluster = Self {
+            services: [None, None, None],
+            leads: [None, None, None],
+            binary: binary.to_owned(),
+            links: Links::default(),
+            addresses,
+            cgroup: create_cgroup(&format!("regent-test-{pid}-{number}")),
+            folder: tempfile::tempdir().unwrap(),
+        };
+        NODES.iter().for_each(|name| fs::create_dir(cluster.path(name)).unwrap());
+        let nodes: Vec<_> = NODES
+            .iter()
+            .zip(addresses)
+            .map(|(name, address)| format!("{name}={address}"))
+            .collect();
+        cluster.succeed(0, &[&["init", "--nodes", &nodes.join(",")], options].concat());
+        cluster.distribute();
+        cluster
+    }
+
+    /// Copies the settings of node `a` to the other computers, and creates their nodes.
+    pub(crate) fn distribute(&self) {
+        thread::scope(|scope| {
+            for (node, name) in NODES.iter().enumerate().skip(1) {
+                for file in ["cluster.toml", "key"] {
+                    fs::copy(self.path("a").join(file), self.path(name).join(file)).unwrap();
+                }
+                scope.spawn(move || self.succeed(node, &["init"]));
+            }
+        });
+    }
+
+    /// Starts a cluster with this term.
+    pub(crate) fn start(term: &str) -> Self {
+        let mut cluster = Self::found(Path::new(REGENT), &["--term", term]);
+        cluster.serve_all(&[]);
+        cluster
+    }
+
+    /// Returns true if programs get cgroups. Otherwise it says that the test was not run.
+    pub(crate) fn has_cgroups(&self) -> bool {
+        if self.cgroup.is_none() {
+            not_run("no cgroup v2 can be created");
+        }
+        self.cgroup.is_some()
+    }
+
+    /// Routes the connections between nodes through links that can be cut. No service may run.
+    pub(crate) fn add_links(&mut self) {
+        for (from, to) in
+            (0..3).flat_map(|from| (0..3).map(move |to| (from, to))).filter(|(from, to)| from != to)
+        {
+            let link = self.links.add((from, to), self.addresses[to]);
+            self.edit_settings(
+                from,
+                &format!("\"{}\"", self.addresses[to]),
+                &format!("\"{link}\""),
+            );
+        }
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    pub(crate) fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_default()
+    }
+
+    pub(crate) fn edit_settings(&self, node: usize, old: &str, new: &str) {
+        let name = format!("{}/cluster.toml", NODES[node]);
+        assert!(self.read(&name).contains(old), "{old}");
+        fs::write(self.path(&name), self.read(&name).replace(old, new)).unwrap();
+    }
+
+    /// Returns a command that runs a program on a node's computer.
+    pub(crate) fn command_of(&self, node: usize, program: &Path) -> Command {
+        let processes =
+            self.cgroup.as_ref().map(|cgroup| cgroup.join(NODES[node]).join("cgroup.procs"));
+        let mut command = Command::new("sh");
+        command
+            .args(["-c", r#"echo $$ > "$0" && exec "$@""#])
+            .arg(processes.unwrap_or("/dev/null".into()))
+            .arg(program);
+        command
+            .current_dir(self.path(NODES[node]))
+            .env("REGENT_NODE", NODES[node])
+            .env_remove("REGENT_DIR");
+        command
+    }
+
+    pub(crate) fn run(&self, node: usize, arguments: &[&str]) -> Output {
+        self.command_of(node, &self.binary).args(arguments).output().unwrap()
+    }
+
+    /// Runs a command that must succeed, and returns its output.
+    #[track_caller]
+    pub(crate) fn succeed(&self, node: usize, arguments: &[&str]) -> String {
+        let output = self.run(node, arguments);
+        assert!(output.status.success(), "{arguments:?}: {output:?}");
+        text(&output.stdout)
+    }
+
+    /// Runs a command that must fail with this code and this text.
+    #[track_caller]
+    pub(crate) fn fail(&self, node: usize, arguments: &[&str], code: i32, message: &str) {
+        let output = self.run(node, arguments);
+        assert!(
+            output.status.code() == Some(code) && text(&output.stderr).contains(message),
+            "{output:?}"
+        );
+    }
+
+    /// Starts a command. All its output is added to the file `log`.
+    pub(crate) fn spawn(&self, node: usize, arguments: &[&str], log: &str) -> Process {
+        Process::spawn(self.command_of(node, &self.binary).args(arguments), &self.path(log))
+    }
+
+    /// Starts the service of a node. Its log is `a.log` and so on.
+    pub(crate) fn serve(&mut self, node: usize, options: &[&str]) {
+        self.services[node] = None;
+        let log = format!("{}.log", NODES[node]);
+        self.services[node] = Some(self.spawn(node, &[&["serve"], options].concat(), &log));
+    }
+
+    pub(crate) fn serve_all(&mut self, options: &[&str]) {
+        (0..3).for_each(|node| self.serve(node, options));
+        (0..3).for_each(|node| self.await_all_up(node));
+    }
+
+    pub(crate) fn await_all_up(&self, node: usize) {
+        let are_up = |status: &Value| (0..3).all(|other| status["nodes"][other]["state"] == "up");
+        self.await_status(node, "all nodes up", are_up);
+    }
+
+    #[track_caller]
+    pub(crate) fn await_status(
+        &self,
+        node: usize,
+        awaited: &str,
+        is_it: impl Fn(&Value) -> bool,
+    ) -> Value {
+        let status = || {
+            serde_json::from_slice(&self.run(node, &["status", ROLE, "--format", "json"]).stdout)
+                .ok()
+        };
+        wait_for(awaited, || status().filter(&is_it))
+    }
+
+    #[track_caller]
+    pub(crate) fn await_text(&self, file: &str, awaited: &str) {
+        wait_for(awaited, || self.read(file).contains(awaited).then_some(()));
+    }
+
+    /// Starts a `regent lead` with [`STUBBORN`].
+    pub(crate) fn lead(&mut self, node: usize) {
+        let log = format!("lead-{}.log", NODES[node]);
+        self.leads[node] =
+            Some(self.spawn(node, &["lead", ROLE, "--", "sh", "-c", STUBBORN], &log));
+    }
+
+    /// Starts [`STUBBORN`] on node `a`, and lets `b` and `c` wait in this order. Returns the start.
+    pub(crate) fn lead_everywhere(&mut self) -> Start {
+        self.lead(0);
+        let start = self.await_start_after(0);
+        for node in 1..3 {
+            self.lead(node);
+            self.await_waiting(node);
+        }
+        start
+    }
+
+    pub(crate) fn await_waiting(&self, count: usize) {
+        let has_count = |status: &Value| {
+            status["roles"][0]["waiting"].as_array().is_some_and(|all| all.len() == count)
+        };
+        self.await_status(0, "waiting programs", has_count);
+    }
+
+    pub(crate) fn starts(&self) -> Vec<Start> {
+        let parse = |line: &str| {
+            let [node, epoch, main, daemon] =
+                line.split(' ').collect::<Vec<_>>().try_into().ok()?;
+            let node = NODES.iter().position(|name| *name == node)?;
+            Some(Start {
+                node,
+                epoch: epoch.parse().ok()?,
+                main: main.parse().ok()?,
+                daemon: daemon.parse().ok()?,
+            })
+        };
+        self.read("starts").lines().filter_map(parse).collect()
+    }
+
+    #[track_caller]
+    pub(crate) fn await_start_after(&self, epoch: u64) -> Start {
+        wait_for("the next program", || self.starts().into_iter().find(|start| start.epoch > epoch))
+    }
+
+    /// Requires that no two programs ran at once, and that each had a higher epoch than the one before.
+    #[track_caller]
+    pub(crate) fn assert_one_at_a_time(&self) {
+        assert_eq!(
+            self.read("overlaps"),
+            "",
+            "these programs found processes of their predecessors"
+        );
+        let starts = self.starts();
+        assert!(starts.is_sorted_by(|one, next| one.epoch < next.epoch), "{starts:?}");
+    }
+
+    /// Kills all processes of a node at once, like a power failure.
+    pub(crate) fn kill_computer(&mut self, node: usize) {
+        self.cgroup.iter().for_each(|cgroup| kill_cgroup(&cgroup.join(NODES[node])));
+        (self.services[node], self.leads[node]) = (None, None);
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        (0..3).for_each(|node| self.kill_computer(node));
+        self.cgroup.iter().for_each(|cgroup| remove_cgroup(cgroup));
+        let files = fs::read_dir(self.folder.path()).into_iter().flatten().flatten();
+        for path in
+            files.map(|file| file.path()).filter(|path| thread::panicking() && path.is_file())
+        {
+            let content = fs::read_to_string(&path).unwrap_or_default();
+            let lines: Vec<_> = content.lines().collect();
+            println!(
+                "--- {}\n{}",
+                path.display(),
+                lines[lines.len().saturating_sub(25)..].join("\n")
+            );
+        }
+    }
+}
