@@ -8,7 +8,7 @@ use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, write_whole};
 use crate::election::{self, CLOCK_ERROR, Election, encode_call, heartbeat};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use interregnum_core::encoded::decode;
+use interregnum_core::encoded::{decode, encode};
 use interregnum_core::leadership::{Call, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, Layers, LocalTime, NodePart, ProcessId, Span};
@@ -180,6 +180,9 @@ fn write_folder(
     for recording in recordings {
         write_recording(&out.join(recording.process.to_string().replace('/', "-")), recording)?;
     }
+    // The run is complete, and its calls are in the recordings.
+    let calls = encode(&(true, Vec::<()>::new())).map_err(Failure::failed)?;
+    fs::write(out.join("calls"), calls).map_err(Failure::of_file(out))?;
     // The format requires a key. That of the cluster must stay secret.
     Keys::create(&out.join(KEY_FILE))?;
     let processes =

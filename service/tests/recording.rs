@@ -42,7 +42,7 @@ fn a_real_failover_is_judged_and_shown_on_a_page() {
     assert!(output.status.success(), "{}\n{}", text(&output.stdout), text(&output.stderr));
     let results: Value = serde_json::from_slice(&output.stdout).unwrap();
     let run = &results["runs"][0];
-    let properties = run["properties"].as_array().unwrap();
+    let properties = run["invariants"].as_array().unwrap();
     let one_leader = properties.iter().find(|property| property["id"] == "SI1").unwrap();
     assert!(
         one_leader["exercised"].as_u64() > Some(0)

@@ -1,5 +1,5 @@
-//! Checks the dependencies between crates: `src -> reports -> sim -> core` and `src -> host -> core`. Crates of systems
-//! depend on `sim` and `core`, like those of other projects, and perhaps on another system. Only `interregnum-systems`
+//! Checks the dependencies between crates: `src -> reports -> sim -> core`, `src -> host -> core` and
+//! `service -> host -> core`. Crates of systems depend on `sim` and `core`, like those of other projects, and perhaps on another system. Only `interregnum-systems`
 //! depends on all systems, and only the command depends on it. Within `sim`, each folder imports only from earlier
 //! ones.
 
@@ -10,7 +10,7 @@ use proc_macro2::{TokenStream, TokenTree};
 use toml::{Table, Value};
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 8] = [
+const LAYERS: [(&str, &[&str]); 9] = [
     (
         "interregnum",
         &[
@@ -25,6 +25,7 @@ const LAYERS: [(&str, &[&str]); 8] = [
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-sim", &["interregnum-scenario", "interregnum-core"]),
     ("interregnum-scenario", &["interregnum-core"]),
+    ("interregnum-regent", &["interregnum-host", "interregnum-core"]),
     ("interregnum-host", &["interregnum-core"]),
     ("interregnum-core", &["interregnum-derive"]),
     ("interregnum-derive", &[]),

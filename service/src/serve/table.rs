@@ -44,6 +44,8 @@ pub(super) struct Table {
     applied: LogSlot,
     /// The last time at which the log grew, after this node had caught up with it.
     progress_at: Option<LocalTime>,
+    /// The time at which the log began to grow again after its last standstill.
+    resumed_at: LocalTime,
     /// The latest session of each node, and the time at which it last changed.
     sessions: BTreeMap<NodeId, (Session, LocalTime)>,
     pub(super) roles: BTreeMap<RoleName, RoleSummary>,
@@ -57,7 +59,15 @@ fn patience(term: Span) -> Span {
 impl Table {
     pub(super) fn new(term: Span, node_count: u8) -> Self {
         let (sessions, roles) = (BTreeMap::new(), BTreeMap::new());
-        Self { term, node_count, applied: LogSlot::default(), progress_at: None, sessions, roles }
+        Self {
+            term,
+            node_count,
+            applied: LogSlot::default(),
+            progress_at: None,
+            resumed_at: LocalTime(0),
+            sessions,
+            roles,
+        }
     }
 
     /// Copies the table of node `me`. Returns the changes of leaders, or `None` if the log has not grown.
@@ -113,6 +123,9 @@ impl Table {
             ));
         }
         let was_current = self.has_caught_up();
+        if !self.has_majority(now) {
+            self.resumed_at = now;
+        }
         if was_current || service.is_in_table(me) {
             self.progress_at = Some(now);
         }
@@ -133,10 +146,12 @@ impl Table {
     }
 
     pub(super) fn node_state(&self, node: NodeId, now: LocalTime) -> NodeState {
+        // Only the time counts in which the renewals of other nodes got through.
+        let silence = |at: LocalTime| self.progress_at.unwrap_or(at).since(at.max(self.resumed_at));
         match self.sessions.get(&node).filter(|(session, _)| session.is_open) {
             _ if !self.has_majority(now) => NodeState::Unknown,
             None => NodeState::Down,
-            Some((session, at)) if now.since(*at) > patience(session.lasts) => NodeState::Silent,
+            Some((session, at)) if silence(*at) > patience(session.lasts) => NodeState::Silent,
             Some(_) => NodeState::Up,
         }
     }
