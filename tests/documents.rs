@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 12] = [
+const DOCUMENTS: [&str; 13] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -29,6 +29,7 @@ const DOCUMENTS: [&str; 12] = [
     "docs/fuzzing.md",
     "docs/live.md",
     PATENTS,
+    "docs/regent.md",
     "docs/reports.md",
     "docs/scenarios.md",
     "docs/your-own-protocol.md",
@@ -227,6 +228,7 @@ fn files_named_in_the_documents_exist() {
         "src/",
         "tests/",
         "scenarios/",
+        "service/",
         "benches/",
         "docs/",
         ".ci/",
@@ -247,6 +249,7 @@ fn files_named_in_the_documents_exist() {
             // A link is relative to its page, and a path in backquotes to the root of the repository.
             let from = if is_span { root } else { &root.join(document) };
             let from = if is_span { from } else { from.parent().unwrap() };
+            let name = name.split('#').next().unwrap();
             assert!(from.join(name).exists(), "{document} names {name}, which does not exist");
         }
     }
