@@ -80,7 +80,16 @@ fn first_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> 
 
 /// Returns the successor of the cluster. Both would elect leaders, so no service of the old one may run.
 fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
-    let Cluster { folder, settings: old } = Cluster::read(place)?;
+    let cluster = Cluster::read(place)?;
+    // The settings may be older than the nodes, or edited since the nodes last ran.
+    let (mut generation, mut longest_term) = (cluster.settings.generation, cluster.settings.term);
+    for node in cluster.nodes() {
+        if let Some(file) = ProgramFile::find(&cluster.node_folder(node))? {
+            generation = generation.max(file.generation);
+            longest_term = longest_term.max(file.longest_term);
+        }
+    }
+    let Cluster { folder, settings: old } = cluster;
     let timeout = Duration::from_secs(1);
     for member in &old.nodes {
         if TcpStream::connect_timeout(&member.address, timeout).is_ok() {
@@ -92,9 +101,9 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
     }
     let settings = Settings {
         id: new_id()?,
-        generation: old.generation + 1,
+        generation: generation.saturating_add(1),
         term: args.term.unwrap_or(old.term),
-        earlier_term: old.earlier_term.max(Some(old.term)),
+        earlier_term: old.earlier_term.max(Some(longest_term)),
         group: old.group,
         record: old.record || args.record,
         nodes: if args.nodes.is_empty() { old.nodes } else { args.nodes.clone() },
@@ -109,6 +118,16 @@ fn join(cluster: &Cluster, name: &str) -> Outcome {
     if folder.exists() {
         return Err(Failure::usage(format!("{}: this node exists already", folder.display())));
     }
+    if let Some(file) = ProgramFile::find(&cluster.node_folder(node))? {
+        let Settings { generation, earlier_term, .. } = cluster.settings;
+        if file.generation > generation || file.longest_term > earlier_term.unwrap_or_default() {
+            return Err(Failure::failed(format!(
+                "node {name} has run generation {} with a term of {}, and {SETTINGS_FILE} does not allow for that; stop all \
+                 services, and run `regent init --again` on this computer",
+                file.generation, file.longest_term
+            )));
+        }
+    }
     let others = cluster.nodes().filter(|other| *other != node);
     let reports = peers::ask(cluster, &cluster.keys()?, others, PeerRequest::Report);
     if reports.values().flatten().any(|report| report.known_nodes.contains(&node)) {
@@ -118,6 +137,12 @@ fn join(cluster: &Cluster, name: &str) -> Outcome {
         )));
     }
     create_node(cluster, node)?;
+    if reports.len() + 1 < cluster.settings.nodes.len() {
+        log::note(format!(
+            "warning: not all nodes answer, so none may remember node {name}. If it has run in this generation and lost \
+             its data, do not start it; run `regent init --again`"
+        ));
+    }
     log::result(format!("Created node {name}. Start it with:\n  regent serve --node {name}"));
     Ok(exit::SUCCESS)
 }

@@ -3,6 +3,9 @@
 use interregnum_core::Span;
 use std::fmt::Display;
 use std::io::{self, Write as _};
+use std::sync::LazyLock;
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::thread;
 use std::time::SystemTime;
 
 /// Prints a line that must stand out from the output of a program.
@@ -11,9 +14,19 @@ pub(crate) fn note(text: impl Display) {
     let _ = io::stderr().write_all(format!("regent: {text}\n").as_bytes());
 }
 
-/// Prints a line of the service's log.
+/// The most lines of the service's log that wait for its reader.
+const MAX_QUEUED_EVENTS: usize = 4_096;
+
+/// Prints a line of the service's log. A stalled reader must not stop the service, so lines are dropped then.
 pub(crate) fn event(text: impl Display) {
-    let _ = io::stderr().write_all(format!("{} {text}\n", timestamp()).as_bytes());
+    static QUEUE: LazyLock<SyncSender<String>> = LazyLock::new(|| {
+        let (queue, lines) = sync_channel::<String>(MAX_QUEUED_EVENTS);
+        thread::spawn(move || {
+            lines.iter().for_each(|line| drop(io::stderr().write_all(line.as_bytes())))
+        });
+        queue
+    });
+    let _ = QUEUE.try_send(format!("{} {text}\n", timestamp()));
 }
 
 /// Prints a command's result. Returns false if the output is closed.

@@ -5,7 +5,7 @@ use crate::cluster::Cluster;
 use crate::exit::{self, Failure};
 use crate::protocol::{Request, Response};
 use interregnum_core::NodeId;
-use nix::sys::socket::{MsgFlags, send};
+use nix::sys::socket::{MsgFlags, getsockopt, send, sockopt::PeerCredentials};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs::File;
@@ -51,11 +51,21 @@ impl Sender {
     /// Sends a short message without waiting: a stopped receiver must not keep the sender from killing a program. If the
     /// message does not fit, the connection is closed, so that the receiver notices the gap.
     pub(crate) fn send(&self, message: &impl Serialize) {
-        let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
-        let is_sent = |line: Vec<u8>| send(self.0.as_raw_fd(), &line, flags) == Ok(line.len());
-        if !encode_line(message).is_ok_and(is_sent) {
+        if !self.try_send(message) {
             self.close();
         }
+    }
+
+    /// Sends a short message without waiting. Returns false if it does not fit; the connection is then unusable.
+    pub(crate) fn try_send(&self, message: &impl Serialize) -> bool {
+        let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
+        let is_sent = |line: Vec<u8>| send(self.0.as_raw_fd(), &line, flags) == Ok(line.len());
+        encode_line(message).is_ok_and(is_sent)
+    }
+
+    /// Returns true if the other side is in this process's container, or in one below it.
+    pub(crate) fn can_see_peer(&self) -> bool {
+        getsockopt(&*self.0, PeerCredentials).is_ok_and(|peer| peer.pid() != 0)
     }
 
     /// Sends a message of any length, and waits until the receiver has taken it.

@@ -1,7 +1,7 @@
 //! The options, exit codes and signals of `regent lead`.
 
-use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, not_run, text};
-use nix::sys::signal::Signal::{SIGHUP, SIGTERM, SIGUSR1};
+use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, not_run, signal, text};
+use nix::sys::signal::Signal::{SIGHUP, SIGSTOP, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -168,7 +168,7 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
         command.args(container).args([REGENT, "lead", ROLE, "--", "sh", "-c", STUBBORN]);
         Process::spawn(&mut command, &cluster.path("containers.log"))
     };
-    let _first = start(0);
+    let first = start(0);
     let epoch = cluster.await_start_after(0).epoch;
     let second = start(1);
     cluster.await_waiting(1);
@@ -176,7 +176,37 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
     let epoch = cluster.await_start_after(epoch).epoch;
     cluster.await_waiting(1);
     drop(second);
+    let epoch = cluster.await_start_after(epoch).epoch;
+    // Now only the guard can kill the program.
+    let _third = start(2);
+    signal(first.children().trim().parse().unwrap(), SIGSTOP);
     cluster.await_start_after(epoch);
     cluster.assert_one_at_a_time();
     assert!(!cluster.read("containers.log").contains("warning"));
+}
+
+#[test]
+fn a_container_ends_if_its_program_cannot_be_killed() {
+    // Without the capability to kill, root cannot signal the processes of other users.
+    let container =
+        ["--pid", "--fork", "--kill-child", "--mount-proc", "setpriv", "--bounding-set", "-kill"];
+    if !Command::new("unshare")
+        .args(container)
+        .arg("true")
+        .output()
+        .is_ok_and(|output| output.status.success())
+    {
+        return not_run("no namespace for processes can be created");
+    }
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.serve_all(&["--no-cgroups"]);
+    let mut command = cluster.command_of(0, Path::new("unshare"));
+    command.args(container).args([REGENT, "lead", ROLE, "--", "setpriv", "--reuid", "54321"]);
+    let mut lead = Process::spawn(
+        command.args(["sh", "-c", "echo ready; exec sleep 300"]),
+        &cluster.path("lead.log"),
+    );
+    cluster.await_text("lead.log", "ready");
+    cluster.services[0] = None;
+    assert_eq!(lead.exit_code(), Some(76));
 }

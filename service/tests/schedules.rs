@@ -3,14 +3,19 @@
 use crate::support::{Cluster, REGENT, ROLE, Start, is_running, signal, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
 use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 /// Lets `strike` hit node `a` while its program runs, and requires that the next program finds nothing left of it.
 fn fails_over(strike: impl FnOnce(&mut Cluster, Start)) -> Option<Cluster> {
-    let mut cluster = Some(Cluster::start("2s")).filter(Cluster::has_cgroups)?;
+    fails_over_with_term("2s", strike)
+}
+
+fn fails_over_with_term(term: &str, strike: impl FnOnce(&mut Cluster, Start)) -> Option<Cluster> {
+    let mut cluster = Some(Cluster::start(term)).filter(Cluster::has_cgroups)?;
     let first = cluster.lead_everywhere();
     strike(&mut cluster, first);
     cluster.await_start_after(first.epoch);
@@ -25,13 +30,17 @@ fn guard_of_a(cluster: &Cluster) -> i32 {
 
 #[test]
 fn the_service_kills_the_program_of_a_killed_lead() {
-    let strike = |cluster: &mut Cluster, _| {
+    let strike = |cluster: &mut Cluster, first: Start| {
         // A stopped guard would be woken up when its parent ends.
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
         signal(guard_of_a(cluster), SIGKILL);
         cluster.leads[0] = None;
+        // The deadline is 15 s away, so it cannot be the reason for this failover.
+        let killed_at = Instant::now();
+        cluster.await_start_after(first.epoch);
+        assert!(killed_at.elapsed() < Duration::from_secs(10));
     };
-    if let Some(cluster) = fails_over(strike) {
+    if let Some(cluster) = fails_over_with_term("20s", strike) {
         cluster.await_text("a.log", "the program on node a stopped: its `regent lead` was killed");
     }
 }
@@ -83,6 +92,39 @@ fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
     });
 }
 
+/// The session is too young to be taken over, so it expires one term after its last renewal, not after the restart.
+#[test]
+fn a_restarted_service_kills_at_the_old_deadline() {
+    fails_over_with_term("4s", |cluster, _| {
+        cluster.services[0] = None;
+        thread::sleep(Duration::from_millis(1_500));
+        cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+        signal(guard_of_a(cluster), SIGSTOP);
+        cluster.serve(0, &[]);
+    });
+}
+
+#[test]
+fn a_service_whose_log_is_not_read_still_kills() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    if !cluster.has_cgroups() {
+        return;
+    }
+    let (_unread, mut full) = UnixStream::pair().unwrap();
+    full.set_nonblocking(true).unwrap();
+    while full.write(&[0; 64]).is_ok() {}
+    full.set_nonblocking(false).unwrap();
+    let mut command = cluster.command_of(0, Path::new(REGENT));
+    cluster.services[0] =
+        Some(command.arg("serve").stderr(OwnedFd::from(full)).spawn().unwrap().into());
+    (1..3).for_each(|node| cluster.serve(node, &[]));
+    let first = cluster.lead_everywhere();
+    cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
+    signal(guard_of_a(&cluster), SIGSTOP);
+    cluster.await_start_after(first.epoch);
+    cluster.assert_one_at_a_time();
+}
+
 #[test]
 fn lead_kills_the_program_if_service_and_guard_are_stopped() {
     fails_over(|cluster, _| {
@@ -130,6 +172,8 @@ fn a_program_outlives_a_restart_of_its_service() {
     let first = cluster.lead_everywhere();
     // Only a session with thirty renewals is taken over.
     thread::sleep(Duration::from_secs(7));
+    cluster.services[0] = None;
+    thread::sleep(Duration::from_millis(500));
     cluster.serve(0, &[]);
     thread::sleep(Duration::from_secs(5));
     assert_eq!(cluster.starts(), [first]);
@@ -163,6 +207,24 @@ fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
     // The processes of `regent lead` have waited all the time.
     assert_eq!(cluster.await_start_after(u32::MAX.into()).epoch, (1 << 32) + 1);
     assert!(cluster.read("a.log").contains("waiting 2s for the terms of the earlier generation"));
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn a_new_generation_waits_for_the_term_that_the_old_one_really_had() {
+    let mut cluster = Cluster::start("8s");
+    if !cluster.has_cgroups() {
+        return;
+    }
+    let first = cluster.lead_everywhere();
+    cluster.services = [None, None, None];
+    cluster.edit_settings(0, "term = \"8s\"", "term = \"1s\"");
+    cluster.succeed(0, &["init", "--again"]);
+    cluster.distribute();
+    // Without its service, the program of node a runs until its old deadline.
+    (1..3).for_each(|node| cluster.serve(node, &[]));
+    assert!(is_running(first.main));
+    cluster.await_start_after(first.epoch);
     cluster.assert_one_at_a_time();
 }
 

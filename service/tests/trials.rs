@@ -42,7 +42,7 @@ impl Trials {
         let (guard, lead) =
             (lead.as_ref().and_then(|lead| lead.guard()), lead.map(|lead| lead.pid()));
         let service = self.cluster.services[node].as_ref().map(|service| service.pid());
-        let victims = match self.below(10) {
+        let victims = match self.below(11) {
             0 => return self.cluster.kill_computer(node),
             1 => return self.cluster.links.isolate(node),
             2 => return self.cluster.links.cut(node, other),
@@ -52,6 +52,13 @@ impl Trials {
                     .into_iter()
                     .filter(|main| is_running(*main))
                     .for_each(|main| self.send(main, sent));
+            }
+            10 if self.strikes[node] < 2 => {
+                self.cluster.services[node] = None;
+                self.sleep_below(TERM_MS / 2);
+                self.cluster.serve(node, &[]);
+                self.cluster.await_status(node, "the restart", |_| true);
+                return;
             }
             5 => vec![service],
             6 => vec![lead],

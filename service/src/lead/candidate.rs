@@ -34,7 +34,11 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    pub(super) fn start(role: RoleName, welcome: Welcome) -> Result<Self, Failure> {
+    pub(super) fn start(
+        role: RoleName,
+        welcome: Welcome,
+        can_see_service: bool,
+    ) -> Result<Self, Failure> {
         let Welcome { node, node_count, term, ticket, .. } = welcome;
         let start = |recording_limit| {
             let machine = Election { node, node_count, term }.machine::<RoleName>();
@@ -45,7 +49,7 @@ impl Candidate {
             log::note(format!("warning: nothing is recorded: {error}"));
             start(0)
         })?;
-        let enclosure = Enclosure::choose(&welcome);
+        let enclosure = Enclosure::choose(&welcome, can_see_service);
         Ok(Self {
             welcome,
             enclosure,
@@ -89,10 +93,8 @@ impl Candidate {
         if let Some((life, number, bytes)) = self.held_notice.take() {
             self.client.deliver_notice(SERVICE, life, number, bytes);
         }
-        // The client may have left already. Then it keeps its place in the queue.
-        if self.tenure().is_some() {
-            self.set_wish(false);
-        }
+        // Even after its deadline, the client would let a late renewal continue the epoch.
+        self.set_wish(false);
     }
 
     /// Handles a notice of the service. `running` is the epoch of the program, if one runs.

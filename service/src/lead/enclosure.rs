@@ -7,6 +7,7 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
+use std::os::unix::process::parent_id;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Enclosure {
@@ -19,10 +20,12 @@ pub(super) enum Enclosure {
 
 impl Enclosure {
     /// Returns the best enclosure that this process can use. Warns if that is a process group.
-    pub(super) fn choose(welcome: &Welcome) -> Self {
+    ///
+    /// If the service runs in the same container, it would be killed with the program. So that container cannot be used.
+    pub(super) fn choose(welcome: &Welcome, can_see_service: bool) -> Self {
         let reason = match welcome.cgroup.clone().map(Cgroup) {
             Ok(cgroup) if cgroup.may_kill() => return Self::Cgroup(cgroup),
-            _ if std::process::id() == 1 => return Self::Container,
+            _ if std::process::id() == 1 && !can_see_service => return Self::Container,
             Ok(cgroup) => format!("this process cannot write to {}", cgroup.0.display()),
             Err(reason) => reason,
         };
@@ -36,7 +39,10 @@ impl Enclosure {
     fn target(&self) -> Option<Pid> {
         match self {
             Self::Cgroup(_) => None,
-            Self::Container => (std::process::id() == 1).then_some(Pid::from_raw(-1)),
+            // The guard is a child of the first process.
+            Self::Container => {
+                (std::process::id() == 1 || parent_id() == 1).then_some(Pid::from_raw(-1))
+            }
             // The group 1 would mean all processes of the computer.
             Self::ProcessGroup(group) => {
                 group.filter(|group| *group > 1).map(|group| Pid::from_raw(-group))

@@ -55,8 +55,9 @@ impl Guard {
         Ok(Self { sender: socket::split(own_end)?.0, pid: spawn(&mut command)? })
     }
 
-    pub(super) fn order(&self, enclosure: &Enclosure, kill_at: LocalTime) {
-        self.sender.send(&Order { enclosure: enclosure.clone(), kill_at });
+    /// Returns false if the guard has ended, or has not read its orders for a long time.
+    pub(super) fn order(&self, enclosure: &Enclosure, kill_at: LocalTime) -> bool {
+        self.sender.try_send(&Order { enclosure: enclosure.clone(), kill_at })
     }
 
     /// Ends the guard and waits for that, because it must not kill the next run of the program.

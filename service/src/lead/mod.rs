@@ -69,6 +69,10 @@ pub(crate) fn lead(place: &Place, args: &LeadArgs) -> Outcome {
         if let Some(outcome) = lead.advance() {
             return outcome;
         }
+        if lead.program.as_ref().is_some_and(|program| program.defies_container(beat(lead.term))) {
+            let message = "a process of the program cannot be killed, so the container ends";
+            return Err(Failure::new(exit::ROLE_LOST, message));
+        }
         let first = events.recv_timeout(duration(lead.time_to_wait()));
         // If this process was stopped, the guard may have killed the program. Renewals in the queue must not hide that.
         lead.program.iter_mut().for_each(|program| program.enforce_deadline(now()));
@@ -177,9 +181,10 @@ impl Lead<'_> {
         // The service must hear of this client at once, and then in each of its own beats.
         (self.term, self.next_beat) = (welcome.term, now());
         self.set_standing(welcome.standing.clone());
+        let can_see_service = self.sender.as_ref().is_none_or(Sender::can_see_peer);
         match &mut self.candidate {
             Some(candidate) => candidate.welcome = welcome,
-            None => match Candidate::start(self.args.role, welcome) {
+            None => match Candidate::start(self.args.role, welcome, can_see_service) {
                 Ok(candidate) => self.candidate = Some(candidate),
                 Err(failure) => self.end(Err(failure)),
             },
@@ -284,7 +289,7 @@ impl Lead<'_> {
         } else if self.standing.is_drained {
             program.stop(Stop::Drained);
         }
-        let Some(stop) = program.supervise(now()) else { return };
+        let Some(stop) = program.supervise() else { return };
         candidate.release();
         self.program = None;
         self.send(&Request::Stopped { reason: stop.to_string() });

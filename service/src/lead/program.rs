@@ -53,6 +53,8 @@ pub(super) struct Program {
     grace: Span,
     /// The reason to stop, and the end of the grace.
     stop: Option<(Stop, LocalTime)>,
+    /// The time of the first SIGKILL.
+    killed_at: Option<LocalTime>,
 }
 
 impl Program {
@@ -82,7 +84,8 @@ impl Program {
         if has_own_group {
             command.process_group(0);
         }
-        let mut program = Self { main: None, enclosure, guard: None, tenure, grace, stop: None };
+        let mut program =
+            Self { main: None, enclosure, guard: None, tenure, grace, stop: None, killed_at: None };
         program.start_guard()?;
         let main = spawn(&mut command)?;
         program.main = Some(main);
@@ -93,16 +96,22 @@ impl Program {
         Ok(program)
     }
 
+    /// Starts a guard in place of the present one.
     fn start_guard(&mut self) -> io::Result<()> {
-        if self.enclosure != Enclosure::Container {
-            self.guard = Some(Guard::start()?);
-            self.instruct_guard();
-        }
+        let guard = Guard::start()?;
+        guard.order(&self.enclosure, self.tenure.kill_at);
+        self.guard.replace(guard).into_iter().for_each(Guard::dismiss);
         Ok(())
     }
 
-    fn instruct_guard(&self) {
-        self.guard.iter().for_each(|guard| guard.order(&self.enclosure, self.tenure.kill_at));
+    /// Tells the guard the present deadline. A guard that has ended or hangs is replaced.
+    fn instruct_guard(&mut self) {
+        let order = |guard: &Guard| guard.order(&self.enclosure, self.tenure.kill_at);
+        let is_guarded = self.guard.as_ref().is_some_and(order);
+        // In a container, the SIGKILL for the program also ends the guard.
+        if !is_guarded && now() < self.kill_at() && self.start_guard().is_err() {
+            self.stop(Stop::Unguarded);
+        }
     }
 
     pub(super) const fn epoch(&self) -> Epoch {
@@ -145,10 +154,18 @@ impl Program {
             self.stop(Stop::NotRenewed);
         }
         if self.kill_at() <= now {
+            self.killed_at.get_or_insert(now);
             self.enclosure.kill();
             // The first process may not have entered the enclosure yet.
             let _ = self.main.map(|main| kill(main, Signal::SIGKILL));
         }
+    }
+
+    /// Returns true if a process in the container has outlived SIGKILL for half a beat. It probably belongs to another user.
+    /// Then only the end of this process kills it.
+    pub(super) fn defies_container(&self, beat: Span) -> bool {
+        self.enclosure == Enclosure::Container
+            && self.killed_at.is_some_and(|at| now().since(at) > beat.mul_div_floor(1, 2))
     }
 
     pub(super) fn next_look(&self, now: LocalTime) -> LocalTime {
@@ -159,9 +176,9 @@ impl Program {
     }
 
     /// Reaps children and sends signals. Returns the reason for the stop once no process of the program is left.
-    pub(super) fn supervise(&mut self, now: LocalTime) -> Option<Stop> {
+    pub(super) fn supervise(&mut self) -> Option<Stop> {
         self.reap();
-        self.enforce_deadline(now);
+        self.enforce_deadline(now());
         let (reason, _) = self.stop.filter(|_| self.main.is_none() && self.enclosure.is_empty())?;
         self.guard.take().into_iter().for_each(Guard::dismiss);
         Some(reason)
@@ -176,12 +193,13 @@ impl Program {
             if self.main.take_if(|main| *main == pid).is_some() {
                 // If the deadline is near, the guard or the service may have killed it.
                 self.enforce_deadline(now());
-                // Processes that it leaves behind get no grace.
-                self.stop.get_or_insert((Stop::Exited(code), LocalTime(0)));
-            } else if self.guard.take_if(|guard| guard.pid == pid).is_some()
-                && self.start_guard().is_err()
-            {
-                self.stop(Stop::Unguarded);
+                // Processes that it leaves behind get no grace. In a container they cannot be told from the guard.
+                let (_, grace_end) = self.stop.get_or_insert((Stop::Exited(code), now()));
+                if self.enclosure == Enclosure::Container {
+                    *grace_end = now().min(*grace_end);
+                }
+            } else if self.guard.take_if(|guard| guard.pid == pid).is_some() {
+                self.instruct_guard();
             }
         }
     }

@@ -104,9 +104,7 @@ fn serve_connection(
             serve_watcher(shared, role, caller, (&sender, &mut receiver));
             None
         }),
-        Some(Request::Enter { ticket }) => {
-            shared.lock().programs.enter(ticket.part, ticket.life, caller).map(accepted)
-        }
+        Some(Request::Enter { ticket }) => enter_cgroup(shared, ticket, caller).map(accepted),
         Some(Request::Status { asks_nodes }) => {
             Ok(Some(Response::Status(cluster_status(shared, asks_nodes))))
         }
@@ -159,15 +157,18 @@ fn welcome(
     caller: Caller,
     sender: &Sender,
 ) -> Result<Option<Ticket>, String> {
-    let (cluster, node, mut state) = (&shared.cluster, shared.node, shared.lock());
+    let (cluster, node) = (&shared.cluster, shared.node);
     let (part, life) = match ticket {
         Some(ticket) if ticket.cluster != cluster.number() => return Ok(None),
         Some(ticket) => (ticket.part, ticket.life),
         None => {
             let prefix = format!("regent-{:08x}-{}", cluster.number() >> 32, cluster.name(node));
-            state.programs.admit(role, caller, &prefix)?
+            let admitted = shared.lock().programs.admit(role, caller, &prefix)?;
+            shared.save().map_err(|failure| failure.message)?;
+            admitted
         }
     };
+    let mut state = shared.lock();
     let Some(cgroup) = state.programs.connect((part, life), caller, sender) else {
         return Ok(None);
     };
@@ -192,6 +193,12 @@ fn welcome(
         standing,
     }));
     Ok(Some(ticket))
+}
+
+/// Moving a process takes milliseconds, so it happens without the lock. If the deadline passes meanwhile, the caller notices.
+fn enter_cgroup(shared: &Shared, ticket: Ticket, caller: Caller) -> Result<(), String> {
+    let (cgroup, pid) = shared.lock().programs.cgroup_to_enter(ticket.part, ticket.life, caller)?;
+    cgroup.add(pid, caller.user).map_err(|error| format!("{}: {error}", cgroup.0.display()))
 }
 
 fn serve_watcher(

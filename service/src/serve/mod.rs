@@ -4,11 +4,12 @@
 //! | --- | --- |
 //! | `state` | the state that all threads share, and the hooks by which the election's main loop updates it |
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
-//! | `programs`, `program_file` | the node's `regent lead` processes, in memory and on disk |
+//! | `programs`, `program_file`, `kill_time` | the node's `regent lead` processes, in memory and on disk |
 //! | `connections` | the local socket, with a thread for each connection |
 //! | `status`, `metrics` | the answers to operators and to Prometheus |
 
 mod connections;
+mod kill_time;
 mod metrics;
 mod program_file;
 mod programs;
@@ -19,13 +20,14 @@ mod table;
 pub(crate) use program_file::ProgramFile;
 
 use crate::args::{Place, ServeArgs};
-use crate::cluster::{Cluster, SETTINGS_FILE};
+use crate::cluster::{Cluster, SETTINGS_FILE, Settings};
 use crate::election::{Election, duration};
 use crate::exit::{Failure, Outcome};
 use crate::log;
 use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;
 use interregnum_host::{ClusterSettings, DataFolder, Node};
+use kill_time::KillTimeFile;
 use programs::Programs;
 use state::{Hooks, Shared};
 use std::sync::Arc;
@@ -45,19 +47,20 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
         recording_limit: cluster.recording_limit(),
     };
     let host = Node::new(election.machine::<RoleName>(), folder, settings)?;
-    let mut file = ProgramFile::read(&cluster.node_folder(node))?;
-    await_earlier_generation(&cluster, &mut file)?;
-    let programs = Programs::recover(file, cluster.settings.term, !args.no_cgroups);
+    let file = ProgramFile::read(&cluster.node_folder(node))?;
+    let kill_time = KillTimeFile::open(&cluster.node_folder(node))?;
+    let programs = Programs::recover(file, kill_time.time, election.term, !args.no_cgroups);
     let shared = Arc::new(Shared::new(cluster, node, life, keys, host.control(), programs));
+    let supervisor = Arc::clone(&shared);
+    thread::spawn(move || supervisor.supervise_programs());
+    await_earlier_generation(&shared)?;
     if let Some(address) = args.metrics {
         metrics::start(address, Arc::clone(&shared), host.connection_counters())?;
     }
     connections::start(Arc::clone(&shared))?;
     let (name, address) = (shared.cluster.name(node), shared.cluster.address(node));
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
-    let supervisor = Arc::clone(&shared);
-    thread::spawn(move || supervisor.supervise_programs());
-    let reason = host.run_with(&mut Hooks(&shared))?;
+    let reason = host.run_with(&mut Hooks { shared: &shared, kill_time })?;
     Err(Failure::failed(format!("node {name} stops: {reason}")))
 }
 
@@ -103,12 +106,16 @@ fn open_folder(cluster: &Cluster, node: NodeId) -> Result<DataFolder, Failure> {
 
 /// Waits at the first start of a generation until the programs of the earlier one have been killed. Its services were
 /// stopped before this one was founded, so no deadline is more than one term away.
-fn await_earlier_generation(cluster: &Cluster, file: &mut ProgramFile) -> Result<(), Failure> {
-    let generation = cluster.settings.generation;
-    if let Some(term) = cluster.settings.earlier_term.filter(|_| file.generation != generation) {
+fn await_earlier_generation(shared: &Shared) -> Result<(), Failure> {
+    let Settings { generation, earlier_term, term, .. } = shared.cluster.settings;
+    let is_first_start = shared.lock().programs.file.generation != generation;
+    if let Some(term) = earlier_term.filter(|_| is_first_start) {
         log::event(format!("waiting {term} for the terms of the earlier generation to end"));
         thread::sleep(duration(term));
     }
-    file.generation = generation;
-    file.save()
+    let mut state = shared.lock();
+    let file = &mut state.programs.file;
+    (file.generation, file.longest_term) = (generation, file.longest_term.max(term));
+    drop(state);
+    shared.save()
 }

@@ -18,7 +18,11 @@ pub(crate) struct ProgramFile {
     #[serde(skip)]
     path: PathBuf,
     /// The last generation that has outwaited its predecessor on this node.
-    pub(super) generation: u32,
+    pub(crate) generation: u32,
+    /// The longest term of any node that this one has seen. `init --again` must wait for it, even if the settings have
+    /// changed since.
+    #[serde(default)]
+    pub(crate) longest_term: Span,
     /// The start of the computer in which the programs ran.
     pub(super) boot_id: String,
     pub(super) is_drained: bool,
@@ -46,6 +50,11 @@ impl ProgramFile {
     pub(crate) fn create_if_missing(node_folder: &Path) -> Result<(), Failure> {
         let path = node_folder.join(NAME);
         if path.exists() { Ok(()) } else { Self { path, ..Self::default() }.save() }
+    }
+
+    /// Returns the file if the folder has one.
+    pub(crate) fn find(node_folder: &Path) -> Result<Option<Self>, Failure> {
+        node_folder.join(NAME).exists().then(|| Self::read(node_folder)).transpose()
     }
 
     pub(super) fn read(node_folder: &Path) -> Result<Self, Failure> {

@@ -6,7 +6,6 @@
 use super::program_file::{ProgramFile, StoredProgram};
 use crate::cgroup::Cgroup;
 use crate::election::beat;
-use crate::log;
 use crate::procfs::{self, ProcessStart};
 use crate::protocol::{ProgramReport, Standing};
 use crate::socket::Sender;
@@ -77,15 +76,21 @@ pub(super) struct Supervision {
 
 #[derive(Debug)]
 pub(super) struct Programs {
-    file: ProgramFile,
+    /// The content that the file should have. A change is durable only after `Shared::save`.
+    pub(super) file: ProgramFile,
     programs: BTreeMap<u8, Program>,
     term: Span,
     uses_cgroups: bool,
 }
 
 impl Programs {
-    /// Takes over the programs of the service's last start.
-    pub(super) fn recover(mut file: ProgramFile, term: Span, uses_cgroups: bool) -> Self {
+    /// Takes over the programs of the service's last start. Without a new deadline they are killed at `kill_at`.
+    pub(super) fn recover(
+        mut file: ProgramFile,
+        kill_at: LocalTime,
+        term: Span,
+        uses_cgroups: bool,
+    ) -> Self {
         let boot_id = procfs::boot_id();
         if file.boot_id != boot_id {
             file.programs.clear();
@@ -93,7 +98,7 @@ impl Programs {
         }
         let mut programs = BTreeMap::new();
         for (part, stored) in &mut file.programs {
-            programs.insert(*part, Program::new(&stored.role, Some(now().after(stored.term))));
+            programs.insert(*part, Program::new(&stored.role, Some(kill_at)));
             stored.term = stored.term.max(term);
         }
         Self { file, programs, term, uses_cgroups }
@@ -107,19 +112,6 @@ impl Programs {
 
     pub(super) const fn is_drained(&self) -> bool {
         self.file.is_drained
-    }
-
-    pub(super) fn set_drained(&mut self, is_drained: bool) -> Result<(), String> {
-        self.change_file(|file| file.is_drained = is_drained)
-    }
-
-    /// Changes the file on disk, and only then in memory.
-    fn change_file(&mut self, change: impl FnOnce(&mut ProgramFile)) -> Result<(), String> {
-        let mut file = self.file.clone();
-        change(&mut file);
-        file.save().map_err(|failure| failure.message)?;
-        self.file = file;
-        Ok(())
     }
 
     /// Gives a new program its number, its life and its cgroup. `prefix` makes the cgroup's name unique on the computer.
@@ -143,13 +135,10 @@ impl Programs {
             }
         };
         let (process, user, term) = (caller.process, caller.user, self.term);
-        let stored =
-            StoredProgram { role: role.to_string(), process, user, cgroup: cgroup.clone(), term };
-        self.change_file(|file| {
-            file.lives.insert(part, life);
-            file.programs.insert(part, stored);
-        })
-        .inspect_err(|_| cgroup.iter().for_each(Cgroup::remove))?;
+        self.file.lives.insert(part, life);
+        self.file
+            .programs
+            .insert(part, StoredProgram { role: role.to_string(), process, user, cgroup, term });
         self.programs.insert(part, Program::new(role.as_str(), None));
         Ok((NodePart(part), life))
     }
@@ -198,8 +187,14 @@ impl Programs {
         }
     }
 
-    /// Moves a child of a `regent lead` into the program's cgroup, if its deadline has not passed.
-    pub(super) fn enter(&self, part: NodePart, life: Life, caller: Caller) -> Result<(), String> {
+    /// Returns the program's cgroup and the caller's id, if the caller is a child of the `regent lead` and the deadline has not
+    /// passed.
+    pub(super) fn cgroup_to_enter(
+        &self,
+        part: NodePart,
+        life: Life,
+        caller: Caller,
+    ) -> Result<(Cgroup, i32), String> {
         let stored = self.stored(part, life).ok_or("the service does not know the program")?;
         let is_child = |child: &ProcessStart| {
             caller.user == stored.user
@@ -211,10 +206,7 @@ impl Programs {
         if kill_at.is_none_or(|kill_at| kill_at <= now()) {
             return Err("its term is over".to_owned());
         }
-        let cgroup = stored.cgroup.as_ref()?;
-        cgroup
-            .add(child.pid, stored.user)
-            .map_err(|error| format!("{}: {error}", cgroup.0.display()))
+        Ok((stored.cgroup.clone()?, child.pid))
     }
 
     /// Kills the programs whose `regent lead` is gone or whose deadline is near, and forgets those that have ended.
@@ -258,15 +250,12 @@ impl Programs {
         result
     }
 
+    /// The file need not be saved: the next start would find again that these programs have ended.
     fn forget(&mut self, ended: &[(NodePart, Life)]) {
         for (part, _) in ended {
             self.file.programs.remove(&part.0);
             let sender = self.programs.remove(&part.0).and_then(|program| program.sender);
             sender.iter().for_each(Sender::close);
-        }
-        // If this fails, the next start finds that they have ended.
-        if let Some(Err(failure)) = ended.first().map(|_| self.file.save()) {
-            log::event(failure.message);
         }
     }
 
@@ -282,5 +271,30 @@ impl Programs {
             }
         };
         self.programs.iter().map(report).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs;
+
+    /// A folder stands in for a cgroup whose process outlives SIGKILL.
+    #[test]
+    fn a_program_has_not_ended_until_its_cgroup_is_empty() {
+        let folder = tempfile::tempdir().unwrap();
+        let write = |file, text| fs::write(folder.path().join(file), text).unwrap();
+        let mut programs = Programs::recover(ProgramFile::default(), now(), Span::secs(1), false);
+        let caller = Caller { connection: 1, process: None, user: 0 };
+        let (part, life) = programs.admit(RoleName::new("job").unwrap(), caller, "").unwrap();
+        programs.file.programs.get_mut(&part.0).unwrap().cgroup =
+            Ok(Cgroup(folder.path().to_owned()));
+        programs.get_mut(part, life).unwrap().is_done = true;
+        write("cgroup.kill", "");
+        write("cgroup.events", "populated 1\n");
+        assert_eq!(programs.supervise(now()).ended, []);
+        assert_eq!(fs::read_to_string(folder.path().join("cgroup.kill")).unwrap(), "1");
+        write("cgroup.events", "populated 0\n");
+        assert_eq!(programs.supervise(now()).ended, [(part, life)]);
     }
 }

@@ -1,11 +1,14 @@
 //! The state that the threads of the service share.
 //!
 //! The election's main loop takes the lock in its hooks. So no thread may hold the lock while it gives that loop an input.
+//! The thread that kills programs needs it, too. So no thread may hold it while it waits for a disk or for the log.
 
+use super::kill_time::KillTimeFile;
 use super::programs::Programs;
 use super::table::{Cause, Table, Transition};
 use crate::cluster::Cluster;
 use crate::election::{Notice, Process, beat, duration, public_epoch};
+use crate::exit::Failure;
 use crate::log;
 use crate::protocol::{Change, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED};
 use crate::socket::Sender;
@@ -23,6 +26,8 @@ pub(super) struct Shared {
     pub(super) keys: Keys,
     pub(super) control: NodeControl,
     state: Mutex<State>,
+    /// The time at which the content of the programs' file was taken for the last save. It is locked during a save.
+    saved_at: Mutex<LocalTime>,
     /// Wakes the supervisor of the programs when one of them may have ended.
     pub(super) wake_supervisor: Condvar,
 }
@@ -64,11 +69,33 @@ impl Shared {
             logged_states: BTreeMap::new(),
             change_count: 0,
         });
-        Self { cluster, node, life, keys, control, state, wake_supervisor: Condvar::new() }
+        Self {
+            cluster,
+            node,
+            life,
+            keys,
+            control,
+            state,
+            saved_at: Mutex::default(),
+            wake_supervisor: Condvar::new(),
+        }
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("a panic ends the process")
+    }
+
+    /// Makes all earlier changes of the programs' file durable. Threads that wait together share one sync.
+    pub(super) fn save(&self) -> Result<(), Failure> {
+        let asked_at = now();
+        let mut saved_at = self.saved_at.lock().expect("a panic ends the process");
+        if *saved_at <= asked_at {
+            let taken_at = now();
+            let file = self.lock().programs.file.clone();
+            file.save()?;
+            *saved_at = taken_at;
+        }
+        Ok(())
     }
 
     /// Kills programs when it is due, and tells the election of those that have ended. Never returns.
@@ -223,13 +250,14 @@ impl Shared {
 
     /// Answers a request of this node's operator or of another service.
     pub(super) fn answer_peer(&self, request: PeerRequest) -> Result<NodeReport, String> {
-        let mut state = self.lock();
         if let PeerRequest::Drain { is_drained } = request {
-            state.programs.set_drained(is_drained)?;
+            self.lock().programs.file.is_drained = is_drained;
             let text = if is_drained { "is drained" } else { "is no longer drained" };
             log::event(format!("node {} {text}", self.cluster.name(self.node)));
-            self.publish(&mut state);
+            self.publish(&mut self.lock());
+            self.save().map_err(|failure| failure.message)?;
         }
+        let state = self.lock();
         Ok(NodeReport {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             is_drained: state.programs.is_drained(),
@@ -240,7 +268,10 @@ impl Shared {
 }
 
 /// Connects the election's main loop with the shared state.
-pub(super) struct Hooks<'s>(pub(super) &'s Shared);
+pub(super) struct Hooks<'s> {
+    pub(super) shared: &'s Shared,
+    pub(super) kill_time: KillTimeFile,
+}
 
 impl NodeHooks for Hooks<'_> {
     fn send_notice(&mut self, to: NodePart, number: u64, bytes: &[u8]) {
@@ -251,13 +282,13 @@ impl NodeHooks for Hooks<'_> {
             Some(Layers::Upper(leadership::Notice::Yield { life, .. })) => (life, None),
             _ => return,
         };
-        let mut state = self.0.lock();
+        // The `regent lead` kills one beat before the deadline. The service does it only if that has not happened.
+        let (now, margin) = (now(), beat(self.shared.cluster.settings.term).mul_div_floor(1, 2));
+        let kill_at = deadline.map(|deadline| now.after(deadline.remaining(now) - margin));
+        kill_at.into_iter().for_each(|kill_at| self.kill_time.set(kill_at));
+        let mut state = self.shared.lock();
         let Some(program) = state.programs.get_mut(to, life) else { return };
-        if let Some(deadline) = deadline {
-            // The `regent lead` kills one beat before the deadline. The service does it only if that has not happened.
-            let (now, margin) = (now(), beat(self.0.cluster.settings.term).mul_div_floor(1, 2));
-            program.kill_at = Some(now.after(deadline.remaining(now) - margin));
-        }
+        program.kill_at = kill_at.or(program.kill_at);
         if let Some(sender) = &program.sender {
             sender.send(&Response::Notice { number, bytes: bytes.to_vec() });
         }
@@ -266,16 +297,24 @@ impl NodeHooks for Hooks<'_> {
     fn answer_call(&mut self, call: &[u8]) -> Option<Vec<u8>> {
         let request = serde_json::from_slice(call)
             .or(Err("this version does not know the request".to_owned()));
-        let answer = request.and_then(|request| self.0.answer_peer(request));
+        let answer = request.and_then(|request| self.shared.answer_peer(request));
         Some(serde_json::to_vec(&answer).unwrap_or_default())
     }
 
     fn observe(&mut self, machine: &EncodedMachine) {
         let Some(Process::Service(service)) = machine.downcast_ref::<Process>() else { return };
-        let mut state = self.0.lock();
-        if let Some(transitions) = state.table.update(service, self.0.node, now()) {
-            transitions.into_iter().for_each(|transition| self.0.announce(&mut state, transition));
-            self.0.publish(&mut state);
+        let mut state = self.shared.lock();
+        if let Some(transitions) = state.table.update(service, self.shared.node, now()) {
+            transitions
+                .into_iter()
+                .for_each(|transition| self.shared.announce(&mut state, transition));
+            self.shared.publish(&mut state);
+        }
+        let longest_term = state.table.longest_term;
+        if longest_term > state.programs.file.longest_term {
+            state.programs.file.longest_term = longest_term;
+            drop(state);
+            self.shared.save().unwrap_or_else(|failure| log::event(failure.message));
         }
     }
 }

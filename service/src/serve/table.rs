@@ -40,6 +40,8 @@ pub(super) struct Transition {
 #[derive(Debug)]
 pub(super) struct Table {
     term: Span,
+    /// The longest term of any session so far.
+    pub(super) longest_term: Span,
     node_count: u8,
     applied: LogSlot,
     /// The last time at which the log grew, after this node had caught up with it.
@@ -61,6 +63,7 @@ impl Table {
         let (sessions, roles) = (BTreeMap::new(), BTreeMap::new());
         Self {
             term,
+            longest_term: term,
             node_count,
             applied: LogSlot::default(),
             progress_at: None,
@@ -89,6 +92,7 @@ impl Table {
             let (Some(session), old) = (table.session(node), self.sessions.get(&node)) else {
                 continue;
             };
+            self.longest_term = self.longest_term.max(session.lasts);
             let old = old.map(|(old, _)| *old);
             if old.is_some_and(|old| old.is_open && (!session.is_open || old.id != session.id)) {
                 ended_sessions.push(node);

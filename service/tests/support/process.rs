@@ -33,14 +33,24 @@ impl Process {
         wait_for("the end of a process", || self.0.try_wait().unwrap()).code()
     }
 
+    /// Returns the ids of its children, separated by spaces.
+    pub(crate) fn children(&self) -> String {
+        fs::read_to_string(format!("/proc/{0}/task/{0}/children", self.pid())).unwrap_or_default()
+    }
+
     /// Returns the guard of a `regent lead` whose program runs.
     pub(crate) fn guard(&self) -> Option<i32> {
-        let children =
-            fs::read_to_string(format!("/proc/{0}/task/{0}/children", self.pid())).ok()?;
+        let children = self.children();
         let is_guard = |pid: &&str| {
             fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name == "role-guard\n")
         };
         children.split_whitespace().find(is_guard)?.parse().ok()
+    }
+}
+
+impl From<Child> for Process {
+    fn from(child: Child) -> Self {
+        Self(child)
     }
 }
 
