@@ -8,8 +8,8 @@ use crate::step::StepHost;
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, checksum};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{
-    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Input, Life, Machine as _,
-    ProcessId, SlotContent, Volume,
+    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Input, Life, LocalTime,
+    Machine as _, ProcessId, SlotContent, Volume,
 };
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -27,10 +27,14 @@ pub struct ReplayedProcess {
 
 /// Executes the processes of one computer again. Returns their recordings, with the checksums of the messages and notices
 /// that the machines send now. So the recordings are unchanged if the machines are those that made them.
+/// `observe` sees each machine after each of its inputs.
 ///
 /// # Errors
 /// If a process has received something that was never sent.
-pub fn replay(processes: &[ReplayedProcess]) -> Result<Vec<Recording>, Error> {
+pub fn replay(
+    processes: &[ReplayedProcess],
+    observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
+) -> Result<Vec<Recording>, Error> {
     let mut recordings: Vec<_> = processes.iter().map(|each| each.recording.clone()).collect();
     let mut inputs = Vec::new();
     for (index, recording) in recordings.iter_mut().enumerate() {
@@ -46,6 +50,9 @@ pub fn replay(processes: &[ReplayedProcess]) -> Result<Vec<Recording>, Error> {
             let (process, input) = (execution.process.recording.process, &input.input);
             Error::new(format!("{process} recorded an input that no process caused: {input:?}"))
         })?;
+        if let Some((machine, _)) = &execution.running {
+            observe(execution.process.recording.process, input.at, machine);
+        }
     }
     Ok(recordings)
 }

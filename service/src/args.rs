@@ -84,7 +84,7 @@ pub(crate) struct InitArgs {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ServeArgs {
-    /// Answer `GET /metrics` at this address, such as 127.0.0.1:7401
+    /// Answer `GET /metrics` at this address, such as 127.0.0.1:9400
     #[arg(long, value_name = "ADDRESS", env = "REGENT_METRICS")]
     pub(crate) metrics: Option<SocketAddr>,
     /// Create no cgroups; processes that leave the program's process group are then not killed

@@ -143,8 +143,9 @@ impl Settings {
         lines.extend(self.earlier_term.map(|term| format!("earlier_term = {}", millis(term))));
         lines.push("\n# The time after which a silent node loses its roles.".to_owned());
         lines.push(format!("term = {}", millis(self.term)));
-        lines.extend(self.group.as_deref().map(|group| format!("group = {}", quoted(group))));
-        lines.extend(self.record.then(|| "record = true".to_owned()));
+        let group = self.group.as_deref().map(|group| format!("group = {}", quoted(group)));
+        lines.push(group.unwrap_or("# group = \"regent\"".to_owned()));
+        lines.push(format!("record = {}", self.record));
         for Member { name, address } in &self.nodes {
             lines.push(format!("\n[[nodes]]\nname = \"{name}\"\naddress = \"{address}\""));
         }

@@ -5,18 +5,18 @@
 
 use crate::args::{ExportArgs, Place};
 use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, write_whole};
-use crate::election::{self, CLOCK_ERROR, Election, encode_call, heartbeat};
+use crate::election::{self, CLOCK_ERROR, Election, Process, encode_call, heartbeat};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use interregnum_core::encoded::{decode, encode};
-use interregnum_core::leadership::{Call, RoleId, RoleKey, RoleName, STORE};
+use interregnum_core::encoded::{EncodedMachine, decode, encode};
+use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
-use interregnum_core::{CallId, Layers, LocalTime, NodePart, ProcessId, Span};
+use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span};
 use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -29,19 +29,66 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
         )));
     }
     let mut recordings = read_recordings(&cluster)?;
-    if !execute::<RoleName>(&cluster, &recordings).is_ok_and(|executed| executed == recordings) {
+    let mut leaders = Leaders::default();
+    let executed = execute::<RoleName>(&cluster, &recordings, &mut |process, at, machine| {
+        leaders.observe(process, at, machine)
+    });
+    if !executed.is_ok_and(|executed| executed == recordings) {
         return Err(Failure::failed(
             "the processes behave differently when they are executed again; all starts must be recorded completely, with \
              one term and this version",
         ));
     }
     let roles = number_roles(&mut recordings);
-    let mut recordings = execute::<RoleId>(&cluster, &recordings)?;
+    let mut recordings = execute::<RoleId>(&cluster, &recordings, &mut |_, _, _| {})?;
     mark_ends(&mut recordings, cluster.settings.term);
-    write_folder(&cluster, &recordings, &roles, &args.out)?;
-    log::result(format!("{}\nJudge the recording with:", legend(&cluster, &roles)));
+    let summary = format!("{}{}", leaders.describe(&cluster), legend(&cluster, &roles));
+    write_folder(
+        &cluster,
+        &recordings,
+        &scenario(&cluster, &recordings, &roles, &summary),
+        &args.out,
+    )?;
+    log::result(format!("{summary}\nJudge the recording with:"));
     log::result(format!("  interregnum judge {0} --out {0}/report", args.out.display()));
     Ok(exit::SUCCESS)
+}
+
+/// The most leaders that the summary names. The time line shows all of them.
+const MAX_NAMED_LEADERS: usize = 10;
+
+/// The leaders in a recording.
+#[derive(Default)]
+struct Leaders {
+    began_at: Option<LocalTime>,
+    /// The node that led in each epoch of a role, and the time from the beginning until it heard of that.
+    elected: BTreeMap<(RoleName, Epoch), (Span, NodeId)>,
+}
+
+impl Leaders {
+    fn observe(&mut self, process: ProcessId, at: LocalTime, machine: &EncodedMachine) {
+        let elapsed = at.since(*self.began_at.get_or_insert(at));
+        if let Some(Process::Client(client)) = machine.downcast_ref::<Process>() {
+            for term in client.led_roles(at) {
+                self.elected.entry(term).or_insert((elapsed, process.node));
+            }
+        }
+    }
+
+    /// Returns a sentence for each of the first leaders.
+    fn describe(&self, cluster: &Cluster) -> String {
+        let mut elected: Vec<_> =
+            self.elected.iter().map(|((role, _), (at, node))| (*at, *node, *role)).collect();
+        elected.sort();
+        let sentence = |(at, node, role): &(Span, NodeId, RoleName)| {
+            format!(
+                "At {}, node {} begins to lead {role}. ",
+                log::rounded(*at),
+                cluster.name(*node)
+            )
+        };
+        elected.iter().take(MAX_NAMED_LEADERS).map(sentence).collect()
+    }
 }
 
 fn read_recordings(cluster: &Cluster) -> Result<Vec<Recording>, Failure> {
@@ -73,6 +120,7 @@ fn read_recordings(cluster: &Cluster) -> Result<Vec<Recording>, Failure> {
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
     recordings: &[Recording],
+    observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
 ) -> Result<Vec<Recording>, Failure> {
     let to_process = |recording: &Recording| {
         let ProcessId { node, part } = recording.process;
@@ -82,7 +130,7 @@ fn execute<N: RoleKey + Serialize + DeserializeOwned>(
             if part == NodePart::MAIN { election.initial_records::<N>() } else { Vec::new() };
         ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
     };
-    Ok(replay(&recordings.iter().map(to_process).collect::<Vec<_>>())?)
+    Ok(replay(&recordings.iter().map(to_process).collect::<Vec<_>>(), observe)?)
 }
 
 /// Returns a call of `regent` with another identifier of its role.
@@ -143,7 +191,12 @@ fn legend(cluster: &Cluster, roles: &[RoleName]) -> String {
 }
 
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
-fn scenario(cluster: &Cluster, recordings: &[Recording], roles: &[RoleName]) -> Value {
+fn scenario(
+    cluster: &Cluster,
+    recordings: &[Recording],
+    roles: &[RoleName],
+    summary: &str,
+) -> Value {
     let (term, time) = (cluster.settings.term, |span: Span| span.to_string());
     let last_part = recordings.iter().map(|recording| recording.process.part.0).max().unwrap_or(0);
     let longest = |divisor| {
@@ -153,7 +206,7 @@ fn scenario(cluster: &Cluster, recordings: &[Recording], roles: &[RoleName]) -> 
     json!({
         "version": 1,
         "title": "A recording of regent",
-        "why": legend(cluster, roles),
+        "why": summary,
         "system": "leadership",
         "cluster": { "nodes": cluster.node_count() },
         "settings": {
@@ -173,7 +226,7 @@ fn scenario(cluster: &Cluster, recordings: &[Recording], roles: &[RoleName]) -> 
 fn write_folder(
     cluster: &Cluster,
     recordings: &[Recording],
-    roles: &[RoleName],
+    scenario: &Value,
     out: &Path,
 ) -> Result<(), Failure> {
     fs::create_dir_all(out).map_err(Failure::of_file(out))?;
@@ -190,10 +243,6 @@ fn write_folder(
     let processes: Vec<_> = processes.collect();
     let settings =
         json!({ "version": 1, "cluster": "0", "processes": processes, "record": 0, "seed": "0" });
-    write_whole(
-        &out.join("scenario.json"),
-        &format!("{:#}\n", scenario(cluster, recordings, roles)),
-        0o644,
-    )?;
+    write_whole(&out.join("scenario.json"), &format!("{scenario:#}\n"), 0o644)?;
     write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)
 }

@@ -29,7 +29,7 @@ pub(crate) fn event(text: impl Display) {
     let _ = QUEUE.try_send(format!("{} {text}\n", timestamp()));
 }
 
-/// Prints a command's result. Returns false if the output is closed.
+/// Prints a command's result. Returns false if the output is closed or full.
 pub(crate) fn result(text: impl Display) -> bool {
     writeln!(io::stdout(), "{text}").is_ok()
 }

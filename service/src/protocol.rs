@@ -118,6 +118,9 @@ pub(crate) struct ClusterStatus {
     pub(crate) has_majority: bool,
     pub(crate) generation: u32,
     pub(crate) term_ms: u64,
+    /// The time for which a new generation still waits for the terms of the earlier one.
+    #[serde(default)]
+    pub(crate) starts_in_ms: u64,
     pub(crate) nodes: Vec<NodeStatus>,
     pub(crate) roles: Vec<RoleStatus>,
 }

@@ -93,6 +93,8 @@ fn a_watcher_sees_each_move_with_its_reason() {
     ]);
     assert_eq!(json!(seen), expected);
     cluster.assert_one_at_a_time();
+    (cluster.services[0], cluster.services[1]) = (None, None);
+    cluster.await_text("changes", "node c has no majority");
 }
 
 #[test]

@@ -95,6 +95,10 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let hit: BTreeSet<_> = hit.map(|listed| listed.fault).collect();
     outcome.idle_faults.retain(|fault| !hit.contains(fault));
     outcome.faults.clear();
+    // Without clients of a workload, a call that waits is no outage: a standby may wait for its turn for ever.
+    if client_calls.as_ref().is_some_and(|calls| calls.is_complete && calls.calls.is_empty()) {
+        outcome.latency = Default::default();
+    }
     if outcome.observed == Observed::Held
         && client_calls.as_ref().is_none_or(|calls| !calls.is_complete)
     {

@@ -72,6 +72,13 @@ impl Enclosure {
         }
     }
 
+    /// Removes an empty cgroup if this process may, because the service may not run any more.
+    pub(super) fn remove(&self) {
+        if let Self::Cgroup(cgroup) = self {
+            cgroup.remove();
+        }
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         match self {
             Self::Cgroup(cgroup) => cgroup.is_empty(),

@@ -40,6 +40,9 @@ use std::io::ErrorKind;
 /// follows at once could find the role taken.
 const RELEASE_TIMEOUT: Span = Span::secs(1);
 
+/// A service that was started together with this process is not reported as missing for this long.
+const STARTING_TIME: Span = Span::secs(1);
+
 pub(crate) fn lead(place: &Place, args: &LeadArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let term = cluster.settings.term;
@@ -62,6 +65,7 @@ pub(crate) fn lead(place: &Place, args: &LeadArgs) -> Outcome {
         standing: Standing::default(),
         give_up_at: patience.map(|patience| now().after(patience)),
         next_beat: now(),
+        started_at: now(),
         end_signal: None,
         ending: None,
     };
@@ -93,6 +97,7 @@ struct Lead<'a> {
     /// The end of the wait for the first election.
     give_up_at: Option<LocalTime>,
     next_beat: LocalTime,
+    started_at: LocalTime,
     /// A signal that has asked this process to end.
     end_signal: Option<Signal>,
     /// The result of this process once it is known, and the latest time at which it exits.
@@ -137,7 +142,8 @@ impl Lead<'_> {
                 let gives_up = self.args.only_try || error.kind() == ErrorKind::PermissionDenied;
                 if gives_up && self.candidate.is_none() {
                     self.end(Err(failure));
-                } else {
+                } else if now().since(self.started_at) > STARTING_TIME || self.give_up_at.is_some()
+                {
                     self.set_standing(Standing {
                         obstacle: Some(failure.message),
                         ..self.standing.clone()
@@ -237,6 +243,7 @@ impl Lead<'_> {
         let may_exit = self.program.is_none();
         let (outcome, _) =
             self.ending.take_if(|(_, at)| may_exit && (is_released || *at <= now()))?;
+        self.candidate.iter().for_each(|candidate| candidate.enclosure.remove());
         self.send(&Request::Done);
         Some(outcome)
     }

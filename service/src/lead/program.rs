@@ -132,6 +132,10 @@ impl Program {
         let has_got_it = is_from_terminal && !matches!(self.enclosure, Enclosure::ProcessGroup(_));
         if let Some(main) = self.main.filter(|_| !has_got_it) {
             let _ = kill(main, signal);
+            // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
+            if matches!(signal, Signal::SIGTERM | Signal::SIGINT | Signal::SIGQUIT) {
+                let _ = kill(main, Signal::SIGCONT);
+            }
         }
     }
 

@@ -7,6 +7,7 @@ use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};
 use crate::socket::LocalService;
+use interregnum_core::Span;
 
 pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
     let mut status = ask_status(&LocalService::find(&Cluster::read(place)?, place)?, true)?;
@@ -16,11 +17,11 @@ pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
             status.roles.push(unknown_role(name.as_str(), &status));
         }
     }
-    log::result(match args.format {
+    let is_printed = log::result(match args.format {
         Format::Json => serde_json::to_string_pretty(&status).map_err(Failure::failed)?,
         Format::Text => text(&status),
     });
-    Ok(if status.has_majority { exit::SUCCESS } else { exit::FAILED })
+    Ok(if status.has_majority && is_printed { exit::SUCCESS } else { exit::FAILED })
 }
 
 fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
@@ -49,6 +50,10 @@ fn text(status: &ClusterStatus) -> String {
     };
     let needed = status.nodes.len() / 2 + 1;
     let warning = (!status.has_majority).then(|| {
+        if status.starts_in_ms > 0 {
+            let rest = log::rounded(Span::millis(status.starts_in_ms));
+            return format!("This generation starts in {rest}, when all earlier terms are over.");
+        }
         format!(
             "Node {} has no majority: {needed} nodes must run and reach each other.",
             status.node

@@ -24,7 +24,7 @@ pub(crate) fn watch(place: &Place, args: &WatchArgs) -> Outcome {
                 }
                 _ => continue,
             };
-            let state = Some(change.leader.clone().zip(change.epoch));
+            let state = Some(change.leader.clone().zip(change.epoch).ok_or(change.reason.clone()));
             let line = match args.format {
                 _ if std::mem::replace(&mut last_printed, state.clone()) == state => continue,
                 Format::Json => serde_json::to_string(&change).map_err(Failure::failed)?,

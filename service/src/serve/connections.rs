@@ -210,7 +210,7 @@ fn serve_watcher(
     let mut state = shared.lock();
     state
         .watchers
-        .insert(caller.connection, Watcher { role, sender: sender.clone(), is_informed: false });
+        .insert(caller.connection, Watcher { role, sender: sender.clone(), had_majority: None });
     shared.publish(&mut state);
     drop(state);
     receiver.messages::<Request>().for_each(drop);

@@ -23,7 +23,7 @@ pub(super) fn start(
     counters: Arc<ConnectionCounters>,
 ) -> Result<(), Failure> {
     let listener = TcpListener::bind(address)
-        .map_err(|error| Failure::failed(format!("{address}: {error}")))?;
+        .map_err(|error| Failure::failed(format!("`--metrics {address}`: {error}")))?;
     thread::spawn(move || {
         for stream in listener.incoming() {
             if stream.and_then(|stream| answer(stream, || metrics(&shared, &counters))).is_err() {

@@ -26,12 +26,13 @@ use crate::exit::{Failure, Outcome};
 use crate::log;
 use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;
-use interregnum_host::{ClusterSettings, DataFolder, Node};
+use interregnum_host::{ClusterSettings, ConnectionCounters, DataFolder, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
 use state::{Hooks, Shared};
 use std::sync::Arc;
 use std::thread;
+use std::time::Duration;
 
 pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     end_on_panic();
@@ -53,13 +54,15 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let shared = Arc::new(Shared::new(cluster, node, life, keys, host.control(), programs));
     let supervisor = Arc::clone(&shared);
     thread::spawn(move || supervisor.supervise_programs());
-    await_earlier_generation(&shared)?;
     if let Some(address) = args.metrics {
         metrics::start(address, Arc::clone(&shared), host.connection_counters())?;
     }
     connections::start(Arc::clone(&shared))?;
     let (name, address) = (shared.cluster.name(node), shared.cluster.address(node));
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
+    await_earlier_generation(&shared)?;
+    let counters = host.connection_counters();
+    thread::spawn(move || report_refused_connections(&counters));
     let reason = host.run_with(&mut Hooks { shared: &shared, kill_time })?;
     Err(Failure::failed(format!("node {name} stops: {reason}")))
 }
@@ -71,6 +74,22 @@ fn end_on_panic() {
         print(panic);
         std::process::abort();
     }));
+}
+
+/// Logs that connections are refused, because a node with other settings looks like a broken network. Never returns.
+fn report_refused_connections(counters: &ConnectionCounters) {
+    let mut reported = 0;
+    loop {
+        thread::sleep(Duration::from_secs(2));
+        let count = counters.refused_connections();
+        if count > reported {
+            log::event(format!(
+                "refused {} connections; if they come from a node, its key or its {SETTINGS_FILE} differs",
+                count - std::mem::replace(&mut reported, count)
+            ));
+            thread::sleep(Duration::from_secs(60));
+        }
+    }
 }
 
 fn own_node(cluster: &Cluster, place: &Place) -> Result<NodeId, Failure> {
@@ -111,6 +130,7 @@ fn await_earlier_generation(shared: &Shared) -> Result<(), Failure> {
     let is_first_start = shared.lock().programs.file.generation != generation;
     if let Some(term) = earlier_term.filter(|_| is_first_start) {
         log::event(format!("waiting {term} for the terms of the earlier generation to end"));
+        shared.lock().starts_at = now().after(term);
         thread::sleep(duration(term));
     }
     let mut state = shared.lock();

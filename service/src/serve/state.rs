@@ -41,6 +41,8 @@ pub(super) struct State {
     stop_reasons: BTreeMap<RoleName, String>,
     /// The state of each node that was last logged.
     logged_states: BTreeMap<NodeId, NodeState>,
+    /// The end of a new generation's wait for the terms of the earlier one.
+    pub(super) starts_at: LocalTime,
     /// The number of changes of leaders since the service started.
     pub(super) change_count: u64,
 }
@@ -48,8 +50,8 @@ pub(super) struct State {
 pub(super) struct Watcher {
     pub(super) role: RoleName,
     pub(super) sender: Sender,
-    /// False until it has got the role's present leader.
-    pub(super) is_informed: bool,
+    /// True if its last message came with a majority, and `None` before the first one.
+    pub(super) had_majority: Option<bool>,
 }
 
 impl Shared {
@@ -67,6 +69,7 @@ impl Shared {
             watchers: BTreeMap::new(),
             stop_reasons: BTreeMap::new(),
             logged_states: BTreeMap::new(),
+            starts_at: LocalTime(0),
             change_count: 0,
         });
         Self {
@@ -147,21 +150,23 @@ impl Shared {
             }
         }
         let has_majority = state.table.has_majority(now);
-        for watcher in
-            state.watchers.values_mut().filter(|watcher| has_majority && !watcher.is_informed)
-        {
-            let role = state.table.roles.get(&watcher.role);
-            let leader = role.and_then(|role| role.holder).map(|holder| holder.client.node);
-            let reason = if leader.is_some() { "the present state" } else { UNWANTED };
-            let epoch = role.map(|role| role.epoch);
-            watcher.sender.send(&Response::Change(self.change(
-                watcher.role,
-                epoch,
-                leader,
-                reason.to_owned(),
-            )));
-            watcher.is_informed = true;
+        for watcher in state.watchers.values_mut() {
+            if watcher.had_majority.replace(has_majority) != Some(has_majority) {
+                let change = self.present_leader(&state.table, watcher.role, has_majority);
+                watcher.sender.send(&Response::Change(change));
+            }
         }
+    }
+
+    fn present_leader(&self, table: &Table, name: RoleName, has_majority: bool) -> Change {
+        let role = table.roles.get(&name).filter(|_| has_majority);
+        let leader = role.and_then(|role| role.holder).map(|holder| holder.client.node);
+        let reason = match leader {
+            Some(_) => "the present state".to_owned(),
+            None if has_majority => UNWANTED.to_owned(),
+            None => format!("node {} has no majority", self.cluster.name(self.node)),
+        };
+        self.change(name, role.map(|role| role.epoch), leader, reason)
     }
 
     pub(super) fn standing(
@@ -241,9 +246,7 @@ impl Shared {
         let change = self.change(role, Some(epoch), leader, reason);
         log::event(&change);
         state.change_count += 1;
-        for watcher in
-            state.watchers.values().filter(|watcher| watcher.role == role && watcher.is_informed)
-        {
+        for watcher in state.watchers.values().filter(|watcher| watcher.role == role) {
             watcher.sender.send(&Response::Change(change.clone()));
         }
     }

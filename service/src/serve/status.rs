@@ -29,7 +29,8 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
     reports.insert(shared.node, shared.answer_peer(PeerRequest::Report));
     let reports: BTreeMap<_, _> =
         reports.into_iter().filter_map(|(node, report)| Some((node, report.ok()?))).collect();
-    let table = &shared.lock().table;
+    let state = shared.lock();
+    let table = &state.table;
     let node_status = |node| NodeStatus {
         name: cluster.name(node).to_owned(),
         address: cluster.address(node).to_string(),
@@ -43,6 +44,7 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         node: cluster.name(shared.node).to_owned(),
         has_majority: table.has_majority(now()),
         generation: cluster.settings.generation,
+        starts_in_ms: millis(state.starts_at.since(now())),
         term_ms: millis(cluster.settings.term),
         nodes: cluster.nodes().map(node_status).collect(),
         roles: roles

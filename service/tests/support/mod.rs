@@ -43,7 +43,8 @@ pub(crate) struct Start {
 /// Says that a test was not run. The test runner hides `println!` of tests that pass.
 pub(crate) fn not_run(reason: &str) {
     let name = thread::current().name().unwrap_or_default().to_owned();
-    writeln!(std::io::stderr(), "{name}: not run, because {reason}").unwrap();
+    let line = format!("{name}: not run, because {reason}\n");
+    std::io::stderr().write_all(line.as_bytes()).unwrap();
 }
 
 pub(crate) fn text(bytes: &[u8]) -> String {
