@@ -1,0 +1,210 @@
+//! One run of the program, in one epoch.
+
+use super::candidate::{Candidate, Tenure};
+use super::enclosure::Enclosure;
+use super::guard::{Guard, own_command, spawn};
+use super::launch::LaunchOrder;
+use crate::args::LeadArgs;
+use crate::exit;
+use crate::socket::LocalService;
+use interregnum_core::leadership::Epoch;
+use interregnum_core::{LocalTime, Span};
+use interregnum_host::now;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use rustix::process::{WaitOptions, wait};
+use std::os::unix::process::CommandExt as _;
+use std::{fmt, io};
+
+/// The time between two looks at a program that stops.
+const POLL_INTERVAL: Span = Span::millis(2);
+
+/// The reason why a program stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stop {
+    /// Its first process has ended with this code.
+    Exited(u8),
+    NotRenewed,
+    Moved,
+    Drained,
+    Forgotten,
+    Unguarded,
+}
+
+impl fmt::Display for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Exited(code) => return write!(f, "it exited with code {code}"),
+            Self::NotRenewed => "its term was not renewed in time",
+            Self::Moved => "an operator moves the role",
+            Self::Drained => "the node is drained",
+            Self::Forgotten => "the service no longer knows it",
+            Self::Unguarded => "its guard cannot be started",
+        })
+    }
+}
+
+pub(super) struct Program {
+    /// The first process, until it is reaped.
+    main: Option<Pid>,
+    enclosure: Enclosure,
+    guard: Option<Guard>,
+    tenure: Tenure,
+    grace: Span,
+    /// The reason to stop, and the end of the grace.
+    stop: Option<(Stop, LocalTime)>,
+    /// The time of the first SIGKILL.
+    killed_at: Option<LocalTime>,
+}
+
+impl Program {
+    pub(super) fn start(
+        args: &LeadArgs,
+        service: &LocalService,
+        candidate: &Candidate,
+        tenure: Tenure,
+        grace: Span,
+    ) -> io::Result<Self> {
+        // Orphans of the program then become children of this process, which reaps them.
+        nix::sys::prctl::set_child_subreaper(true)?;
+        let (welcome, enclosure) = (&candidate.welcome, candidate.enclosure.clone());
+        // The service takes an empty cgroup for the program's end, so the program enters it even if this process cannot use it.
+        let cgroup = welcome.cgroup.is_ok().then(|| (service.path.clone(), welcome.ticket));
+        let order = LaunchOrder { parent: std::process::id(), cgroup, kill_at: tenure.kill_at };
+        let mut command = own_command();
+        command
+            .arg0("regent")
+            .arg("launch")
+            .arg(serde_json::to_string(&order)?)
+            .arg("--")
+            .args(&args.program);
+        command.env("REGENT_ROLE", args.role.as_str()).env("REGENT_NODE", &welcome.node_name);
+        command.env("REGENT_EPOCH", candidate.public_epoch(tenure.epoch).to_string());
+        let has_own_group = matches!(enclosure, Enclosure::ProcessGroup(_));
+        if has_own_group {
+            command.process_group(0);
+        }
+        let mut program =
+            Self { main: None, enclosure, guard: None, tenure, grace, stop: None, killed_at: None };
+        program.start_guard()?;
+        let main = spawn(&mut command)?;
+        program.main = Some(main);
+        if has_own_group {
+            program.enclosure = Enclosure::ProcessGroup(Some(main.as_raw()));
+            program.instruct_guard();
+        }
+        Ok(program)
+    }
+
+    /// Starts a guard in place of the present one.
+    fn start_guard(&mut self) -> io::Result<()> {
+        let guard = Guard::start()?;
+        guard.order(&self.enclosure, self.tenure.kill_at);
+        self.guard.replace(guard).into_iter().for_each(Guard::dismiss);
+        Ok(())
+    }
+
+    /// Tells the guard the present deadline. A guard that has ended or hangs is replaced.
+    fn instruct_guard(&mut self) {
+        let order = |guard: &Guard| guard.order(&self.enclosure, self.tenure.kill_at);
+        let is_guarded = self.guard.as_ref().is_some_and(order);
+        // In a container, the SIGKILL for the program also ends the guard.
+        if !is_guarded && now() < self.kill_at() && self.start_guard().is_err() {
+            self.stop(Stop::Unguarded);
+        }
+    }
+
+    pub(super) const fn epoch(&self) -> Epoch {
+        self.tenure.epoch
+    }
+
+    /// Takes a later deadline of the same epoch, unless the present one has passed.
+    pub(super) fn extend(&mut self, tenure: Tenure) {
+        self.enforce_deadline(now());
+        let is_later = tenure.epoch == self.tenure.epoch && tenure.kill_at > self.tenure.kill_at;
+        if is_later && now() < self.tenure.kill_at {
+            self.tenure = tenure;
+            self.instruct_guard();
+        }
+    }
+
+    pub(super) fn pass_on(&self, signal: Signal, is_from_terminal: bool) {
+        let has_got_it = is_from_terminal && !matches!(self.enclosure, Enclosure::ProcessGroup(_));
+        if let Some(main) = self.main.filter(|_| !has_got_it) {
+            let _ = kill(main, signal);
+            // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
+            if matches!(signal, Signal::SIGTERM | Signal::SIGINT | Signal::SIGQUIT) {
+                let _ = kill(main, Signal::SIGCONT);
+            }
+        }
+    }
+
+    /// Sends SIGTERM, and lets SIGKILL follow after the grace. The first reason counts.
+    pub(super) fn stop(&mut self, reason: Stop) {
+        if self.stop.is_none() {
+            self.stop = Some((reason, now().after(self.grace)));
+            self.enclosure.terminate(self.main);
+        }
+    }
+
+    /// Returns the time at which the program gets SIGKILL.
+    fn kill_at(&self) -> LocalTime {
+        self.stop.map_or(self.tenure.kill_at, |(_, grace_end)| grace_end.min(self.tenure.kill_at))
+    }
+
+    /// Sends the signals that are due.
+    pub(super) fn enforce_deadline(&mut self, now: LocalTime) {
+        if self.tenure.kill_at <= now.after(self.grace) {
+            self.stop(Stop::NotRenewed);
+        }
+        if self.kill_at() <= now {
+            self.killed_at.get_or_insert(now);
+            self.enclosure.kill();
+            // The first process may not have entered the enclosure yet.
+            let _ = self.main.map(|main| kill(main, Signal::SIGKILL));
+        }
+    }
+
+    /// Returns true if a process in the container has outlived SIGKILL for half a beat. It probably belongs to another user.
+    /// Then only the end of this process kills it.
+    pub(super) fn defies_container(&self, beat: Span) -> bool {
+        self.enclosure == Enclosure::Container
+            && self.killed_at.is_some_and(|at| now().since(at) > beat.mul_div_floor(1, 2))
+    }
+
+    pub(super) fn next_look(&self, now: LocalTime) -> LocalTime {
+        match self.stop {
+            Some(_) => now.after(POLL_INTERVAL),
+            None => now.after(self.tenure.kill_at.since(now) - self.grace),
+        }
+    }
+
+    /// Reaps children and sends signals. Returns the reason for the stop once no process of the program is left.
+    pub(super) fn supervise(&mut self) -> Option<Stop> {
+        self.reap();
+        self.enforce_deadline(now());
+        let (reason, _) = self.stop.filter(|_| self.main.is_none() && self.enclosure.is_empty())?;
+        self.guard.take().into_iter().for_each(Guard::dismiss);
+        Some(reason)
+    }
+
+    fn reap(&mut self) {
+        // The `waitpid` of `nix` would lose a child that a real-time signal has ended.
+        while let Ok(Some((pid, status))) = wait(WaitOptions::NOHANG) {
+            let pid = Pid::from_raw(pid.as_raw_nonzero().get());
+            let code = status.exit_status().and_then(|code| u8::try_from(code).ok());
+            let code = code.or(status.terminating_signal().map(exit::of_signal)).unwrap_or(u8::MAX);
+            if self.main.take_if(|main| *main == pid).is_some() {
+                // If the deadline is near, the guard or the service may have killed it.
+                self.enforce_deadline(now());
+                // Processes that it leaves behind get no grace. In a container they cannot be told from the guard.
+                let (_, grace_end) = self.stop.get_or_insert((Stop::Exited(code), now()));
+                if self.enclosure == Enclosure::Container {
+                    *grace_end = now().min(*grace_end);
+                }
+            } else if self.guard.take_if(|guard| guard.pid == pid).is_some() {
+                self.instruct_guard();
+            }
+        }
+    }
+}
