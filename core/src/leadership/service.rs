@@ -116,21 +116,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         cx: &mut Context<'_, LeadershipProcess<R, N>>,
     ) {
         match LeadershipProcess::<R, N>::inward(input) {
-            Ok(input) => {
-                let (applied_before, leader_before) =
-                    (self.log.applied(), self.log.leader_hint(&config.log));
-                cx.layer(|cx| self.log.step(&config.log, input, cx));
-                let new_leader = self
-                    .log
-                    .leader_hint(&config.log)
-                    .filter(|leader| Some(*leader) != leader_before);
-                if new_leader.is_some() {
-                    // Proposals made while the log had no leader are lost.
-                    self.reconcile_all(config, cx);
-                } else if self.log.applied() > applied_before {
-                    self.on_applied(config, cx);
-                }
-            }
+            Ok(input) => self.step_log(config, input, cx),
             Err(Input::Timer(Layers::Upper(Timer::Beat))) => {
                 cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
                 self.reconcile_all(config, cx);
@@ -167,6 +153,25 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
                 }
             }
             Err(_) => {}
+        }
+    }
+
+    fn step_log(
+        &mut self,
+        config: &Config<R>,
+        input: Input<Log<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+    ) {
+        let (applied_before, leader_before) =
+            (self.log.applied(), self.log.leader_hint(&config.log));
+        cx.layer(|cx| self.log.step(&config.log, input, cx));
+        let new_leader =
+            self.log.leader_hint(&config.log).filter(|leader| Some(*leader) != leader_before);
+        if new_leader.is_some() {
+            // Proposals made while the log had no leader are lost.
+            self.reconcile_all(config, cx);
+        } else if self.log.applied() > applied_before {
+            self.on_applied(config, cx);
         }
     }
 

@@ -12,6 +12,9 @@ use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
 use std::thread;
 
+/// The time for which a refused move is repeated, because this node may not know of a program that has just started.
+const TABLE_LAG: Span = Span::secs(1);
+
 /// Returns the longest wait: one term for a silent leader, and one as a margin.
 const fn patience(cluster: &Cluster) -> Span {
     cluster.settings.term.times(2)
@@ -28,11 +31,14 @@ pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let (service, MoveArgs { role, target }) = (LocalService::find(&cluster, place)?, args);
     cluster.find(target)?;
-    let (give_up_at, mut ask_at) = (now().after(patience(&cluster)), LocalTime(0));
-    while now() < give_up_at {
+    let (started_at, mut ask_at) = (now(), LocalTime(0));
+    while now().since(started_at) < patience(&cluster) {
         if ask_at <= now() {
-            service.ask(&Request::Move { role: role.to_string(), to: target.clone() })?;
-            ask_at = now().after(beat(cluster.settings.term).times(2));
+            match service.ask(&Request::Move { role: role.to_string(), to: target.clone() }) {
+                Ok(_) => ask_at = now().after(beat(cluster.settings.term).times(2)),
+                Err(_) if now().since(started_at) < TABLE_LAG => {}
+                Err(failure) => return Err(failure),
+            }
         }
         let status = ask_status(&service, false)?;
         let has_moved = |other: &&RoleStatus| {

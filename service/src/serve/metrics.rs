@@ -123,6 +123,11 @@ fn metrics(shared: &Shared, counters: &ConnectionCounters) -> String {
             single(counters.dropped_frames()),
         ),
     ];
+    to_text(&families)
+}
+
+/// Prints metrics, each with its name, its help text and its samples.
+fn to_text(families: &[(&str, &str, Samples)]) -> String {
     let mut text = String::new();
     for (name, help, samples) in families {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
