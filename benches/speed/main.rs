@@ -5,6 +5,7 @@
 //! trivial machine. So it shows the upper limit on the present computer.
 
 mod bare_event_loop;
+mod commands;
 mod memory;
 
 use cpu_time::ProcessTime;
@@ -40,6 +41,10 @@ fn main() {
     measure_short_runs(is_test, bare_rate);
     if !is_test {
         memory::compare();
+        commands::compare(&[
+            ("Paxos, 5 nodes, steady", steady_scenario(5, 60), 30),
+            ("Paxos, fresh clusters", short_scenario(), 3_000),
+        ]);
     }
 }
 

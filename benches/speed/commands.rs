@@ -1,0 +1,85 @@
+//! Measures whole commands in runs per CPU-second, so that another build or version can be compared with this one.
+//!
+//! `INTERREGNUM_OTHER` names the other command. It runs the swarms in `INTERREGNUM_OTHER_SCENARIOS`, or else those of this
+//! version. Swarms differ between versions, so that comparison includes the cost of further faults and checks.
+
+use serde_json::Value;
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const OWN_SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios");
+const ROUNDS: usize = 3;
+/// The unit of CPU time in `/proc`, per second.
+const TICKS: u64 = 100;
+
+/// The swarms that the first release has, each with a number of seeds that takes about two seconds.
+const SWARMS: [(&str, u64); 9] = [
+    ("paxos/swarm.json", 150),
+    ("paxos-lease/swarm.json", 200),
+    ("register/swarm.json", 150),
+    ("disk-paxos/swarm.json", 60),
+    ("election/swarm-paxos.json", 120),
+    ("election/swarm-register.json", 150),
+    ("election/swarm-disk-paxos.json", 80),
+    ("leadership/swarm.json", 40),
+    ("recovery/swarm.json", 60),
+];
+
+/// Prints a row for each of these scenarios with its number of seeds, and for each swarm. Needs Linux.
+pub(super) fn compare(scenarios: &[(&str, Value, u64)]) {
+    let other = env::var_os("INTERREGNUM_OTHER").map(PathBuf::from);
+    let other_scenarios =
+        env::var_os("INTERREGNUM_OTHER_SCENARIOS").map_or(OWN_SCENARIOS.into(), PathBuf::from);
+    println!("\n{:<44} {:>12} {:>14} {:>9}", "runs/CPU-s of the command", "this", "other", "ratio");
+    let print_row = |name: &str, files: [PathBuf; 2], seeds| {
+        let own = Path::new(env!("CARGO_BIN_EXE_interregnum"));
+        // The two take turns, because the speed of a shared computer drifts.
+        let round = |_| {
+            let other = other.as_ref().and_then(|other| rate(other, &files[1], seeds));
+            (rate(own, &files[0], seeds), other)
+        };
+        let (mut own, mut other): (Vec<_>, Vec<_>) = (0..ROUNDS).map(round).unzip();
+        own.sort_unstable();
+        other.sort_unstable();
+        let (own, other) = (own[ROUNDS / 2], other[ROUNDS / 2]);
+        let ratio = own.zip(other).map(|(own, other)| own * 100 / other.max(1));
+        let [own, other, ratio] = [own, other, ratio].map(|hundredths| {
+            hundredths.map_or("-".to_owned(), |n| format!("{}.{:02}", n / 100, n % 100))
+        });
+        println!("{name:<44} {own:>12} {other:>14} {ratio:>9}");
+    };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    for (name, scenario, seeds) in scenarios {
+        let file = folder.path().join("scenario.json");
+        fs::write(&file, scenario.to_string()).expect("a temporary file");
+        print_row(name, [file.clone(), file], *seeds);
+    }
+    for (name, seeds) in SWARMS {
+        print_row(name, [Path::new(OWN_SCENARIOS).join(name), other_scenarios.join(name)], seeds);
+    }
+}
+
+/// Returns the runs in 100 CPU-seconds, or `None` if they neither passed nor were inconclusive.
+fn rate(command: &Path, scenario: &Path, seeds: u64) -> Option<u64> {
+    let before = ticks_of_children()?;
+    let mut run = Command::new(command);
+    run.arg("run").arg(scenario).args([
+        "--seeds",
+        &format!("0..{seeds}"),
+        "--jobs",
+        "1",
+        "--quiet",
+    ]);
+    let code = run.stdout(Stdio::null()).stderr(Stdio::null()).status().ok()?.code()?;
+    let ticks = ticks_of_children()? - before;
+    [0, 3].contains(&code).then(|| seeds * 100 * TICKS / ticks.max(1))
+}
+
+/// Returns the CPU time of all children that have ended.
+fn ticks_of_children() -> Option<u64> {
+    let stat = fs::read_to_string("/proc/self/stat").ok()?;
+    let user_and_system = stat.rsplit(')').next()?.split_whitespace().skip(13).take(2);
+    user_and_system.map(|ticks| ticks.parse::<u64>().ok()).sum()
+}
