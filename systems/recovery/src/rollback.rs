@@ -8,8 +8,8 @@
 use super::evidence::{RostersByEpoch, sent_message, sent_notice};
 use super::properties::{FS5, FS6, FS12, FS19, FS22};
 use interregnum_core::recovery::{
-    self, Epoch, Epochs, Inventory, JobState, Message, Notice, PROXY, Rank, RankData, Record,
-    Recovery, Reply, Roster, Rules, Ticket, holders,
+    self, Epoch, Epochs, Inventory, JobState, LibraryNotice, Message, Notice, PROXY, Rank,
+    RankData, Record, Recovery, Reply, Roster, Rules, Ticket, holders,
 };
 use interregnum_core::{DiskPlace, Layers, NodeId, NodeSet};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
@@ -358,7 +358,11 @@ impl RollbackCheck {
         {
             self.inventory_senders.entry((*epoch, to.node)).or_default().insert(from.node);
         }
-        if let Some((from, Message::Inventory { epoch, held, .. })) = sent_message(event) {
+        // A proxy uses its own inventory at once, even if its library sends it much later.
+        if let Some((from, Notice::Library(LibraryNotice::Send { message, .. }))) =
+            sent_notice(event)
+            && let Message::Inventory { epoch, held, .. } = &**message
+        {
             let inventories = self.inventories.entry(*epoch).or_default();
             inventories.entry(from.node).or_insert_with(|| held.clone());
             if self.misread_nodes.contains(from.node) {
