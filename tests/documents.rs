@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 13] = [
+const DOCUMENTS: [&str; 14] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -32,6 +32,7 @@ const DOCUMENTS: [&str; 13] = [
     "docs/regent.md",
     "docs/reports.md",
     "docs/scenarios.md",
+    "docs/speed.md",
     "docs/your-own-protocol.md",
 ];
 
