@@ -87,8 +87,11 @@ fn remove_cgroup(cgroup: &Path) {
 }
 
 fn kill_cgroup(cgroup: &Path) {
-    fs::write(cgroup.join("cgroup.kill"), "1").unwrap();
-    let events = || fs::read_to_string(cgroup.join("cgroup.events")).unwrap();
+    // A process that was just started may enter the cgroup after the first kill.
+    let events = || {
+        fs::write(cgroup.join("cgroup.kill"), "1").unwrap();
+        fs::read_to_string(cgroup.join("cgroup.events")).unwrap()
+    };
     wait_for("an empty cgroup", || events().contains("populated 0").then_some(()));
 }
 
