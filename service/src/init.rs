@@ -170,6 +170,11 @@ fn print_next_steps(cluster: &Cluster, own_nodes: &[NodeId]) {
     log::result(format!(
         "Founded a cluster in {folder}. Nodes: {count}, of which {may_fail} may fail. Term: {term}."
     ));
+    if let Some(wait) = cluster.settings.earlier_term {
+        log::result(format!(
+            "At their first start, the services wait {wait} for earlier terms to end."
+        ));
+    }
     if !own_nodes.is_empty() {
         log::result("On this computer, run:");
     }

@@ -118,11 +118,11 @@ impl Program {
         self.tenure.epoch
     }
 
-    /// Takes a later deadline of the same epoch, unless the present one has passed.
+    /// Takes a later deadline of the same epoch, unless the program was already killed.
     pub(super) fn extend(&mut self, tenure: Tenure) {
         self.enforce_deadline(now());
         let is_later = tenure.epoch == self.tenure.epoch && tenure.kill_at > self.tenure.kill_at;
-        if is_later && now() < self.tenure.kill_at {
+        if is_later && self.killed_at.is_none() && now() < self.tenure.kill_at {
             self.tenure = tenure;
             self.instruct_guard();
         }
@@ -165,11 +165,13 @@ impl Program {
         }
     }
 
-    /// Returns true if a process in the container has outlived SIGKILL for half a beat. It probably belongs to another user.
-    /// Then only the end of this process kills it.
+    /// Returns true if a process in the container has outlived SIGKILL, and the term is about to end. The process probably
+    /// belongs to another user. Then only the end of this process kills it.
     pub(super) fn defies_container(&self, beat: Span) -> bool {
-        self.enclosure == Enclosure::Container
-            && self.killed_at.is_some_and(|at| now().since(at) > beat.mul_div_floor(1, 2))
+        let is_overdue = |killed_at: LocalTime| {
+            now().since(killed_at.max(self.tenure.kill_at)) > beat.mul_div_floor(1, 2)
+        };
+        self.enclosure == Enclosure::Container && self.killed_at.is_some_and(is_overdue)
     }
 
     pub(super) fn next_look(&self, now: LocalTime) -> LocalTime {
@@ -197,11 +199,8 @@ impl Program {
             if self.main.take_if(|main| *main == pid).is_some() {
                 // If the deadline is near, the guard or the service may have killed it.
                 self.enforce_deadline(now());
-                // Processes that it leaves behind get no grace. In a container they cannot be told from the guard.
-                let (_, grace_end) = self.stop.get_or_insert((Stop::Exited(code), now()));
-                if self.enclosure == Enclosure::Container {
-                    *grace_end = now().min(*grace_end);
-                }
+                // Processes that it leaves behind get no grace.
+                self.stop.get_or_insert((Stop::Exited(code), now()));
             } else if self.guard.take_if(|guard| guard.pid == pid).is_some() {
                 self.instruct_guard();
             }

@@ -129,9 +129,12 @@ fn serve_program(
     };
     for request in receiver.messages() {
         let mut state = shared.lock();
+        let has_started = state.starts_at <= now();
         let Some(program) = state.programs.get_mut(part, life) else { break };
         program.heard_at = now();
         match request {
+            // Until the election starts, notices would only fill its queue. Clients repeat them.
+            Request::Notice { .. } if !has_started => {}
             Request::Notice { number, bytes } => {
                 drop(state);
                 shared.control.deliver_notice(part, life, number, bytes);

@@ -5,7 +5,7 @@
 
 use super::kill_time::KillTimeFile;
 use super::programs::Programs;
-use super::table::{Cause, Table, Transition};
+use super::table::{Cause, Table, Transition, patience};
 use crate::cluster::Cluster;
 use crate::election::{Notice, Process, beat, duration, public_epoch};
 use crate::exit::Failure;
@@ -17,7 +17,9 @@ use interregnum_core::leadership::{self, RoleName};
 use interregnum_core::{Layers, Life, LocalTime, NodeId, NodePart, ProcessId};
 use interregnum_host::{Keys, NodeControl, NodeHooks, now};
 use std::collections::BTreeMap;
+use std::sync::mpsc::channel;
 use std::sync::{Condvar, Mutex, MutexGuard};
+use std::thread;
 
 pub(super) struct Shared {
     pub(super) cluster: Cluster,
@@ -41,7 +43,7 @@ pub(super) struct State {
     stop_reasons: BTreeMap<RoleName, String>,
     /// The state of each node that was last logged.
     logged_states: BTreeMap<NodeId, NodeState>,
-    /// The end of a new generation's wait for the terms of the earlier one.
+    /// The start of the election. A new generation first waits for the terms of the earlier one.
     pub(super) starts_at: LocalTime,
     /// The number of changes of leaders since the service started.
     pub(super) change_count: u64,
@@ -69,7 +71,7 @@ impl Shared {
             watchers: BTreeMap::new(),
             stop_reasons: BTreeMap::new(),
             logged_states: BTreeMap::new(),
-            starts_at: LocalTime(0),
+            starts_at: now(),
             change_count: 0,
         });
         Self {
@@ -103,23 +105,25 @@ impl Shared {
 
     /// Kills programs when it is due, and tells the election of those that have ended. Never returns.
     pub(super) fn supervise_programs(&self) {
-        let mut ended = self.lock().programs.ended_lives();
+        // The election's queue may be full, and this thread must not wait for it.
+        let ((ends, unreported), control) = (channel(), self.control.clone());
+        thread::spawn(move || {
+            unreported.iter().for_each(|(part, life)| control.report_exit(part, life))
+        });
+        let report = |ended: Vec<_>| {
+            ended.into_iter().for_each(|end| ends.send(end).expect("the thread runs for ever"))
+        };
+        let mut state = self.lock();
+        report(state.programs.ended_lives());
         loop {
-            ended.drain(..).for_each(|(part, life)| self.control.report_exit(part, life));
-            let mut state = self.lock();
-            while ended.is_empty() {
-                let supervision = state.programs.supervise(now());
-                for (part, role, reason) in supervision.stopped {
-                    self.note_stop(&mut state, part, role, reason);
-                }
-                self.publish(&mut state);
-                ended = supervision.ended;
-                if ended.is_empty() {
-                    let waited =
-                        self.wake_supervisor.wait_timeout(state, duration(supervision.next_look));
-                    state = waited.expect("a panic ends the process").0;
-                }
+            let supervision = state.programs.supervise(now());
+            for (part, role, reason) in supervision.stopped {
+                self.note_stop(&mut state, part, role, reason);
             }
+            report(supervision.ended);
+            self.publish(&mut state);
+            let waited = self.wake_supervisor.wait_timeout(state, duration(supervision.next_look));
+            state = waited.expect("a panic ends the process").0;
         }
     }
 
@@ -150,7 +154,10 @@ impl Shared {
             }
         }
         let has_majority = state.table.has_majority(now);
-        for watcher in state.watchers.values_mut() {
+        // A restarted service needs a moment to reach the others. That is no loss of the majority.
+        let is_starting = !state.table.has_caught_up()
+            && now.since(state.starts_at) < patience(self.cluster.settings.term);
+        for watcher in state.watchers.values_mut().filter(|_| !is_starting) {
             if watcher.had_majority.replace(has_majority) != Some(has_majority) {
                 let change = self.present_leader(&state.table, watcher.role, has_majority);
                 watcher.sender.send(&Response::Change(change));

@@ -54,7 +54,7 @@ pub(super) struct Table {
 }
 
 /// Returns the time after which a renewal is overdue: six beats. The log needs about three to replace its leader.
-fn patience(term: Span) -> Span {
+pub(super) fn patience(term: Span) -> Span {
     term.mul_div_floor(3, 10)
 }
 

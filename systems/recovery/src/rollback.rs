@@ -358,11 +358,14 @@ impl RollbackCheck {
         {
             self.inventory_senders.entry((*epoch, to.node)).or_default().insert(from.node);
         }
-        // A proxy uses its own inventory at once, even if its library sends it much later.
-        if let Some((from, Notice::Library(LibraryNotice::Send { message, .. }))) =
-            sent_notice(event)
-            && let Message::Inventory { epoch, held, .. } = &**message
-        {
+        // A proxy uses its own inventory at once, even if the library's process sends it much later.
+        let sent = match sent_notice(event) {
+            Some((from, Notice::Library(LibraryNotice::Send { message, .. }))) => {
+                Some((from, &**message))
+            }
+            _ => sent_message(event),
+        };
+        if let Some((from, Message::Inventory { epoch, held, .. })) = sent {
             let inventories = self.inventories.entry(*epoch).or_default();
             inventories.entry(from.node).or_insert_with(|| held.clone());
             if self.misread_nodes.contains(from.node) {
