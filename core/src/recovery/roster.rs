@@ -16,7 +16,7 @@ pub struct StableStates {
     pub before: JobState,
     /// The node of each rank when the previous state was saved.
     pub nodes_before: Vec<NodeId>,
-    /// The number of the last epoch that ran. [`Epochs::ran`] has its nodes.
+    /// The number of the last epoch that ran. [`Epochs::ran`](super::Epochs::ran) has its nodes.
     pub ran: Epoch,
 }
 
