@@ -2,6 +2,11 @@
 
 use std::process::ExitCode;
 
+/// The allocator of the C library makes short runs a tenth slower.
+#[cfg(feature = "mimalloc")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     interregnum::run_command(interregnum::builtin())
 }

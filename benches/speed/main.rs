@@ -13,6 +13,11 @@ use interregnum_sim::registry::PreparedScenario;
 use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
+/// The same allocator as in the command.
+#[cfg(feature = "mimalloc")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() {
     // `cargo test --benches` checks only that the benchmark runs.
     let is_test = std::env::args().any(|arg| arg == "--test");

@@ -202,7 +202,12 @@ impl<R> DiskImage<R> {
 
     /// Sets the content of a place. Hosts use this to build an image.
     pub fn set(&mut self, place: DiskPlace, content: SlotContent<R>) {
-        match (self.contents.binary_search_by_key(&place, |(at, _)| *at), content) {
+        // Hosts set the places in ascending order.
+        let position = match self.contents.last() {
+            Some((last, _)) if *last < place => Err(self.contents.len()),
+            _ => self.contents.binary_search_by_key(&place, |(at, _)| *at),
+        };
+        match (position, content) {
             (Ok(index), SlotContent::Empty) => drop(self.contents.remove(index)),
             (Err(_), SlotContent::Empty) => {}
             (Ok(index), content) => self.contents[index].1 = content,

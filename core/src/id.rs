@@ -153,30 +153,49 @@ impl NodeSet {
         if count == Self::CAPACITY { Self(u128::MAX) } else { Self((1 << count) - 1) }
     }
 
+    /// Returns the bit of `node`. A table is faster than a shift of 128 bits.
+    #[inline(always)]
+    const fn bit(node: NodeId) -> u128 {
+        const BITS: &[u128; NodeSet::CAPACITY as usize] = &{
+            let (mut bits, mut index) = ([0; NodeSet::CAPACITY as usize], 0);
+            while index < bits.len() {
+                bits[index] = 1 << index;
+                index += 1;
+            }
+            bits
+        };
+        BITS[node.0 as usize]
+    }
+
     /// Adds `node`. Returns true if it was not in the set.
     pub const fn insert(&mut self, node: NodeId) -> bool {
         let before = self.0;
-        self.0 |= 1 << node.0;
+        self.0 |= Self::bit(node);
         self.0 != before
     }
 
     /// Removes `node`. Returns true if it was in the set.
     pub const fn remove(&mut self, node: NodeId) -> bool {
         let before = self.0;
-        self.0 &= !(1 << node.0);
+        self.0 &= !Self::bit(node);
         self.0 != before
     }
 
     /// Returns true if `node` is in the set.
     #[must_use]
     pub const fn contains(self, node: NodeId) -> bool {
-        self.0 & (1 << node.0) != 0
+        self.0 & Self::bit(node) != 0
     }
 
     /// Returns the number of nodes in the set.
     #[must_use]
     pub const fn len(self) -> u32 {
-        self.0.count_ones()
+        // Without an instruction for it, counting takes long, and few clusters have more than 64 nodes.
+        if self.0 >> 64 == 0 {
+            (self.0 & u64::MAX as u128).count_ones()
+        } else {
+            self.0.count_ones()
+        }
     }
 
     /// Returns true if the set is empty.

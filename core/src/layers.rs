@@ -14,7 +14,7 @@
 
 use crate::{
     DiskImage, DiskOutcome, DiskPlace, Effect, FingerprintHasher, Host, Input, Machine, NodePart,
-    SlotContent, StableHash, Volume,
+    ProcessId, SlotContent, StableHash, Volume,
 };
 use alloc::boxed::Box;
 use core::fmt;
@@ -180,11 +180,23 @@ pub trait Layered<L: Machine>:
     /// Returns the input unchanged if it is not meant for the layer. [`Input::Exited`] is always meant for the
     /// uppermost layer.
     fn inward(input: Input<Self>) -> Result<Input<L>, Input<Self>> {
+        // Inputs can be large, so those for the upper machine are recognised before they are taken apart.
+        let is_for_layer = match &input {
+            Input::Message { message, .. } => message.as_lower().is_some(),
+            Input::Timer(timer) => timer.as_lower().is_some(),
+            Input::Disk { ticket, .. } => ticket.as_lower().is_some(),
+            Input::Call { call, .. } => call.as_lower().is_some(),
+            Input::Notice { notice, .. } => notice.as_lower().is_some(),
+            Input::Exited { .. } => false,
+        };
+        if !is_for_layer {
+            return Err(input);
+        }
         match input {
-            Input::Message { from, message } => message
-                .into_lower()
-                .map(|message| Input::Message { from, message })
-                .map_err(|message| Input::Message { from, message }),
+            Input::Message { from, message } => match message.into_lower() {
+                Ok(message) => Ok(Input::Message { from, message }),
+                Err(message) => Err(Input::Message { from, message }),
+            },
             Input::Timer(timer) => timer.into_lower().map(Input::Timer).map_err(Input::Timer),
             Input::Disk { ticket, outcome } => match ticket.into_lower() {
                 Ok(ticket) => Ok(Input::Disk { ticket, outcome: Self::outcome(outcome) }),
@@ -227,6 +239,10 @@ impl<'h, L: Machine, U: Layered<L>> LayerHost<'h, L, U> {
 
 impl<L: Machine, U: Layered<L>> Host<L> for LayerHost<'_, L, U> {
     crate::machine::forward_all_but_emit!(upper);
+
+    fn emit_send(&mut self, to: ProcessId, message: L::Message) {
+        self.upper.emit_send(to, U::Message::lower(message));
+    }
 
     fn emit(&mut self, effect: Effect<L>) {
         let outer_place = |at: DiskPlace| DiskPlace { volume: U::outward(at.volume), ..at };

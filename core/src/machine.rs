@@ -334,6 +334,28 @@ pub trait Host<M: Machine> {
     }
     /// Accepts the next effect of the step.
     fn emit(&mut self, effect: Effect<M>);
+
+    /// Emits [`Effect::Send`]. This method and the following ones let a host handle the most frequent effects without
+    /// building and copying an [`Effect`]. They must behave exactly like [`Host::emit`].
+    fn emit_send(&mut self, to: ProcessId, message: M::Message) {
+        self.emit(Effect::Send { to, message });
+    }
+    /// Emits [`Effect::Arm`].
+    fn emit_arm(&mut self, timer: M::Timer, window: Window) {
+        self.emit(Effect::Arm { timer, window });
+    }
+    /// Emits [`Effect::Write`] for one record.
+    fn emit_write(&mut self, at: DiskPlace, record: M::Record) {
+        self.emit(Effect::Write { at, records: RecordRange::One(record) });
+    }
+    /// Emits [`Effect::Sync`].
+    fn emit_sync(&mut self, volume: Volume, ticket: M::Ticket) {
+        self.emit(Effect::Sync { volume, ticket });
+    }
+    /// Emits [`Effect::Notify`].
+    fn emit_notify(&mut self, to: NodePart, notice: M::Notice) {
+        self.emit(Effect::Notify { to, notice });
+    }
 }
 
 /// Forwards all methods but `emit` to the host in the given field, for hosts that only convert effects.
@@ -399,12 +421,12 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Sends `message` to `to`.
     pub fn send(&mut self, to: ProcessId, message: M::Message) {
-        self.host.emit(Effect::Send { to, message });
+        self.host.emit_send(to, message);
     }
 
     /// Arms `timer` for `window`. If it is already armed, the new window replaces the old one.
     pub fn arm(&mut self, timer: M::Timer, window: Window) {
-        self.host.emit(Effect::Arm { timer, window });
+        self.host.emit_arm(timer, window);
     }
 
     /// Disarms `timer`.
@@ -419,7 +441,7 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Writes one record. It is durable after a later sync.
     pub fn write(&mut self, at: DiskPlace, record: M::Record) {
-        self.host.emit(Effect::Write { at, records: RecordRange::One(record) });
+        self.host.emit_write(at, record);
     }
 
     /// Writes consecutive records. A power failure may keep some of them and lose the others.
@@ -435,7 +457,7 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Makes every earlier write on `volume` durable. The result arrives with `ticket`.
     pub fn sync(&mut self, volume: Volume, ticket: M::Ticket) {
-        self.host.emit(Effect::Sync { volume, ticket });
+        self.host.emit_sync(volume, ticket);
     }
 
     /// Answers the client's request `call`.
@@ -445,7 +467,7 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Sends `notice` to another process of this node.
     pub fn notify(&mut self, to: NodePart, notice: M::Notice) {
-        self.host.emit(Effect::Notify { to, notice });
+        self.host.emit_notify(to, notice);
     }
 
     /// Starts a process of this node.

@@ -351,7 +351,10 @@ pub(crate) fn combine_properties<'s>(
 /// Adds the counts of other runs.
 fn add_counts(counts: &mut BTreeMap<String, u64>, others: &BTreeMap<String, u64>) {
     for (name, other) in others {
-        let count = counts.entry(name.clone()).or_default();
+        let Some(count) = counts.get_mut(name) else {
+            counts.insert(name.clone(), *other);
+            continue;
+        };
         *count = if name.starts_with("max_") {
             (*count).max(*other)
         } else {

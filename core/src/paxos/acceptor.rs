@@ -108,6 +108,7 @@ impl Acceptor {
     }
 
     /// Returns the number of durable copies that hold at least `ballot` and the longest lease granted.
+    #[inline]
     pub(super) fn durable_copy_count(&self, ballot: Ballot) -> u8 {
         let is_current =
             |copy: SavedPromise| copy.ballot >= ballot && copy.longest_lease >= self.longest_lease;

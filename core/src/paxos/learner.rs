@@ -56,9 +56,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 return;
             };
             let result = self.replica.apply(slot, &slot_state.entry);
-            let reply = reply_to(&slot_state.entry, result);
             self.last_applied = slot;
-            self.finish_proposals(config, slot, reply, cx);
+            if self.leading_ballot().is_some() {
+                let reply = reply_to(&slot_state.entry, result);
+                self.finish_proposals(config, slot, reply, cx);
+            }
             self.take_snapshot_if_due(config, cx);
         }
     }
@@ -69,7 +71,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let may_apply =
             |slot| self.log.is_chosen(slot) && config.rules.may_apply(self.last_applied, slot);
         // The slot after a gap is offered too, so that a planted bug in `may_apply` has an effect.
-        [next, next.next()].into_iter().find(|slot| may_apply(*slot))
+        if may_apply(next) { Some(next) } else { Some(next.next()).filter(|slot| may_apply(*slot)) }
     }
 
     /// Asks `to` for all chosen entries that are not applied here.

@@ -50,13 +50,14 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let is_due =
             self.last_applied.distance_from(latest_applied) >= config.settings().snapshot_interval;
         if is_due && self.snapshots.current_write.is_none() {
-            let replica = self.replica.clone();
-            self.set_latest_snapshot(
-                config,
-                Arc::new(Snapshot { applied: self.last_applied, replica }),
-                cx,
-            );
+            self.take_snapshot(config, cx);
         }
+    }
+
+    #[cold]
+    fn take_snapshot(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        let snapshot = Snapshot { applied: self.last_applied, replica: self.replica.clone() };
+        self.set_latest_snapshot(config, Arc::new(snapshot), cx);
     }
 
     /// Replaces the latest snapshot in memory, and begins to write it.

@@ -173,7 +173,8 @@ impl Campaign<'_> {
 }
 
 /// Calls `job` in `pool` for each number below `job_count`, and `on_result` with the results in the order of their
-/// numbers. The result is `None` if the job was cancelled. Call this from a thread outside the pool.
+/// numbers. The result is `None` if the job was cancelled. Call this from a thread outside the pool. If the
+/// pool has only one thread, the calling thread does its work.
 ///
 /// Jobs end in any order. A result that comes before its turn waits in `early_results`. If job 0 is slow, the others
 /// must not fill the memory meanwhile. So a job starts only if fewer than `max_unreported` started jobs wait to be
@@ -188,6 +189,15 @@ fn run_in_order<T: Send, E: Send>(
     job: impl Fn(u64) -> Result<Option<T>, E> + Sync,
     mut on_result: impl FnMut(Option<T>) -> ControlFlow<()>,
 ) -> Result<(), E> {
+    if pool.current_num_threads() == 1 {
+        // Handing a job to another thread and back takes a fifth as long as a short run.
+        for number in (0..job_count).take_while(|_| !monitor.is_cancelled()) {
+            if on_result(job(number)?).is_break() {
+                break;
+            }
+        }
+        return Ok(());
+    }
     // With four jobs for each thread, the others rarely run out of work while one is slow.
     let max_unreported = 4 * pool.current_num_threads() as u64;
     let is_over = AtomicBool::new(false);

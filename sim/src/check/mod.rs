@@ -132,6 +132,7 @@ pub struct FailureDetails {
 
 impl Failure {
     /// Creates a violation of `property`.
+    #[cold]
     pub fn new(property: &'static Property, description: impl Into<String>) -> Self {
         Self(Box::new(FailureDetails {
             property,
@@ -205,6 +206,7 @@ impl Report {
     }
 
     /// Reports a failure. The first failure of a judged property counts and ends the run.
+    #[cold]
     pub fn fail(&mut self, failure: Failure) {
         if self.excused.contains(&failure.property.id) {
             self.waived_properties.push(failure.property.id);
@@ -215,7 +217,7 @@ impl Report {
 
     /// Runs one more check of an event, unless the run has already failed. A failure of a property that is not judged
     /// does not stop the checks after it.
-    #[inline]
+    #[inline(always)]
     pub fn judge(&mut self, check: impl FnOnce() -> Option<Failure>) {
         if self.failure.is_none()
             && let Some(failure) = check()
@@ -253,10 +255,10 @@ impl Report {
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
+        // This follows nearly every event, so it is one test and not four.
         self.failure.is_none()
-            && self.failure_if_stable.is_none()
-            && self.highlights.is_empty()
-            && self.waived_properties.is_empty()
+            & self.failure_if_stable.is_none()
+            & (self.highlights.len() | self.waived_properties.len() == 0)
     }
 
     pub(crate) fn take_highlights(&mut self, now: TrueTime) -> impl Iterator<Item = Highlight> {

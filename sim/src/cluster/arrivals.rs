@@ -1,9 +1,12 @@
 //! Carries out pending actions: calls, replies, notices and disk results arrive, and syncs end. Also fires timers.
 
-use super::{BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, PendingAction, QueuedInput};
+use super::disks::sync_outcome;
+use super::{
+    BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, PendingAction, Process, QueuedInput,
+};
 use crate::cluster::seen::{Client, DiskResult, DropCause, Event};
 use crate::scenario::SeamSide;
-use interregnum_core::{CallId, DiskOutcome, Input, Machine, ProcessId};
+use interregnum_core::{CallId, DiskOutcome, Input, Life, Machine, NodePart, ProcessId};
 
 /// A reply that has reached its client, for the workload to process.
 pub(crate) struct ArrivedReply<M: Machine> {
@@ -20,6 +23,9 @@ impl<M: Machine> ArrivedReply<M> {
 }
 
 impl<M: Machine> Cluster<M> {
+    /// Takes the place of an input that was moved out of its action.
+    const NO_INPUT: Input<M> = Input::Exited { part: NodePart::MAIN, life: Life(0) };
+
     /// Returns true if the action is an answer to a client.
     pub(crate) fn is_answer(&self, key: u32) -> bool {
         matches!(self.pending_actions.get(key), Some(PendingAction::Reply { .. }))
@@ -27,52 +33,122 @@ impl<M: Machine> Cluster<M> {
 
     /// Carries out the pending action with this key. An answer to a client is returned without showing the event,
     /// because the workload first decides whether it completes a request.
-    #[inline(never)]
+    ///
+    /// Actions are large, so each kind is inspected in its place, and only its content is moved.
+    #[inline(always)]
     pub(crate) fn carry_out(
         &mut self,
         key: u32,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Option<ArrivedReply<M>> {
         // The action is missing if a damaged recording completes the same disk operation twice.
-        self.pending_actions.get(key)?;
+        match self.pending_actions.get(key)? {
+            PendingAction::Delivery { .. } => self.carry_out_delivery(key, driver),
+            PendingAction::EndSync { .. } => self.carry_out_sync(key, driver),
+            PendingAction::SharedDisk(_) => self.handle_disk_request(key, driver),
+            PendingAction::Reply { .. } => {
+                if let PendingAction::Reply { client, id, reply } = self.pending_actions.take(key) {
+                    return Some(ArrivedReply { client, id, reply });
+                }
+            }
+            _ => self.carry_out_rare(key, driver),
+        }
+        None
+    }
+
+    #[inline(never)]
+    fn carry_out_delivery(&mut self, key: u32, driver: &mut impl Driver<M>) {
+        let Some(PendingAction::Delivery { receiver_index, delivery }) =
+            self.pending_actions.get(key)
+        else {
+            return;
+        };
+        let process_index = *receiver_index as usize;
+        let process = &self.processes[process_index];
+        // A message is an action only after it has waited for a busy node. Its link may be cut by now.
+        let is_message = matches!(delivery.input, Input::Message { .. });
+        if is_message || !self.can_receive(process) || !delivery.is_for(process.life) {
+            if let PendingAction::Delivery { delivery, .. } = self.pending_actions.take(key) {
+                self.deliver_or_queue(process_index, delivery, driver);
+            }
+            return;
+        }
+        driver.see_frequent(self, &delivery.event_at(process.id));
+        if let Some(PendingAction::Delivery { delivery, .. }) = self.pending_actions.get_mut(key) {
+            let input = std::mem::replace(&mut delivery.input, Self::NO_INPUT);
+            self.pending_actions.remove(key);
+            self.step(process_index, input, driver);
+        }
+    }
+
+    /// Returns true if the process receives any input at once: it runs, and no fault may delay or interrupt it.
+    #[inline(always)]
+    pub(super) fn can_receive(&self, process: &Process<M>) -> bool {
+        process.is_up
+            && !process.is_paused()
+            && self.seam_watches.is_empty()
+            && self.loaded_nodes.is_empty()
+    }
+
+    #[inline(never)]
+    fn carry_out_sync(&mut self, key: u32, driver: &mut impl Driver<M>) {
+        let Some(&PendingAction::EndSync { process_index, life, volume, sync_point, .. }) =
+            self.pending_actions.get(key)
+        else {
+            return;
+        };
+        let process = &self.processes[process_index];
+        if !self.can_receive(process) || process.life != life {
+            return self.carry_out_sync_checked(key, driver);
+        }
+        let id = process.id;
+        let error = self.end_sync((process_index, life), id.node, volume, sync_point, driver);
+        let Some(PendingAction::EndSync { ticket, .. }) = self.pending_actions.get(key) else {
+            return;
+        };
+        let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
+        driver.see_frequent(self, &Event::DiskDone { process: id, ticket, end });
+        let input = Input::Disk { ticket: ticket.clone(), outcome: sync_outcome(error) };
+        self.pending_actions.remove(key);
+        self.step(process_index, input, driver);
+    }
+
+    /// Ends a sync that a fault may interrupt, or whose result its process may not be able to receive at once.
+    #[inline(never)]
+    fn carry_out_sync_checked(&mut self, key: u32, driver: &mut impl Driver<M>) {
+        let PendingAction::EndSync { process_index, life, volume, sync_point, ticket } =
+            self.pending_actions.take(key)
+        else {
+            return;
+        };
+        if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
+            return;
+        }
+        let disk = self.processes[process_index].id.node;
+        let error = self.end_sync((process_index, life), disk, volume, sync_point, driver);
+        self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
+        let input = Input::Disk { ticket, outcome: sync_outcome(error) };
+        self.deliver_or_queue(process_index, Delivery::for_life(life, input), driver);
+    }
+
+    #[cold]
+    fn carry_out_rare(&mut self, key: u32, driver: &mut impl Driver<M>) {
         match self.pending_actions.take(key) {
-            PendingAction::Delivery { receiver_index, delivery } => {
-                self.deliver_or_queue(receiver_index as usize, delivery, driver)
-            }
-            PendingAction::Reply { client, id, reply } => {
-                return Some(ArrivedReply { client, id, reply });
-            }
-            PendingAction::EndSync { process_index, life, volume, sync_point, ticket } => {
-                let is_watched = !self.seam_watches.is_empty();
-                if is_watched
-                    && self.interrupt_at_sync(process_index, life, SeamSide::Before, driver)
-                {
-                    return None;
-                }
-                let disk = self.processes[process_index].id.node;
-                let outcome =
-                    self.end_sync((process_index, life), disk, volume, sync_point, driver);
-                if is_watched {
-                    self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
-                }
-                self.report_disk_result(process_index, life, (ticket, outcome), driver);
-            }
-            PendingAction::SharedDisk(request) => self.handle_disk_request(request, driver),
             PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
             PendingAction::EndDelay(key) => {
                 self.release_delayed(DelaySelector::SlowAction(key), driver)
             }
             PendingAction::Boot(process_index) => self.boot(process_index, driver),
+            _ => unreachable!("`carry_out` handles the other kinds"),
         }
-        None
     }
 
     /// Hands an input to its process, or keeps it until the end of a pause. If the process is down, the input is lost.
     pub(super) fn deliver_or_queue(
         &mut self,
         process_index: usize,
-        delivery: Delivery<M>,
-        driver: &mut dyn Driver<M>,
+        mut delivery: Delivery<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if let Input::Message { from, .. } = &delivery.input {
             let (from, to) = (from.node, self.processes[process_index].id.node);
@@ -83,7 +159,10 @@ impl<M: Machine> Cluster<M> {
         if !self.processes[process_index].is_up {
             return self.drop_delivery(process_index, &delivery, DropCause::Down, driver);
         }
-        let Some(delivery) = self.wait_for_turn(process_index, delivery, driver) else { return };
+        if !self.loaded_nodes.is_empty() {
+            let Some(due) = self.wait_for_turn(process_index, delivery, driver) else { return };
+            delivery = due;
+        }
         let process = &mut self.processes[process_index];
         if let Some(&fault) = process.faults_keeping_paused.first() {
             // Disk results and timers are kept however long the pause lasts, because they arrive only once.
@@ -98,34 +177,13 @@ impl<M: Machine> Cluster<M> {
         self.deliver(process_index, delivery, driver);
     }
 
-    /// Reports the result of a disk operation to its process. If the process cannot receive it at once, or if a fault
-    /// waits for a seam, the result is handled like any other delivery.
-    fn report_disk_result(
-        &mut self,
-        process_index: usize,
-        life: u32,
-        (ticket, outcome): (M::Ticket, DiskOutcome<M::Record>),
-        driver: &mut dyn Driver<M>,
-    ) {
-        let process = &self.processes[process_index];
-        let can_receive = process.is_up && !process.is_paused() && process.life == life;
-        let id = process.id;
-        if !can_receive || !self.seam_watches.is_empty() {
-            let input = Input::Disk { ticket, outcome };
-            return self.deliver_or_queue(process_index, Delivery::for_life(life, input), driver);
-        }
-        let result = result_of(&outcome);
-        driver.see(self, &Event::DiskDone { process: id, ticket: &ticket, end: result });
-        self.step(process_index, Input::Disk { ticket, outcome }, driver);
-    }
-
     /// Drops an input that cannot reach its process. Only lost messages are shown to the driver.
     pub(super) fn drop_delivery(
         &mut self,
         process_index: usize,
         delivery: &Delivery<M>,
         why: DropCause,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if let Input::Message { from, message } = &delivery.input {
             let (id, to) = (delivery.id, self.processes[process_index].id);
@@ -138,7 +196,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         delivery: Delivery<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = &self.processes[process_index];
         if !delivery.is_for(process.life) {
@@ -163,7 +221,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         timer_index: usize,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = &mut self.processes[process_index];
         if !process.is_up {
@@ -177,7 +235,7 @@ impl<M: Machine> Cluster<M> {
         let Some(known_timer) = known_timer else { return };
         known_timer.is_armed = false;
         let (id, timer) = (process.id, known_timer.timer.clone());
-        driver.see(self, &Event::Fired { process: id, timer: &timer });
+        driver.see_frequent(self, &Event::Fired { process: id, timer: &timer });
         self.step(process_index, Input::Timer(timer), driver);
     }
 }
@@ -189,6 +247,7 @@ impl<M: Machine> Delivery<M> {
     }
 
     /// Returns the event that the input causes when it reaches `to`.
+    #[inline(always)]
     fn event_at(&self, to: ProcessId) -> Event<'_, M> {
         match &self.input {
             Input::Message { from, message } => {

@@ -86,7 +86,7 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         fault: u32,
         effect: ClockFaultEffect,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.nodes[node.index()].clocks.effects.push((fault, effect));
         match effect {
@@ -97,7 +97,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Suspends the computer of a node on behalf of `fault`. Running processes pause, no process starts, and clocks
     /// stand still.
-    pub(crate) fn suspend(&mut self, node: NodeId, fault: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn suspend(&mut self, node: NodeId, fault: u32, driver: &mut impl Driver<M>) {
         for process_index in self.processes_of(node) {
             let process = &mut self.processes[process_index];
             if !process.is_up {
@@ -118,7 +118,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends the effect of `fault` on the clocks of a node.
-    pub(crate) fn restore_clock(&mut self, node: NodeId, fault: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn restore_clock(&mut self, node: NodeId, fault: u32, driver: &mut impl Driver<M>) {
         let effects = &mut self.nodes[node.index()].clocks.effects;
         let Some(index) = effects.iter().position(|(by, _)| *by == fault) else { return };
         match effects.remove(index).1 {
@@ -130,7 +130,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends the effects of all faults on the clocks of a node.
-    pub(crate) fn heal_clock(&mut self, node: NodeId, driver: &mut dyn Driver<M>) {
+    pub(crate) fn heal_clock(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
         while let Some(&(fault, _)) = self.nodes[node.index()].clocks.effects.first() {
             self.restore_clock(node, fault, driver);
         }
@@ -141,7 +141,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         reading: LocalTime,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let showed = self.clock(node).monotonic(driver.now());
         self.change_clock(node, ClockChange::Restarted { showed, shows: reading }, driver);
@@ -156,7 +156,7 @@ impl<M: Machine> Cluster<M> {
     ///
     /// A timer waits until the node's clock has counted a span, so a new rate moves the true time at which it fires.
     /// For example, if a timer has 10 ms left and the clock now runs at half the rate, it fires in 20 ms of true time.
-    fn update_clock_rate(&mut self, node: NodeId, driver: &mut dyn Driver<M>) {
+    fn update_clock_rate(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
         let clocks = &mut self.nodes[node.index()].clocks;
         let (ppm, fault) = clocks.rate();
         if ppm == clocks.current_ppm {
@@ -175,7 +175,7 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    fn change_clock(&mut self, node: NodeId, change: ClockChange, driver: &mut dyn Driver<M>) {
+    fn change_clock(&mut self, node: NodeId, change: ClockChange, driver: &mut impl Driver<M>) {
         self.nodes[node.index()].clocks.clock.change(driver.now(), change);
         driver.see(self, &Event::ClockChanged { node, change });
     }
@@ -188,7 +188,7 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         old: &Clock,
         new: &Clock,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> bool {
         let now = driver.now();
         let old_state = &self.nodes[node.index()];

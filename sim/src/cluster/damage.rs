@@ -68,7 +68,7 @@ impl<M: Machine> Cluster<M> {
         cause: DamageCause,
         may_damage: MayDamage<'_>,
         rng: &mut SeededRng,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> usize {
         let mut damaged_count = 0;
         for volume in 0..self.volume_count(node) {
@@ -117,7 +117,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Replaces the node's disk by a blank one. The node's processes must be stopped first. Returns true if the disk
     /// was not empty.
-    pub(crate) fn replace_disk(&mut self, node: NodeId, driver: &mut dyn Driver<M>) -> bool {
+    pub(crate) fn replace_disk(&mut self, node: NodeId, driver: &mut impl Driver<M>) -> bool {
         let mut was_in_use = false;
         for volume in 0..self.volume_count(node) {
             let storage = self.volume(node, volume);
@@ -136,8 +136,7 @@ impl<M: Machine> Cluster<M> {
     /// sync of every process that has used it fails.
     fn end_disk_operations(&mut self, node: NodeId) {
         self.nodes[node.index()].power_failure_count += 1;
-        let paths = self.disk_paths.iter_mut().filter(|((_, disk), _)| *disk == node);
-        paths.for_each(|(_, path)| path.on_power_failure());
+        self.disk_paths.on_power_failure(node);
     }
 
     /// Applies a loss of power to a node, whose processes must be stopped first. Returns true if an unsynced change was
@@ -153,7 +152,7 @@ impl<M: Machine> Cluster<M> {
         clock_reading: LocalTime,
         next_outcome: &mut dyn FnMut() -> PowerLossOutcome,
         may_tear: MayDamage<'_>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> bool {
         let mut has_lost_change = false;
         self.end_disk_operations(node);
@@ -192,7 +191,7 @@ impl<M: Machine> Cluster<M> {
         fault: u32,
         change: &DiskChange<M::Record>,
         may_damage: MayDamage<'_>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let (ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. }) = &change.kind
         else {
@@ -216,9 +215,19 @@ impl<M: Machine> Cluster<M> {
     /// Returns the places of a node's volumes that are unreadable or hold a record that belongs elsewhere.
     pub(crate) fn defective_places(&self, node: NodeId) -> impl Iterator<Item = DiskPlace> + '_ {
         let volumes = self.nodes.get(node.index()).map_or(&[][..], |node| &node.volumes);
-        (0..=u8::MAX).zip(volumes).flat_map(move |(volume, storage)| {
-            let volume_name = self.volume_name(node, volume);
-            storage.defective_slots().map(move |slot| DiskPlace { volume: volume_name, slot })
+        // Long runs have thousands of such places. `flat_map` needs four times as long for each.
+        let mut volumes = (0..=u8::MAX).zip(volumes);
+        let mut current = None;
+        std::iter::from_fn(move || {
+            loop {
+                if let Some((volume, slots)) = &mut current
+                    && let Some(slot) = Iterator::next(slots)
+                {
+                    return Some(DiskPlace { volume: *volume, slot });
+                }
+                let (volume, storage) = volumes.next()?;
+                current = Some((self.volume_name(node, volume), storage.defective_slots()));
+            }
         })
     }
 

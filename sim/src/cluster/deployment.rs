@@ -61,8 +61,9 @@ impl<M: Machine> Cluster<M> {
         let process = self.processes[process_index].id;
         let is_due = |planned: &PlannedConfig<M>| planned.process == process && planned.from <= now;
         while let Some(next) = self.planned_configs.iter().position(is_due) {
-            self.processes[process_index].config =
-                Arc::new(self.planned_configs.remove(next).config);
+            let process = &mut self.processes[process_index];
+            process.config = Arc::new(self.planned_configs.remove(next).config);
+            process.spare_config = None;
         }
     }
 

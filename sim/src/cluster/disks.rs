@@ -44,14 +44,15 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         slot: DiskSlot,
         ticket: M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let (id, life) = (self.processes[process_index].id, self.processes[process_index].life);
         let outcome = self.read_slot(id.node, volume, slot, id, driver);
         let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome });
         let after = driver.sync_duration(id.node);
         let action = PendingAction::Delivery { receiver_index: to_u32(process_index), delivery };
-        self.schedule_from_disk(id.node, id.node, action, after, driver);
+        let key = self.pending_actions.insert(action);
+        self.schedule_from_disk(id.node, id.node, key, after, driver);
     }
 
     /// Returns the result of a read by process `requester`.
@@ -61,7 +62,7 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         slot: DiskSlot,
         requester: ProcessId,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> DiskOutcome<M::Record> {
         if driver.has_disk_faults() {
             let record_kind = self.record_kind_at(disk, volume, slot);
@@ -97,7 +98,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         volume: u8,
         change: DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if driver.has_disk_faults() {
             let change = self.apply_write_faults(disk, volume, change, driver);
@@ -113,7 +114,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         volume: u8,
         change: DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> DiskChange<M::Record> {
         let DiskChange { by, kind } = change;
         let operation = if matches!(kind, ChangeKind::Write(_)) {
@@ -160,18 +161,21 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Completes a sync that a process requested in one of its lives. The covered changes become durable unless the
-    /// sync fails.
+    /// sync fails. Returns its error if it does.
+    #[inline(always)]
     pub(super) fn end_sync(
         &mut self,
         (process_index, life): (usize, u32),
         disk: NodeId,
         volume: u8,
         sync_point: SyncPoint,
-        driver: &mut dyn Driver<M>,
-    ) -> DiskOutcome<M::Record> {
+        driver: &mut impl Driver<M>,
+    ) -> Option<DiskError> {
         let (requester, current_life) =
             (self.processes[process_index].id, self.processes[process_index].life);
-        let pending_error = self.volume(disk, volume).take_error(requester, sync_point);
+        let storage = self.volume(disk, volume);
+        let covered_count = storage.covered_count(sync_point);
+        let pending_error = storage.take_error(requester, sync_point);
         if driver.has_disk_faults()
             && let DiskFaultEffect::Fails { error, survivors } =
                 driver.disk_fault_effect(self, disk, requester.node, DiskOperation::Sync, "")
@@ -180,12 +184,12 @@ impl<M: Machine> Cluster<M> {
             // receive the result of this sync, so its next one must fail.
             let notified = Some(requester).filter(|_| life == current_life);
             self.fail_sync(notified, (disk, volume), sync_point, survivors, driver);
-            return DiskOutcome::Failed(error);
+            return Some(error);
         }
-        while self.is_covered(disk, volume, sync_point) {
+        for _ in 0..covered_count {
             self.make_next_durable(disk, volume, driver);
         }
-        pending_error.map_or(DiskOutcome::Synced, DiskOutcome::Failed)
+        pending_error
     }
 
     /// Drops the changes that a failed sync covers, except for the survivors.
@@ -194,13 +198,14 @@ impl<M: Machine> Cluster<M> {
     /// other process that lost a write must fail too, or that process would believe that its record is durable.
     /// `notified` is the process that receives the result of this sync, if it is still in the same life. Bit `n` of
     /// `survivors` says whether the change number `n`, oldest first, becomes durable anyway.
+    #[cold]
     fn fail_sync(
         &mut self,
         notified: Option<ProcessId>,
         (disk, volume): (NodeId, u8),
         sync_point: SyncPoint,
         survivors: u64,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let mut survivors = survivors;
         while self.is_covered(disk, volume, sync_point) {
@@ -225,7 +230,7 @@ impl<M: Machine> Cluster<M> {
         &self,
         node: NodeId,
         change: &DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if let ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } = &change.kind {
             let (at, by) = (stored.home, change.by);
@@ -239,17 +244,17 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Makes the oldest change durable, including the effects of faults, and reports this to the driver.
-    #[inline]
     pub(super) fn make_next_durable(
         &mut self,
         node: NodeId,
         volume: u8,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let (node_index, volume_index) = (node.index(), usize::from(volume));
         let storage = &self.nodes[node_index].volumes[volume_index];
         let fault_with_effect = storage
-            .next_covered(storage.full_sync_point())
+            .unsynced
+            .front()
             .and_then(|change| self.show_durable(node, volume, change, driver));
         if let Some((fault, record_kind)) = fault_with_effect {
             self.record_fault_effect(fault);
@@ -265,13 +270,13 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         volume: u8,
         change: &DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Option<(u32, &'static str)> {
         let by = change.by;
         match &change.kind {
             ChangeKind::Write(stored) => {
                 let event = Event::Durable { node, at: stored.home, by, record: &stored.record };
-                driver.see(self, &event);
+                driver.see_frequent(self, &event);
             }
             ChangeKind::Erase(slots) => {
                 let volume = Volume::Local(volume);
@@ -298,7 +303,7 @@ impl<M: Machine> Cluster<M> {
     pub(super) fn disk_image(
         &mut self,
         process_index: usize,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> DiskImage<M::Record> {
         let node = self.processes[process_index].id.node;
         let (mut image, mut faults_with_effect) = (DiskImage::default(), Vec::new());
@@ -325,7 +330,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         image: &mut DiskImage<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = self.processes[process_index].id;
         for volume in 0..self.volume_count(process.node) {
@@ -360,16 +365,17 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Schedules an action that completes at `disk`, for a process of node `requester`. Faults can delay it.
+    /// Schedules the action with this key, which completes at `disk`, for a process of node `requester`. Faults can delay it.
     ///
     /// A delayed action stays in `delayed_actions` until its fault ends, its delay is over, or the disk is repaired.
+    #[inline(always)]
     pub(super) fn schedule_from_disk(
         &mut self,
         disk: NodeId,
         requester: NodeId,
-        action: PendingAction<M>,
+        key: u32,
         after: Span,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let delay = if driver.has_disk_faults() {
             driver.disk_delay(self, disk, requester)
@@ -377,9 +383,20 @@ impl<M: Machine> Cluster<M> {
             DiskDelay::For(Span::ZERO)
         };
         if delay == DiskDelay::For(Span::ZERO) {
-            return self.schedule(action, after, driver);
+            return driver.schedule_action(key, after);
         }
-        let key = self.pending_actions.insert(action);
+        self.delay_action(disk, key, delay, after, driver);
+    }
+
+    #[cold]
+    fn delay_action(
+        &mut self,
+        disk: NodeId,
+        key: u32,
+        delay: DiskDelay,
+        after: Span,
+        driver: &mut impl Driver<M>,
+    ) {
         let fault = match delay {
             DiskDelay::WhileLasts(fault) => Some(fault),
             // The disk may be repaired before this delay is over.
@@ -392,7 +409,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Releases delayed actions.
-    pub(crate) fn release_delayed(&mut self, selector: DelaySelector, driver: &mut dyn Driver<M>) {
+    pub(crate) fn release_delayed(&mut self, selector: DelaySelector, driver: &mut impl Driver<M>) {
         let (released, remaining) = std::mem::take(&mut self.delayed_actions)
             .into_iter()
             .partition(|delayed| match selector {
@@ -409,6 +426,11 @@ impl<M: Machine> Cluster<M> {
     pub(super) const fn volume_name(&self, disk: NodeId, volume: u8) -> Volume {
         if disk.0 < self.computer_count { Volume::Local(volume) } else { Volume::Shared(disk) }
     }
+}
+
+/// Returns the result of a sync that ended with this error, or with none.
+pub(super) fn sync_outcome<R>(error: Option<DiskError>) -> DiskOutcome<R> {
+    error.map_or(DiskOutcome::Synced, DiskOutcome::Failed)
 }
 
 /// Sorts the slots and removes duplicates.

@@ -4,18 +4,26 @@ use super::Cluster;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::{DropCause, Event};
 use interregnum_core::{
-    DiskError, Effect, Host, Life, LocalTime, Machine, NodeId, ProcessId, RecordRange, Span,
-    WallTime, Window,
+    DiskError, DiskPlace, Effect, Host, Life, LocalTime, Machine, NodeId, NodePart, ProcessId,
+    RecordRange, Span, Volume, WallTime, Window,
 };
 use std::num::NonZeroU32;
 
 /// Makes all decisions: when messages arrive, when timers fire, and which random numbers are used. A random run uses a
 /// timeline as its driver. An exhaustive search uses another one.
+///
+/// The cluster is compiled once for each driver, because an event needs about five decisions, and most are a few
+/// instructions.
 pub(crate) trait Driver<M: Machine> {
     /// Returns true time.
     fn now(&self) -> TrueTime;
     /// Receives every event of the cluster, in order.
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>);
+    /// Like [`Driver::see`], for the places at which most events of a run occur. A driver may inline this method, so that
+    /// only the code for one kind of event remains.
+    fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
+        self.see(cluster, event);
+    }
     /// Called when a machine reads a clock of its node. `wall` is true for the wall clock and false for the monotonic
     /// clock.
     fn on_clock_reading(&mut self, process: ProcessId, wall: bool) {
@@ -161,14 +169,14 @@ impl<M: Machine> Cluster<M> {
 
 /// The host of a machine during a step. It reads the node's clocks, asks the driver for random numbers, and carries out
 /// effects.
-pub(super) struct StepHost<'a, M: Machine> {
+pub(super) struct StepHost<'a, M: Machine, D> {
     pub(super) cluster: &'a mut Cluster<M>,
     /// The index of the process that executes the step.
     pub(super) process_index: usize,
-    pub(super) driver: &'a mut dyn Driver<M>,
+    pub(super) driver: &'a mut D,
 }
 
-impl<M: Machine> Host<M> for StepHost<'_, M> {
+impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     fn now(&mut self) -> LocalTime {
         self.driver.on_clock_reading(self.cluster.processes[self.process_index].id, false);
         self.cluster.record_monotonic_reading(self.process_index);
@@ -189,32 +197,76 @@ impl<M: Machine> Host<M> for StepHost<'_, M> {
         Life(self.cluster.processes[self.process_index].life)
     }
 
+    #[inline(never)]
     fn emit(&mut self, effect: Effect<M>) {
-        let (cluster, process_index, driver) =
-            (&mut *self.cluster, self.process_index, &mut *self.driver);
-        cluster.is_performing = true;
-        if !cluster.is_uninterruptible(process_index) {
-            cluster.emit_interruptible(process_index, effect, driver);
-            cluster.is_performing = false;
-            return;
+        if self.begin_effect() {
+            self.cluster.perform(self.process_index, effect, self.driver);
+        } else {
+            self.cluster.emit_interruptible(self.process_index, effect, self.driver);
         }
-        // The most frequent effects are handled here. They are moved only at the end, because copying a value that the
-        // machine has just written is slow.
-        match &effect {
-            Effect::Send { to, message } => {
-                let envelope = cluster.send(process_index, *to, message, driver);
-                if let (Some(envelope), Effect::Send { message, .. }) = (envelope, effect) {
-                    cluster.put_in_flight(envelope, message, driver);
-                }
-            }
-            Effect::Write { at, records: RecordRange::One(record) } => {
-                cluster.show_written(process_index, *at, record, driver);
-                if let Effect::Write { at, records: RecordRange::One(record) } = effect {
-                    cluster.write(process_index, at, record, driver);
-                }
-            }
-            _ => cluster.perform(process_index, effect, driver),
+        self.end_effect();
+    }
+
+    fn emit_send(&mut self, to: ProcessId, message: M::Message) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Send { to, message });
         }
-        cluster.is_performing = false;
+        if let Some(envelope) = self.cluster.send(self.process_index, to, &message, self.driver) {
+            self.cluster.put_in_flight(envelope, message, self.driver);
+        }
+        self.end_effect();
+    }
+
+    fn emit_arm(&mut self, timer: M::Timer, window: Window) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Arm { timer, window });
+        }
+        self.cluster.arm_timer(self.process_index, timer, window, self.driver);
+        self.end_effect();
+    }
+
+    fn emit_write(&mut self, at: DiskPlace, record: M::Record) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Write { at, records: RecordRange::One(record) });
+        }
+        self.cluster.show_written(self.process_index, at, &record, self.driver);
+        // Nearly all writes go to a local volume without faults. They are moved only once.
+        if let (Volume::Local(volume), false) = (at.volume, self.driver.has_disk_faults()) {
+            let by = self.cluster.processes[self.process_index].id;
+            self.cluster.volume(by.node, volume).add_write(by, at, record);
+        } else {
+            self.cluster.write(self.process_index, at, record, self.driver);
+        }
+        self.end_effect();
+    }
+
+    fn emit_sync(&mut self, volume: Volume, ticket: M::Ticket) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Sync { volume, ticket });
+        }
+        self.cluster.begin_sync(self.process_index, volume, ticket, self.driver);
+        self.end_effect();
+    }
+
+    fn emit_notify(&mut self, to: NodePart, notice: M::Notice) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Notify { to, notice });
+        }
+        self.cluster.send_notice(self.process_index, to, notice, self.driver);
+        self.end_effect();
+    }
+}
+
+impl<M: Machine, D> StepHost<'_, M, D> {
+    /// Records that a panic is not the machine's from now on. Returns true if no fault may interrupt the step.
+    #[inline(always)]
+    fn begin_effect(&mut self) -> bool {
+        self.cluster.is_performing = true;
+        self.cluster.is_uninterruptible(self.process_index)
+    }
+
+    #[inline(always)]
+    const fn end_effect(&mut self) {
+        self.cluster.is_performing = false;
     }
 }

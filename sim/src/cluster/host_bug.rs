@@ -86,15 +86,20 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Like `apply_sync_bug`, for a sync on the node's own volume.
+    #[inline(always)]
     pub(super) fn apply_local_sync_bug(
         &mut self,
         process_index: usize,
         volume: u8,
         ticket: &M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> u32 {
-        let node = self.processes[process_index].id.node;
-        let is_early = self.acks_early() && !self.volume(node, volume).is_synced();
+        let (node, life) =
+            (self.processes[process_index].id.node, self.processes[process_index].life);
+        if !self.acks_early() {
+            return life;
+        }
+        let is_early = !self.volume(node, volume).is_synced();
         self.apply_sync_bug(process_index, is_early, ticket, driver)
     }
 
@@ -113,7 +118,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         is_early: bool,
         ticket: &M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> u32 {
         let life = self.processes[process_index].life;
         if !is_early {

@@ -36,7 +36,7 @@ pub(crate) enum Interruption {
 
 impl<M: Machine> Cluster<M> {
     /// Makes the deployed records durable and starts every process that runs from the start.
-    pub(crate) fn start_cluster(&mut self, driver: &mut dyn Driver<M>) {
+    pub(crate) fn start_cluster(&mut self, driver: &mut impl Driver<M>) {
         self.store_deployed_records(driver);
         for process_index in 0..self.processes.len() {
             if self.processes[process_index].runs_from_start {
@@ -46,7 +46,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Makes the deployed records durable.
-    pub(crate) fn store_deployed_records(&mut self, driver: &mut dyn Driver<M>) {
+    pub(crate) fn store_deployed_records(&mut self, driver: &mut impl Driver<M>) {
         for node in self.all_nodes().iter() {
             for volume in 0..self.volume_count(node) {
                 let (node_index, volume_index) = (node.index(), usize::from(volume));
@@ -68,7 +68,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Starts a process that is down, unless a fault keeps it down.
-    pub(crate) fn start(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    pub(crate) fn start(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
         if process.is_up {
             return;
@@ -80,13 +80,8 @@ impl<M: Machine> Cluster<M> {
         let node = process.id.node;
         if driver.has_disk_faults() {
             // A slow disk delays the start.
-            return self.schedule_from_disk(
-                node,
-                node,
-                PendingAction::Boot(process_index),
-                Span::ZERO,
-                driver,
-            );
+            let key = self.pending_actions.insert(PendingAction::Boot(process_index));
+            return self.schedule_from_disk(node, node, key, Span::ZERO, driver);
         }
         self.boot(process_index, driver);
     }
@@ -96,7 +91,7 @@ impl<M: Machine> Cluster<M> {
     /// The machine sees the disk as it is now, including earlier writes without a sync, which survive in the operating
     /// system's cache. Its first step can already be interrupted by a fault. The machine is then stored only if the
     /// process is still up.
-    pub(super) fn boot(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    pub(super) fn boot(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
         if process.is_up || !process.should_run || !process.faults_keeping_down.is_empty() {
             return;
@@ -125,7 +120,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Starts the process if it should run, unless it is running or a fault keeps it down.
-    pub(super) fn start_if_needed(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    pub(super) fn start_if_needed(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         if self.processes[process_index].should_run {
             self.start(process_index, driver);
         }
@@ -145,7 +140,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         why: CrashCause,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if !self.processes[process_index].is_up {
             return;
@@ -161,14 +156,14 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         reason: &'static str,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.stop_process(process_index, driver);
         driver.see(self, &Event::Halted { process: self.processes[process_index].id, reason });
         self.notify_siblings(process_index, driver);
     }
 
-    fn stop_process(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    fn stop_process(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         // The end of a process also ends its pause. But while the node's computer is suspended, no process starts.
         let suspending: Vec<_> =
             self.suspending_faults(self.processes[process_index].id.node).collect();
@@ -185,7 +180,7 @@ impl<M: Machine> Cluster<M> {
         (0..timer_count).for_each(|timer| driver.cancel_timer(process_index, timer));
     }
 
-    fn notify_siblings(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    fn notify_siblings(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let node = self.processes[process_index].id.node;
         for sibling in self.processes_of(node).filter(|sibling| *sibling != process_index) {
             self.notify_exit(process_index, sibling, driver);
@@ -198,7 +193,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         ended_index: usize,
         receiver_index: usize,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let Process { id, life, last_notice_arrival, .. } = self.processes[ended_index];
         let delivery = Delivery::new(Input::Exited { part: id.part, life: Life(life) });
@@ -208,7 +203,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Starts a process because another process of its node asked for it.
-    pub(super) fn spawn(&mut self, id: ProcessId, driver: &mut dyn Driver<M>) {
+    pub(super) fn spawn(&mut self, id: ProcessId, driver: &mut impl Driver<M>) {
         if let Some(process_index) = self.process_index(id) {
             self.processes[process_index].should_run = true;
             self.schedule(PendingAction::Spawn(process_index), Span::ZERO, driver);
@@ -220,7 +215,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         killer_index: usize,
         victim: ProcessId,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let Some(victim_index) = self.process_index(victim) else { return };
         self.processes[victim_index].should_run = false;
@@ -237,7 +232,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         fault: u32,
         why: CrashCause,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> bool {
         let was_up = self.processes[process_index].is_up;
         self.crash(process_index, why, driver);
@@ -246,7 +241,12 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Stops `fault` from keeping the process down. The process starts if no other fault keeps it down.
-    pub(crate) fn release(&mut self, process_index: usize, fault: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn release(
+        &mut self,
+        process_index: usize,
+        fault: u32,
+        driver: &mut impl Driver<M>,
+    ) {
         let faults = &mut self.processes[process_index].faults_keeping_down;
         let count_before = faults.len();
         faults.retain(|other| *other != fault);
@@ -277,7 +277,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Pauses a process between two effects, on behalf of `fault`.
-    pub(crate) fn pause(&mut self, process_index: usize, fault: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn pause(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
         process.faults_keeping_paused.push(fault);
         if process.faults_keeping_paused.len() == 1 {
@@ -289,7 +289,7 @@ impl<M: Machine> Cluster<M> {
     ///
     /// The process first completes the interrupted step, and then receives the inputs that have arrived since, in
     /// order. Any of these effects and inputs can pause or stop it again. The rest then waits for the next resume.
-    pub(crate) fn resume(&mut self, process_index: usize, fault: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn resume(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
         let was_paused = process.is_paused();
         process.faults_keeping_paused.retain(|other| *other != fault);
@@ -323,7 +323,7 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn restart_after_repair(
         &mut self,
         process_index: usize,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let Process { id, has_misread_disk, runs_from_start, .. } = self.processes[process_index];
         let volumes = &self.nodes[id.node.index()].volumes;
@@ -356,7 +356,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends the effects of all faults on the process, and starts it if it is down.
-    pub(crate) fn heal(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    pub(crate) fn heal(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         self.processes[process_index].planned_interruptions.clear();
         self.processes[process_index].faults_keeping_down.clear();
         while let Some(&fault) = self.processes[process_index].faults_keeping_paused.first() {
@@ -392,7 +392,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         after: Option<Span>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.disable_watchdog(node);
         let state = &mut self.nodes[node.index()];
@@ -410,7 +410,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         generation: u16,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if self.nodes[node.index()].watchdog_generation != generation {
             return;

@@ -50,7 +50,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         mut delivery: Delivery<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Option<Delivery<M>> {
         let is_from_network = matches!(delivery.input, Input::Message { .. } | Input::Call { .. });
         let (node, now) = (self.processes[process_index].id.node, driver.now());

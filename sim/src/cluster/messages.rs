@@ -3,6 +3,7 @@
 //! Most events of a run are messages, so they are moved as rarely as possible. A message is inspected in its sender's
 //! memory, then stored in a separate slab, and finally moved to its receiver.
 
+use super::slab::fill;
 use super::{Cluster, Delivery, Driver, Endpoint, Payload, SendOutcome, to_u32};
 use crate::cluster::seen::{DropCause, Event, MessageId};
 use interregnum_core::{Input, Machine, ProcessId, Span};
@@ -53,12 +54,12 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         to: ProcessId,
         message: &M::Message,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Option<Envelope> {
         let from = self.processes[process_index].id;
         self.sent_message_count += 1;
         let id = MessageId(self.sent_message_count);
-        driver.see(self, &Event::Sent { id, from, to, message });
+        driver.see_frequent(self, &Event::Sent { id, from, to, message });
         let dropped = |why| Event::Dropped { id, from, to, message, why };
         let Some(receiver_index) = self.process_index(to) else {
             driver.see(self, &dropped(DropCause::Down));
@@ -68,11 +69,8 @@ impl<M: Machine> Cluster<M> {
             driver.see(self, &dropped(DropCause::Cut));
             return None;
         }
-        let [from_end, to_end] =
-            [(process_index, from), (receiver_index, to)].map(|(process_index, id)| Endpoint {
-                number: to_u32(process_index),
-                node: Some(id.node),
-            });
+        let from_end = Endpoint { number: to_u32(process_index), node: Some(from.node) };
+        let to_end = Endpoint { number: to_u32(receiver_index), node: Some(to.node) };
         match driver.decide_delivery(self, from_end, to_end, Payload::Message(message)) {
             SendOutcome::Lost(why) => {
                 driver.see(self, &dropped(why));
@@ -81,7 +79,7 @@ impl<M: Machine> Cluster<M> {
             SendOutcome::Arrives { after, duplicate_after } => {
                 let envelope = |after| Envelope { receiver_index: to_end.number, id, from, after };
                 if let Some(duplicate_after) = duplicate_after {
-                    self.put_in_flight(envelope(duplicate_after), message.clone(), driver);
+                    self.put_duplicate_in_flight(envelope(duplicate_after), message, driver);
                 }
                 Some(envelope(after))
             }
@@ -94,17 +92,28 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         envelope: Envelope,
         message: M::Message,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let Envelope { receiver_index, id, from, after } = envelope;
-        let key = self.messages.insert(MessageInFlight { receiver_index, id, from, message });
+        let (key, place) = self.messages.vacant_place();
+        fill(place, MessageInFlight { receiver_index, id, from, message });
         driver.schedule_message(key, after);
+    }
+
+    #[cold]
+    fn put_duplicate_in_flight(
+        &mut self,
+        envelope: Envelope,
+        message: &M::Message,
+        driver: &mut impl Driver<M>,
+    ) {
+        self.put_in_flight(envelope, message.clone(), driver);
     }
 
     /// Delivers a message. In the usual case, its process can receive it at once. The message is then moved only once,
     /// to the machine.
     #[inline(always)]
-    pub(crate) fn receive(&mut self, key: u32, driver: &mut dyn Driver<M>) {
+    pub(crate) fn receive(&mut self, key: u32, driver: &mut impl Driver<M>) {
         let Some(&MessageInFlight { receiver_index, id, from, ref message }) =
             self.messages.get(key)
         else {
@@ -112,19 +121,17 @@ impl<M: Machine> Cluster<M> {
         };
         let process_index = receiver_index as usize;
         let process = &self.processes[process_index];
-        let can_receive = process.is_up && !process.is_paused() && self.seam_watches.is_empty();
-        let can_receive = can_receive && self.loaded_nodes.is_empty();
-        if !can_receive || self.network.is_cut(from.node, process.id.node) {
+        if !self.can_receive(process) || self.network.is_cut(from.node, process.id.node) {
             return self.receive_checked(key, driver);
         }
-        driver.see(self, &Event::Delivered { id, from, to: process.id, message });
-        let MessageInFlight { from, message, .. } = self.messages.take(key);
+        driver.see_frequent(self, &Event::Delivered { id, from, to: process.id, message });
+        let MessageInFlight { message, .. } = self.messages.take(key);
         self.step(process_index, Input::Message { from, message }, driver);
     }
 
     /// Delivers a message that its process may not be able to receive at once.
     #[inline(never)]
-    fn receive_checked(&mut self, key: u32, driver: &mut dyn Driver<M>) {
+    fn receive_checked(&mut self, key: u32, driver: &mut impl Driver<M>) {
         let MessageInFlight { receiver_index, id, from, message } = self.messages.take(key);
         self.deliver_or_queue(
             receiver_index as usize,

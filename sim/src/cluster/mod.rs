@@ -138,6 +138,8 @@ enum QueuedInput<M: Machine> {
 pub(crate) struct Process<M: Machine> {
     pub(crate) id: ProcessId,
     config: Arc<M::Config>,
+    /// A second pointer to `config`, which each step borrows. Cloning one for each step needs two atomic operations.
+    spare_config: Option<Arc<M::Config>>,
     /// True while the process is running.
     pub(crate) is_up: bool,
     /// The state of the machine. `None` if the process is down or in the middle of a step.
@@ -219,8 +221,7 @@ pub struct Cluster<M: Machine> {
     messages: Slab<MessageInFlight<M>>,
     pending_actions: Slab<PendingAction<M>>,
     sent_message_count: u64,
-    /// The paths from processes, given by their index, to shared disks.
-    disk_paths: LiteMap<(usize, NodeId), shared_disks::DiskPath>,
+    disk_paths: shared_disks::DiskPaths,
     /// Disk operations that a fault is holding up.
     delayed_actions: Vec<disks::DelayedAction>,
     /// Nodes that lost power in the middle of a step, each with the fault.
@@ -322,7 +323,7 @@ impl<M: Machine> Cluster<M> {
             messages: Slab::new(),
             pending_actions: Slab::new(),
             sent_message_count: 0,
-            disk_paths: LiteMap::new_vec(),
+            disk_paths: shared_disks::DiskPaths::default(),
             delayed_actions: Vec::new(),
             power_failures: Vec::new(),
             loaded_nodes: Vec::new(),
@@ -405,6 +406,7 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
+    #[inline(always)]
     fn volume(&mut self, node: NodeId, volume: u8) -> &mut Storage<M::Record> {
         self.nodes[node.index()].volume(volume)
     }
@@ -442,9 +444,9 @@ impl<M: Machine> Cluster<M> {
         id: CallId,
         to: ProcessId,
         call: M::Call,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
-        driver.see(self, &Event::Asked { client, id, to, call: &call });
+        driver.see_frequent(self, &Event::Asked { client, id, to, call: &call });
         let Some(process_index) = self.process_index(to) else { return };
         let (from, to) = (self.client_endpoint(client), self.endpoint(process_index));
         // A call is never delivered twice, because the client's connection prevents it.

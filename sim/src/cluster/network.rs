@@ -26,7 +26,7 @@ impl Network {
         Self { cuts: Vec::new(), is_any_cut: false, unreachable_from }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.is_any_cut
             && self

@@ -22,13 +22,18 @@ impl<M: Machine> Node<M> {
     }
 
     /// Returns a volume. Creates it if it is used for the first time.
-    #[inline]
+    #[inline(always)]
     pub(super) fn volume(&mut self, volume: u8) -> &mut Storage<M::Record> {
         let index = usize::from(volume);
-        while self.volumes.len() <= index {
-            self.volumes.push(Storage::new());
+        if self.volumes.len() <= index {
+            self.add_volumes(index + 1);
         }
         &mut self.volumes[index]
+    }
+
+    #[cold]
+    fn add_volumes(&mut self, count: usize) {
+        self.volumes.resize_with(count, Storage::new);
     }
 }
 
@@ -37,6 +42,7 @@ impl<M: Machine> Process<M> {
         Self {
             id,
             config: Arc::new(config),
+            spare_config: None,
             is_up: false,
             machine: None,
             effect_handling: EffectHandling::Perform,

@@ -245,7 +245,7 @@ impl<M: Explorable> Cluster<M> {
         &mut self,
         process_index: usize,
         (id, from, message): (MessageId, ProcessId, M::Message),
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.deliver_or_queue(process_index, Delivery::message(id, from, message), driver);
     }
@@ -255,7 +255,7 @@ impl<M: Explorable> Cluster<M> {
         &mut self,
         process_index: usize,
         (id, call): (CallId, M::Call),
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.deliver_or_queue(process_index, Delivery::new(Input::Call { id, call }), driver);
     }
@@ -265,7 +265,7 @@ impl<M: Explorable> Cluster<M> {
         &mut self,
         process_index: usize,
         request: DiskRequest<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let receiving_life =
             |has_receiver| if has_receiver { self.processes[process_index].life } else { NO_LIFE };

@@ -26,6 +26,10 @@ impl<R: Clone> OldContent<R> {
         }
     }
 
+    pub(super) const fn is_enabled(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Forgets the old content, because the medium was replaced.
     pub(super) fn clear(&mut self) {
         self.0 = self.0.take().map(|_| LiteMap::new_vec());

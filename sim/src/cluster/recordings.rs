@@ -45,7 +45,7 @@ impl<M: Machine> Cluster<M> {
         receiver_index: usize,
         part: NodePart,
         life: Life,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let delivery = Delivery::new(Input::Exited { part, life });
         self.deliver_or_queue(receiver_index, delivery, driver);
@@ -74,7 +74,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         life: Life,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.processes[process_index].life = life.0.saturating_sub(1);
         self.start(process_index, driver);
@@ -99,7 +99,7 @@ impl<M: Machine> Cluster<M> {
         own_volumes: &[u8],
         durable_counts: &[u64],
         lost_counts: &mut Vec<u64>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Result<(), String> {
         self.crash(process_index, CrashCause::Crash, driver);
         let node = self.processes[process_index].id.node;
@@ -123,7 +123,7 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         volume: u8,
         removed_count: u64,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> Result<(), String> {
         if self.volume(node, volume).removed_count > removed_count {
             return Err(format!("volume {volume} lost writes that were durable"));

@@ -112,6 +112,7 @@ impl SeededRng {
     }
 
     /// Returns 64 random bits.
+    #[inline]
     pub fn word(&mut self) -> u64 {
         self.0.next_u64()
     }
@@ -171,6 +172,7 @@ const fn halves(product: u128) -> (u64, u64) {
 }
 
 /// Returns true if a 32-bit random number falls within `ratio`.
+#[inline]
 pub(crate) fn is_within(random_bits: u64, ratio: Ratio) -> bool {
     debug_assert!(random_bits >> 32 == 0, "the number has 32 bits");
     random_bits * 1_000_000 < u64::from(ratio.as_ppm()) << 32
@@ -194,6 +196,7 @@ impl DelayDistribution {
     }
 
     /// Returns the delay that belongs to these 64 random bits.
+    #[inline]
     #[must_use]
     pub fn sample(&self, random_bits: u64) -> Span {
         let factor = exponential(random_bits);
@@ -208,6 +211,7 @@ impl DelayDistribution {
 /// The top byte selects a segment of the quantile function, and the next 16 bits interpolate within it. The last
 /// segment extends to infinity. The distribution has no memory, so this tail is the start of the segment plus another
 /// number from the remaining bits.
+#[inline]
 fn exponential(mut random_bits: u64) -> u64 {
     let mut start = 0;
     // At most four bytes are skipped, so that enough bits are left for the segment and the interpolation.
@@ -217,15 +221,15 @@ fn exponential(mut random_bits: u64) -> u64 {
     }
     let segment = usize::from(random_bits.to_be_bytes()[0]);
     let low = u64::from(QUANTILES[segment]);
-    let high = QUANTILES.get(segment + 1).map_or(TAIL, |high| u64::from(*high));
+    let high = u64::from(QUANTILES[segment + 1]);
     start + low + (((high - low) * ((random_bits >> 40) & 0xffff)) >> 16)
 }
 
 /// ln(256) in 1/65536ths.
 const TAIL: u64 = 363_409;
 
-/// -ln(1 - i/256) in 1/65536ths.
-const QUANTILES: [u32; 256] = [
+/// -ln(1 - i/256) in 1/65536ths. The last value is repeated as the end of the last segment.
+const QUANTILES: [u32; 257] = [
     0, 257, 514, 773, 1_032, 1_293, 1_554, 1_817, 2_081, 2_345, 2_611, 2_878, 3_146, 3_415, 3_686,
     3_957, 4_230, 4_503, 4_778, 5_054, 5_331, 5_609, 5_889, 6_169, 6_451, 6_734, 7_019, 7_304,
     7_591, 7_879, 8_169, 8_459, 8_751, 9_044, 9_339, 9_635, 9_932, 10_231, 10_530, 10_832, 11_135,
@@ -247,7 +251,7 @@ const QUANTILES: [u32; 256] = [
     125_016, 126_764, 128_559, 130_405, 132_305, 134_262, 136_278, 138_359, 140_508, 142_730,
     145_029, 147_413, 149_886, 152_457, 155_132, 157_921, 160_834, 163_883, 167_080, 170_442,
     173_985, 177_731, 181_704, 185_934, 190_455, 195_312, 200_558, 206_260, 212_507, 219_411,
-    227_130, 235_882, 245_984, 257_933, 272_557, 291_410, 317_983, 363_409,
+    227_130, 235_882, 245_984, 257_933, 272_557, 291_410, 317_983, 363_409, 363_409,
 ];
 
 pub use crate::former_names::cluster::rng::*;

@@ -115,7 +115,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         effect: Effect<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let mut seam = None;
         if let EffectHandling::Interruptible(effect_count) =
@@ -152,8 +152,8 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends a step. Applies an interruption that does not depend on the number of effects.
-    #[inline]
-    pub(super) fn end_step(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    #[cold]
+    pub(super) fn end_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         if matches!(self.processes[process_index].effect_handling, EffectHandling::Interruptible(_))
             && let Some(interruption) =
                 self.next_interruption(process_index, |interruption| interruption.at_once)
@@ -178,7 +178,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         PlannedInterruption { fault, kind, .. }: PlannedInterruption,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.record_fault_effect(fault);
         match kind {
@@ -202,7 +202,7 @@ impl<M: Machine> Cluster<M> {
         &self,
         process_index: usize,
         effect: &Effect<M>,
-        driver: &dyn Driver<M>,
+        driver: &impl Driver<M>,
     ) -> Option<&'static str> {
         let process = self.processes[process_index].id;
         let event = match effect {
@@ -232,7 +232,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         seam: Option<&'static str>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> bool {
         let interruption =
             seam.and_then(|seam| self.reach_seam(process_index, SeamSide::Before, seam));
@@ -247,7 +247,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         delivery: Delivery<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         if self.processes[process_index].is_up {
             self.processes[process_index].backlog.push_front(QueuedInput::Delivery(delivery));
@@ -275,7 +275,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         life: u32,
         side: SeamSide,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) -> bool {
         let process = &self.processes[process_index];
         if !process.is_up || process.life != life || process.is_paused() {
@@ -294,7 +294,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         side: SeamSide,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = &self.processes[process_index];
         if self.seam_watches.is_empty() || !process.is_up || process.is_paused() {

@@ -6,14 +6,15 @@
 //! process stops, its requests that are under way still take effect.
 
 use super::disk_content::DiskChange;
+use super::disks::sync_outcome;
 use super::storage::SyncPoint;
 use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, to_u32};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskError, DiskOutcome, DiskSlot, Input, Machine, NodeId, Span};
 
 /// The path from one process to one disk. Requests are numbered in the order in which they are issued.
-#[derive(Debug, Default)]
-pub(crate) struct DiskPath {
+#[derive(Clone, Debug, Default)]
+struct DiskPath {
     last_issued: u64,
     /// The latest request that has reached the disk.
     last_received: u64,
@@ -42,10 +43,35 @@ impl DiskPath {
     }
 
     /// Records that the disk's power failed. The requests that reached it may be lost.
-    pub(super) fn on_power_failure(&mut self) {
+    fn on_power_failure(&mut self) {
         if self.last_received > 0 {
             self.record_loss(self.last_received);
         }
+    }
+}
+
+/// The paths from processes to shared disks, by disk and by the index of the process. The lists grow when a path is
+/// first used.
+#[derive(Debug, Default)]
+pub(super) struct DiskPaths(Vec<Vec<DiskPath>>);
+
+impl DiskPaths {
+    #[inline]
+    fn get(&mut self, process_index: usize, disk: NodeId) -> &mut DiskPath {
+        if self.0.get(disk.index()).is_none_or(|paths| paths.len() <= process_index) {
+            self.add(process_index, disk);
+        }
+        &mut self.0[disk.index()][process_index]
+    }
+
+    #[cold]
+    fn add(&mut self, process_index: usize, disk: NodeId) {
+        self.0.resize(self.0.len().max(disk.index() + 1), Vec::new());
+        self.0[disk.index()].resize(process_index + 1, DiskPath::default());
+    }
+
+    pub(super) fn on_power_failure(&mut self, disk: NodeId) {
+        self.0.get_mut(disk.index()).into_iter().flatten().for_each(DiskPath::on_power_failure);
     }
 }
 
@@ -81,7 +107,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         disk: NodeId,
         change: DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.send_disk_request(process_index, disk, RequestKind::Change(change), driver);
     }
@@ -92,7 +118,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         slot: DiskSlot,
         ticket: M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.send_disk_request(process_index, disk, RequestKind::Read(slot, ticket), driver);
     }
@@ -102,7 +128,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         disk: NodeId,
         ticket: M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         self.send_disk_request(process_index, disk, RequestKind::Sync(ticket), driver);
     }
@@ -116,9 +142,9 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         disk: NodeId,
         kind: RequestKind<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
-        let path = self.disk_paths.entry((process_index, disk)).or_default();
+        let path = self.disk_paths.get(process_index, disk);
         path.last_issued += 1;
         let number = path.last_issued;
         let has_earlier_under_way = path.last_received + 1 < number;
@@ -147,7 +173,7 @@ impl<M: Machine> Cluster<M> {
         let SendOutcome::Arrives { after, .. } = send_outcome else {
             return self.lose_request(&request);
         };
-        let path = self.disk_paths.entry((process_index, disk)).or_default();
+        let path = self.disk_paths.get(process_index, disk);
         let arrival = driver.now().after(after).max(path.last_arrival);
         path.last_arrival = arrival;
         let after = arrival.since(driver.now());
@@ -160,7 +186,7 @@ impl<M: Machine> Cluster<M> {
 
     fn lose_request(&mut self, request: &SharedDiskRequest<M>) {
         if matches!(request.kind, RequestKind::Change(_)) {
-            let path = self.disk_paths.entry((request.process_index, request.disk)).or_default();
+            let path = self.disk_paths.get(request.process_index, request.disk);
             path.record_loss(request.number);
         }
     }
@@ -170,11 +196,9 @@ impl<M: Machine> Cluster<M> {
     /// A sync passes here twice. When it arrives, it fails if an earlier write of its process was lost on the way.
     /// Otherwise it becomes a `Flush`, which returns here when the disk has written its cache. If the disk lost power
     /// in between, the process receives no result.
-    pub(super) fn handle_disk_request(
-        &mut self,
-        request: SharedDiskRequest<M>,
-        driver: &mut dyn Driver<M>,
-    ) {
+    #[inline(never)]
+    pub(super) fn handle_disk_request(&mut self, key: u32, driver: &mut impl Driver<M>) {
+        let PendingAction::SharedDisk(request) = self.pending_actions.take(key) else { return };
         let SharedDiskRequest { process_index, life, disk, number, .. } = request;
         let (requester, receiver) = (self.processes[process_index].id, (process_index, life));
         let fault_keeping_down = self.nodes[disk.index()].faults_keeping_disk_down.first().copied();
@@ -187,15 +211,15 @@ impl<M: Machine> Cluster<M> {
         if !is_at_disk && self.record_loss_if_cut(requester.node, disk) {
             return self.lose_request(&request);
         }
-        let path = self.disk_paths.entry((process_index, disk)).or_default();
+        let path = self.disk_paths.get(process_index, disk);
         path.last_received = path.last_received.max(number);
         match request.kind {
             RequestKind::Change(change) => self.accept_change(disk, 0, change, driver),
             RequestKind::Read(slot, ticket) if driver.has_disk_faults() => {
                 let kind = RequestKind::DelayedRead(slot, ticket);
                 let request = SharedDiskRequest { process_index, life, disk, number, kind };
-                let action = PendingAction::SharedDisk(request);
-                self.schedule_from_disk(disk, requester.node, action, Span::ZERO, driver);
+                let key = self.pending_actions.insert(PendingAction::SharedDisk(request));
+                self.schedule_from_disk(disk, requester.node, key, Span::ZERO, driver);
             }
             RequestKind::Read(slot, ticket) | RequestKind::DelayedRead(slot, ticket) => {
                 let outcome = self.read_slot(disk, 0, slot, requester, driver);
@@ -211,13 +235,13 @@ impl<M: Machine> Cluster<M> {
                 let power_failures_before = self.nodes[disk.index()].power_failure_count;
                 let kind = RequestKind::Flush { sync_point, power_failures_before, ticket };
                 let request = SharedDiskRequest { process_index, life, disk, number, kind };
-                let action = PendingAction::SharedDisk(request);
-                self.schedule_from_disk(disk, requester.node, action, after, driver);
+                let key = self.pending_actions.insert(PendingAction::SharedDisk(request));
+                self.schedule_from_disk(disk, requester.node, key, after, driver);
             }
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let outcome = self.end_sync(receiver, disk, 0, sync_point, driver);
+                let outcome = sync_outcome(self.end_sync(receiver, disk, 0, sync_point, driver));
                 self.send_disk_response(receiver, disk, ticket, outcome, driver);
             }
         }
@@ -231,7 +255,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         ticket: M::Ticket,
         outcome: DiskOutcome<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let to = self.processes[process_index].id.node;
         if self.record_loss_if_cut(disk, to) {

@@ -3,8 +3,7 @@
 /// A slab with a free list. It allocates no memory once it is large enough for the run.
 #[derive(Debug)]
 pub(crate) struct Slab<T> {
-    /// The values by key. Each inner vector holds at most one value, and keeps its memory when that is taken.
-    places: Vec<Vec<T>>,
+    places: Vec<Option<T>>,
     free_keys: Vec<u32>,
 }
 
@@ -13,30 +12,49 @@ impl<T> Slab<T> {
         Self { places: Vec::new(), free_keys: Vec::new() }
     }
 
-    /// This is inlined so that the value is built in its final place.
     #[inline(always)]
     pub(crate) fn insert(&mut self, value: T) -> u32 {
-        let key = self.free_keys.pop().unwrap_or_else(|| self.grow());
-        self.places[key as usize].push(value);
+        let (key, place) = self.vacant_place();
+        fill(place, value);
         key
+    }
+
+    /// Takes a key and returns its place, which the caller must [`fill`]. A value that is built after this call is
+    /// built in its place, and not on the stack.
+    #[inline(always)]
+    pub(crate) fn vacant_place(&mut self) -> (u32, &mut Option<T>) {
+        let key = self.free_keys.pop().unwrap_or_else(|| self.grow());
+        (key, &mut self.places[key as usize])
     }
 
     #[cold]
     fn grow(&mut self) -> u32 {
-        self.places.push(Vec::with_capacity(1));
+        self.places.push(None);
         u32::try_from(self.places.len() - 1).unwrap_or(u32::MAX)
     }
 
     #[inline(always)]
     pub(crate) fn get(&self, key: u32) -> Option<&T> {
-        self.places.get(key as usize)?.first()
+        self.places.get(key as usize)?.as_ref()
+    }
+
+    #[inline(always)]
+    pub(crate) fn get_mut(&mut self, key: u32) -> Option<&mut T> {
+        self.places.get_mut(key as usize)?.as_mut()
+    }
+
+    /// Drops the value with this key without moving it. It must exist.
+    #[inline(always)]
+    pub(crate) fn remove(&mut self, key: u32) {
+        self.places[key as usize] = None;
+        self.free_keys.push(key);
     }
 
     /// Removes and returns the value with this key. It must exist.
     #[inline(always)]
     pub(crate) fn take(&mut self, key: u32) -> T {
         self.free_keys.push(key);
-        self.places[key as usize].remove(0)
+        self.places[key as usize].take().expect("a key is taken only once")
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
@@ -46,4 +64,11 @@ impl<T> Slab<T> {
     pub(crate) const fn len(&self) -> usize {
         self.places.len() - self.free_keys.len()
     }
+}
+
+/// Puts a value into a place that is empty. An assignment would test that, and keep a copy of the value meanwhile.
+#[inline(always)]
+pub(super) fn fill<T>(place: &mut Option<T>, value: T) {
+    debug_assert!(place.is_none(), "the place is empty");
+    std::mem::forget(place.replace(value));
 }

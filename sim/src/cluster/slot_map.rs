@@ -44,11 +44,28 @@ impl<T> SlotMap<T> {
         if self.pages.get(self.last_written).is_some_and(|page| page.number == page_number) {
             return Ok(self.last_written);
         }
+        if self.pages.last().is_some_and(|last| last.number < page_number) {
+            return Err(self.pages.len());
+        }
         self.pages.binary_search_by_key(&page_number, |page| page.number)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn insert(&mut self, slot: DiskSlot, value: T) {
+        // A log appends to the page that it wrote last.
+        match self.pages.get_mut(self.last_written) {
+            Some(Page { number, records })
+                if *number == slot.0 / SLOTS_PER_PAGE
+                    && records.last().is_some_and(|(last, _)| *last < slot) =>
+            {
+                records.push((slot, value));
+            }
+            _ => self.insert_anywhere(slot, value),
+        }
+    }
+
+    #[inline(never)]
+    fn insert_anywhere(&mut self, slot: DiskSlot, value: T) {
         let page_number = slot.0 / SLOTS_PER_PAGE;
         self.last_written = self.find_page(page_number).unwrap_or_else(|index| {
             self.pages.insert(
@@ -58,9 +75,6 @@ impl<T> SlotMap<T> {
             index
         });
         let records = &mut self.pages[self.last_written].records;
-        if records.last().is_none_or(|(last, _)| *last < slot) {
-            return records.push((slot, value));
-        }
         match records.binary_search_by_key(&slot, |(slot, _)| *slot) {
             Ok(index) => records[index].1 = value,
             Err(index) => records.insert(index, (slot, value)),
@@ -71,8 +85,12 @@ impl<T> SlotMap<T> {
     pub(super) fn erase(&mut self, range: &Range<DiskSlot>) {
         let pages = self.pages_within(range);
         let emptied = self.pages.extract_if(pages, |page| {
-            page.records.retain(|(slot, _)| !range.contains(slot));
-            page.records.is_empty()
+            let first_slot = page.number * SLOTS_PER_PAGE;
+            let ends = [first_slot, first_slot + (SLOTS_PER_PAGE - 1)];
+            ends.iter().all(|end| range.contains(&DiskSlot(*end))) || {
+                page.records.retain(|(slot, _)| !range.contains(slot));
+                page.records.is_empty()
+            }
         });
         emptied.for_each(drop);
     }

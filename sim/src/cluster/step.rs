@@ -1,9 +1,10 @@
 //! The steps of processes. The effects of a step are carried out in order, as soon as the machine emits them.
 
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
+use super::slab::fill;
 use super::{
-    Cluster, Delivery, Driver, KnownTimer, Payload, PendingAction, QueuedInput, SendOutcome,
-    StepHost, to_u32,
+    Cluster, Delivery, Driver, KnownTimer, Payload, PendingAction, Process, QueuedInput,
+    SendOutcome, StepHost, to_u32,
 };
 use crate::cluster::seen::{Client, Event};
 use interregnum_core::{
@@ -24,45 +25,54 @@ pub(super) enum EffectHandling {
     Discard,
 }
 
-impl<M: Machine> Cluster<M> {
-    /// Hands `input` to the process and carries out the effects of its step.
-    #[inline]
-    pub(super) fn step(
-        &mut self,
-        process_index: usize,
-        input: Input<M>,
-        driver: &mut dyn Driver<M>,
-    ) {
-        let process = &mut self.processes[process_index];
-        // During the step, the machine is outside the cluster. It returns there only if no effect has stopped the
-        // process.
-        let Some(mut machine) = process.machine.take() else { return };
-        let (id, config) = (process.id, Arc::clone(&process.config));
-        self.begin_step(process_index);
-        let mut host = StepHost { cluster: self, process_index, driver };
-        machine.step(&config, input, &mut Context::new(id, &mut host));
-        let process = &mut self.processes[process_index];
-        if process.is_up {
-            process.machine = Some(machine);
-        }
-        self.end_step(process_index, driver);
-    }
-
+impl<M: Machine> Process<M> {
     /// Prepares the handling of effects. Steps that no fault may interrupt take a faster path.
-    #[inline]
-    pub(super) fn begin_step(&mut self, process_index: usize) {
-        let process = &mut self.processes[process_index];
-        let is_uninterruptible =
-            process.planned_interruptions.is_empty() && self.seam_watches.is_empty();
-        process.effect_handling = if is_uninterruptible {
+    #[inline(always)]
+    const fn begin_step(&mut self, no_seam_is_watched: bool) {
+        self.effect_handling = if no_seam_is_watched && self.planned_interruptions.is_empty() {
             EffectHandling::Perform
         } else {
             EffectHandling::Interruptible(0)
         };
     }
+}
+
+impl<M: Machine> Cluster<M> {
+    /// Hands `input` to the process and carries out the effects of its step. This is inlined, so that the input is not
+    /// copied once more.
+    #[inline(always)]
+    pub(super) fn step(
+        &mut self,
+        process_index: usize,
+        input: Input<M>,
+        driver: &mut impl Driver<M>,
+    ) {
+        let process = &mut self.processes[process_index];
+        process.begin_step(self.seam_watches.is_empty());
+        // During the step, the machine is outside the cluster. It returns there only if no effect has stopped the
+        // process.
+        let Some(mut machine) = process.machine.take() else { return };
+        let config = process.spare_config.take().unwrap_or_else(|| Arc::clone(&process.config));
+        let id = process.id;
+        let mut host = StepHost { cluster: self, process_index, driver };
+        machine.step(&config, input, &mut Context::new(id, &mut host));
+        let process = &mut self.processes[process_index];
+        let is_uninterruptible = process.effect_handling == EffectHandling::Perform;
+        if process.is_up {
+            fill(&mut process.machine, machine);
+            fill(&mut process.spare_config, config);
+        }
+        if !is_uninterruptible {
+            self.end_step(process_index, driver);
+        }
+    }
+
+    pub(super) fn begin_step(&mut self, process_index: usize) {
+        self.processes[process_index].begin_step(self.seam_watches.is_empty());
+    }
 
     /// Continues with the effects of an interrupted step. Faults can interrupt the step once more.
-    pub(super) fn resume_step(&mut self, process_index: usize, driver: &mut dyn Driver<M>) {
+    pub(super) fn resume_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let rest = std::mem::take(&mut self.processes[process_index].remaining_effects);
         self.begin_step(process_index);
         for effect in rest {
@@ -86,7 +96,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         effect: Effect<M>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = self.processes[process_index].id;
         match effect {
@@ -142,33 +152,34 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         at: DiskPlace,
         record: &M::Record,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
-        driver.see(self, &Event::Written { process: self.processes[process_index].id, at, record });
+        let process = self.processes[process_index].id;
+        driver.see_frequent(self, &Event::Written { process, at, record });
     }
 
-    #[inline(always)]
+    #[inline(never)]
     pub(super) fn write(
         &mut self,
         process_index: usize,
         at: DiskPlace,
         record: M::Record,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let by = self.processes[process_index].id;
         let change = DiskChange { by, kind: ChangeKind::Write(StoredRecord { home: at, record }) };
         self.submit_change(process_index, at.volume, change, driver);
     }
 
-    fn send_notice(
+    pub(super) fn send_notice(
         &mut self,
         process_index: usize,
         to: NodePart,
         notice: M::Notice,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = self.processes[process_index].id;
-        driver.see(self, &Event::Notified { from: process, to, notice: &notice });
+        driver.see_frequent(self, &Event::Notified { from: process, to, notice: &notice });
         let receiver_index = self.process_index(ProcessId { node: process.node, part: to });
         let Some(receiver_index) = receiver_index.filter(|_| !self.apply_notice_bug()) else {
             return;
@@ -183,23 +194,23 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    #[inline(never)]
+    #[inline(always)]
     pub(super) fn schedule(
         &mut self,
         action: PendingAction<M>,
         after: Span,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let key = self.pending_actions.insert(action);
         driver.schedule_action(key, after);
     }
 
-    fn arm_timer(
+    pub(super) fn arm_timer(
         &mut self,
         process_index: usize,
         timer: M::Timer,
         window: Window,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let window = self.apply_timer_bug(window);
         let process = &mut self.processes[process_index];
@@ -219,14 +230,21 @@ impl<M: Machine> Cluster<M> {
         }
         // Arming the timer again cancels its expiry that waits for the end of a pause.
         let is_old_expiry = |input: &QueuedInput<M>| matches!(input, QueuedInput::Timer(due) if *due == timer_index);
-        process.backlog.retain(|input| !is_old_expiry(input));
+        if !process.backlog.is_empty() {
+            process.backlog.retain(|input| !is_old_expiry(input));
+        }
         driver.schedule_timer(process_index, timer_index, window);
         if let Some(fault) = rate_fault {
             self.record_fault_effect(fault);
         }
     }
 
-    fn disarm_timer(&mut self, process_index: usize, timer: &M::Timer, driver: &mut dyn Driver<M>) {
+    fn disarm_timer(
+        &mut self,
+        process_index: usize,
+        timer: &M::Timer,
+        driver: &mut impl Driver<M>,
+    ) {
         let timers = &mut self.processes[process_index].timers;
         if let Some(timer_index) = timers.iter().position(|known| known.timer == *timer) {
             timers[timer_index].is_armed = false;
@@ -240,7 +258,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         volume: Volume,
         change: DiskChange<M::Record>,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         match volume {
             Volume::Local(volume) => {
@@ -251,12 +269,13 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    fn begin_sync(
+    #[inline(always)]
+    pub(super) fn begin_sync(
         &mut self,
         process_index: usize,
         volume: Volume,
         ticket: M::Ticket,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         match volume {
             Volume::Local(volume) => {
@@ -264,9 +283,12 @@ impl<M: Machine> Cluster<M> {
                 let life = self.apply_local_sync_bug(process_index, volume, &ticket, driver);
                 let sync_point = self.nodes[node.index()].volume(volume).sync_point();
                 let after = driver.sync_duration(node);
-                let action =
-                    PendingAction::EndSync { process_index, life, volume, sync_point, ticket };
-                self.schedule_from_disk(node, node, action, after, driver);
+                let (key, place) = self.pending_actions.vacant_place();
+                fill(
+                    place,
+                    PendingAction::EndSync { process_index, life, volume, sync_point, ticket },
+                );
+                self.schedule_from_disk(node, node, key, after, driver);
             }
             Volume::Shared(disk) => self.sync_shared(process_index, disk, ticket, driver),
         }
@@ -277,10 +299,10 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         id: CallId,
         reply: M::Reply,
-        driver: &mut dyn Driver<M>,
+        driver: &mut impl Driver<M>,
     ) {
         let process = self.processes[process_index].id;
-        driver.see(self, &Event::Replied { process, id, reply: &reply });
+        driver.see_frequent(self, &Event::Replied { process, id, reply: &reply });
         let Some(client) = client_of(id).filter(|client| client.0 < self.client_count) else {
             return;
         };

@@ -4,10 +4,10 @@
 //! were issued before it, so it stores their number as its sync point. For example, 3 changes were removed from the
 //! list before and 2 wait in it. Then a sync that is issued now covers all changes up to number 5, and no later ones.
 
-use super::disk_content::{ChangeKind, DiskChange, DurableContent, intact_content};
+use super::disk_content::{ChangeKind, DiskChange, DurableContent, StoredRecord, intact_content};
 use super::old_content::OldContent;
 use super::slot_map::SlotMap;
-use interregnum_core::{DiskError, DiskSlot, ProcessId, SlotContent, StableHash};
+use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent, StableHash};
 use litemap::LiteMap;
 use std::collections::VecDeque;
 
@@ -58,6 +58,12 @@ impl<R: Clone> Storage<R> {
         self.unsynced.push_back(change);
     }
 
+    #[inline(always)]
+    pub(super) fn add_write(&mut self, by: ProcessId, home: DiskPlace, record: R) {
+        self.unsynced
+            .push_back(DiskChange { by, kind: ChangeKind::Write(StoredRecord { home, record }) });
+    }
+
     /// Adds a change that may have failed because of a fault.
     pub(crate) fn add_change_with_fault(&mut self, change: DiskChange<R>) {
         self.has_failed |= matches!(change.kind, ChangeKind::Failed(_));
@@ -83,14 +89,16 @@ impl<R: Clone> Storage<R> {
     /// There are three reasons to fail: a covered write of the process has failed, an earlier loss was not reported to
     /// the process yet, or another sync has failed since this one was issued. Each loss fails only one sync. As with
     /// `fsync` on Linux, a second attempt succeeds although the data is gone.
+    #[inline(always)]
     pub(crate) fn take_error(
         &mut self,
         process: ProcessId,
         sync_point: SyncPoint,
     ) -> Option<DiskError> {
-        if !self.has_failed {
-            return None;
-        }
+        if self.has_failed { self.find_error(process, sync_point) } else { None }
+    }
+
+    fn find_error(&mut self, process: ProcessId, sync_point: SyncPoint) -> Option<DiskError> {
         let covered_count = self.covered_count(sync_point);
         let mut write_error = None;
         for change in
@@ -140,9 +148,10 @@ impl<R: Clone> Storage<R> {
         self.failed_sync_count = self.failed_sync_count.wrapping_add(1);
     }
 
-    fn covered_count(&self, sync_point: SyncPoint) -> usize {
-        usize::try_from(sync_point.change_count.saturating_sub(self.removed_count))
-            .unwrap_or(usize::MAX)
+    /// Returns the number of waiting changes that a sync with this sync point covers.
+    pub(super) fn covered_count(&self, sync_point: SyncPoint) -> usize {
+        let count = sync_point.change_count.saturating_sub(self.removed_count);
+        usize::try_from(count).unwrap_or(usize::MAX).min(self.unsynced.len())
     }
 
     /// Returns true if all writes are durable.
@@ -168,13 +177,22 @@ impl<R: Clone> Storage<R> {
     }
 
     /// Makes the oldest change durable.
+    #[inline(always)]
     pub(crate) fn make_durable(&mut self) {
-        if let Some(change) = self.remove_next() {
-            self.apply_durably(change);
+        match self.remove_next() {
+            // Nearly all changes are writes to a volume without faults. They are moved only once.
+            Some(DiskChange { kind: ChangeKind::Write(stored), .. })
+                if self.defective_slots.is_empty() && !self.old_content.is_enabled() =>
+            {
+                self.durable.insert(stored.home.slot, DurableContent::Record(stored));
+            }
+            Some(change) => self.apply_durably(change),
+            None => {}
         }
     }
 
     /// Makes a change durable.
+    #[inline(never)]
     pub(crate) fn apply_durably(&mut self, change: DiskChange<R>) {
         match change.kind {
             ChangeKind::Write(stored) => {
@@ -293,11 +311,11 @@ impl<R: Clone> Storage<R> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect, StoredRecord};
+    use super::super::disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
     use super::*;
     use crate::cluster::rng::{RandomSource, SeededRng};
     use crate::scenario::Ratio;
-    use interregnum_core::{DiskPlace, NodeId};
+    use interregnum_core::NodeId;
 
     fn write(slot: u64, record: u8) -> DiskChange<u8> {
         let stored = StoredRecord { home: DiskPlace::local(0, slot), record };

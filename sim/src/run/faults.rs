@@ -18,6 +18,7 @@ use crate::scenario::{
 };
 use crate::system::System;
 use interregnum_core::NodeSet;
+use std::sync::Arc;
 
 /// The state of a planned fault.
 #[derive(Debug, Default)]
@@ -46,7 +47,7 @@ impl<S: System> Run<'_, S> {
         if self.calm_since.is_some() {
             return;
         }
-        let fault = self.plan.faults[fault_index as usize].fault.clone();
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         match &fault.when {
             None => self.trigger(fault_index, &fault),
             Some(when) => self.await_seam(fault_index, &fault, when),
@@ -137,7 +138,7 @@ impl<S: System> Run<'_, S> {
     /// interrupted this one, and only the beginning must be recorded.
     pub(super) fn on_reached_seam(&mut self, reached: ReachedSeam) {
         let ReachedSeam { fault: fault_index, process_index, is_interrupted } = reached;
-        let fault = self.plan.faults[fault_index as usize].fault.clone();
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         if is_interrupted {
             let nodes = [self.cluster.process_at(process_index).id.node].into_iter().collect();
             if let Some(FaultKind::Pause(Pause { clock_stops: true, .. })) = fault.fault_kind() {

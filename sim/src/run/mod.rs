@@ -64,8 +64,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 /// The highest number of messages in flight. A run with more ends as inconclusive, before it exhausts the memory.
 const MAX_IN_FLIGHT: usize = 1 << 20;
 
-/// The number of events between two checks for cancellation.
-const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
+/// The number of events between two checks for cancellation and for too many messages.
+const LIMIT_CHECK_INTERVAL: u64 = 1 << 6;
 
 /// The state of one run.
 struct Run<'r, S: System> {
@@ -241,16 +241,16 @@ impl<'r, S: System> Run<'r, S> {
             if self.timeline.observers.failure.is_some() {
                 break;
             }
-            if events_left == 0 {
-                return Ok(Observed::Inconclusive(self.describe_event_limit()));
-            }
-            if events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
+            if events_left.is_multiple_of(LIMIT_CHECK_INTERVAL) {
+                if events_left == 0 {
+                    return Ok(Observed::Inconclusive(self.describe_event_limit()));
+                }
                 self.check_cancelled()?;
+                if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
+                    return Ok(Observed::Inconclusive(self.describe_message_limit()));
+                }
             }
             events_left -= 1;
-            if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
-                return Ok(Observed::Inconclusive(self.describe_message_limit()));
-            }
             if event == ScheduledEvent::End || self.is_settled() {
                 break;
             }
@@ -343,13 +343,16 @@ impl<'r, S: System> Run<'r, S> {
                     self.deliver_answer(&answer);
                 }
             }
-            ScheduledEvent::Timer { process_index, timer_index } => {
+            ScheduledEvent::Timer(indices) => {
+                let (process_index, timer_index) = indices.split();
                 if self.timeline.take_timer_if_due(process_index, timer_index) {
                     let (process, timer) = (usize::from(process_index), usize::from(timer_index));
                     self.cluster.fire(process, timer, &mut self.timeline);
                 }
             }
-            ScheduledEvent::Watchdog { node, generation } => {
+            ScheduledEvent::Watchdog(watchdog) => {
+                let (node, generation) = watchdog.split();
+                let node = NodeId(u8::try_from(node).unwrap_or(u8::MAX));
                 self.cluster.expire_watchdog(node, generation, &mut self.timeline);
             }
             ScheduledEvent::Wake { client } => {
@@ -380,7 +383,7 @@ impl<'r, S: System> Run<'r, S> {
         let served = self
             .call_workload(|workload, context| workload.on_answer(*client, *id, reply, context));
         self.timeline.observers.answer_serves_client = served && S::is_answer(reply);
-        self.timeline.see(&self.cluster, &answer.to_event());
+        self.timeline.see_frequent(&self.cluster, &answer.to_event());
         self.carry_out_actions();
     }
 

@@ -112,7 +112,7 @@ impl<'r, M: Machine> Observers<'r, M> {
     pub(crate) fn see(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
         let kind = event.kind();
         event.fold(now, &mut self.fingerprint_hasher);
-        self.event_counts[kind as usize] += 1;
+        self.event_counts[kind as usize] = self.event_counts[kind as usize].wrapping_add(1);
         if NOTABLE_KINDS.contains(kind) || self.tracer.is_some() {
             self.see_notable(cluster, now, event);
         }
@@ -125,32 +125,44 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.service.begin_stable_period(now);
         }
         if !self.subscribers[kind as usize].is_empty() {
-            self.run_checks(cluster, now, event);
+            self.run_checks(cluster, now, event, kind);
         }
     }
 
     /// Shows an event to all checks that want its kind. Does nothing if a property has failed or the system claims
     /// nothing any more.
-    #[inline(never)]
-    fn run_checks(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
+    #[inline(always)]
+    fn run_checks(
+        &mut self,
+        cluster: &Cluster<M>,
+        now: TrueTime,
+        event: &Event<'_, M>,
+        kind: EventKind,
+    ) {
         if self.failure.is_some() || self.claims_ended.is_some() {
             return;
         }
-        let view = View::new(cluster, now).of_answer(self.answer_serves_client);
-        for check_index in &self.subscribers[event.kind() as usize] {
+        for check_index in &self.subscribers[kind as usize] {
             self.running_check = Some(*check_index);
+            // Each check gets a new view, because that is faster than a copy of one that was just written.
+            let view = View::new(cluster, now).of_answer(self.answer_serves_client);
             self.checks[usize::from(*check_index)].observe(event, view, &mut self.report);
         }
         self.running_check = None;
         if !self.report.is_empty() {
-            // A check can report a failure that is allowed while faults change. It counts only in a stable period.
-            if let Some(failure) = self.report.failure_if_stable.take()
-                && self.service.is_stable(view)
-            {
-                self.report.fail(failure);
-            }
-            self.collect_report(now);
+            self.handle_findings(cluster, now);
         }
+    }
+
+    #[cold]
+    fn handle_findings(&mut self, cluster: &Cluster<M>, now: TrueTime) {
+        // A check can report a failure that is allowed while faults change. It counts only in a stable period.
+        if let Some(failure) = self.report.failure_if_stable.take()
+            && self.service.is_stable(View::new(cluster, now).of_answer(self.answer_serves_client))
+        {
+            self.report.fail(failure);
+        }
+        self.collect_report(now);
     }
 
     /// Shows a call or an answer to the measurement of service, which may fail the run.

@@ -9,15 +9,15 @@ use interregnum_core::{CallId, FingerprintHasher, Layers, ProcessId, StableHash}
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use litemap::LiteMap;
+use std::collections::BTreeMap;
 
 /// The check of SI7.
 #[derive(Clone, Debug)]
 pub(super) struct WatcherCheck {
     /// The open calls of watchers: the process asked, the role, and the last change known.
-    open_calls: LiteMap<CallId, (ProcessId, RoleId, LastKnownChange)>,
+    open_calls: BTreeMap<CallId, (ProcessId, RoleId, LastKnownChange)>,
     /// The first answer about each change.
-    first_answers: LiteMap<(RoleId, u64), ChangeAnswer>,
+    first_answers: BTreeMap<(RoleId, u64), ChangeAnswer>,
     counts: PropertyCounts,
 }
 
@@ -32,8 +32,8 @@ struct ChangeAnswer {
 impl WatcherCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: LiteMap::new(),
-            first_answers: LiteMap::new(),
+            open_calls: BTreeMap::new(),
+            first_answers: BTreeMap::new(),
             counts: PropertyCounts::new(&SI7),
         }
     }

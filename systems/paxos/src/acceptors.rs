@@ -164,11 +164,22 @@ impl AcceptorJudge {
         action: &str,
     ) -> Option<Failure> {
         let memory_lost_at = self.acceptors.get(node.index())?.memory_lost_at?;
+        Some(self.fail_without_memory(now, node, memory_lost_at, action))
+    }
+
+    #[cold]
+    fn fail_without_memory(
+        &mut self,
+        now: TrueTime,
+        node: NodeId,
+        memory_lost_at: TrueTime,
+        action: &str,
+    ) -> Failure {
         self.counts.exercised(now);
         let summary = format!("{node} takes part, although it lost its promise or its identity");
         let failure =
             Failure::new(&A1, summary).because(memory_lost_at, node, "started without its promise");
-        Some(self.fail(failure.because(now, node, action)))
+        self.fail(failure.because(now, node, action))
     }
 
     /// Judges a message of `node` that reveals a promise of at least `ballot`.
@@ -188,6 +199,19 @@ impl AcceptorJudge {
             self.counts.checked();
             return None;
         }
+        self.on_first_revealed(now, node, (ballot, action), losses)
+    }
+
+    /// Judges the first message of `node` that reveals this promise.
+    #[cold]
+    fn on_first_revealed(
+        &mut self,
+        now: TrueTime,
+        node: NodeId,
+        (ballot, action): (Ballot, &'static str),
+        losses: &Losses,
+    ) -> Option<Failure> {
+        let acceptor = self.acceptors.get_mut(node.index())?;
         (acceptor.revealed_ballot, acceptor.revealed_at, acceptor.revealed_by) =
             (ballot, now, action);
         let highest = self.check_for_lower_promise(now, node, ballot, losses)?;
@@ -333,8 +357,8 @@ impl Acceptor {
             self.first_slot = self.first_slot.plus((index + 1 - MAX_ACKNOWLEDGED_SLOTS) as u64);
             return self.acknowledge(slot, new);
         }
-        if index >= self.acknowledged.len() {
-            self.acknowledged.resize(index + 1, NO_ACKNOWLEDGEMENT);
+        while index >= self.acknowledged.len() {
+            self.acknowledged.push_back(NO_ACKNOWLEDGEMENT);
         }
         if new.ballot > self.acknowledged[index].ballot {
             self.acknowledged[index] = new;

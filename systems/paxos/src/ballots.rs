@@ -72,6 +72,7 @@ impl BallotJudge {
     }
 
     /// Judges the first request that a node sends in a ballot, or its first one after a restart.
+    #[cold]
     fn on_first_use(&mut self, now: TrueTime, node: NodeId, ballot: Ballot) -> Option<Failure> {
         self.counts.exercised(now);
         let owner = self.owners.get_mut(node.index())?;
@@ -104,7 +105,7 @@ impl BallotJudge {
 
     /// Judges how an accept compares with the ledger: a ballot must propose one entry per slot. This counts as
     /// exercised only if the ballot had already proposed something for the slot.
-    #[inline]
+    #[inline(always)]
     pub(super) fn on_proposed<A: App>(
         &mut self,
         now: TrueTime,
@@ -131,6 +132,7 @@ impl BallotJudge {
     }
 }
 
+#[cold]
 fn two_entries_failure<A: App>(slot: LogSlot, [first, second]: &[Proposal<A>; 2]) -> Failure {
     let summary = format!("two entries for {slot} in {}", first.ballot);
     [first, second].into_iter().fold(Failure::new(&A4, summary), |failure, proposal| {

@@ -27,7 +27,7 @@ impl AcceptJudge {
     }
 
     /// Judges an accept by how it compares with the ledger.
-    #[inline]
+    #[inline(always)]
     pub(super) fn judge<A: App>(
         &mut self,
         now: TrueTime,
@@ -52,6 +52,7 @@ impl AcceptJudge {
     }
 }
 
+#[cold]
 fn contradiction_failure<A: App>(slot: LogSlot, [chosen, other]: &[Proposal<A>; 2]) -> Failure {
     let summary = format!(
         "two entries for {slot}: the one chosen in {} and one in {}",
@@ -114,10 +115,21 @@ impl ClaimJudge {
             *confirmed_upto = upto;
             return None;
         }
+        Some(self.fail_upto(now, node, (upto, chosen), source))
+    }
+
+    #[cold]
+    fn fail_upto(
+        &mut self,
+        now: TrueTime,
+        node: NodeId,
+        (upto, chosen): (LogSlot, LogSlot),
+        source: &str,
+    ) -> Failure {
         let summary =
             format!("{node} treats slots up to {upto} as chosen, but {} is not", chosen.next());
         let fact = format!("{source}: every slot up to {upto} is chosen");
-        Some(self.fail(Failure::new(&A5, summary).because(now, node, fact)))
+        self.fail(Failure::new(&A5, summary).because(now, node, fact))
     }
 
     /// Judges the claim of `node` that `entry` is chosen for `slot`.

@@ -167,7 +167,7 @@ impl<A: App> Ledger<A> {
     }
 
     /// Adds `node` to those that accepted the proposal at `index`. A majority makes the proposal chosen.
-    #[inline]
+    #[inline(always)]
     fn record_acceptance(
         evidence: &mut SlotEvidence<A>,
         index: usize,
@@ -297,15 +297,19 @@ impl<A: App> Ledger<A> {
         usize::try_from(slot.0.checked_sub(self.first_slot.0)?).ok()
     }
 
-    #[inline]
+    #[inline(always)]
     fn evidence_or_new(&mut self, slot: LogSlot) -> Option<&mut SlotEvidence<A>> {
         let index = self.index(slot)?;
-        if index >= self.slots.len() {
-            if slot.distance_from(self.first_slot) >= MAX_SLOTS_AHEAD {
-                return None;
-            }
-            self.slots.resize_with(index + 1, SlotEvidence::default);
+        if index >= self.slots.len() && slot.distance_from(self.first_slot) < MAX_SLOTS_AHEAD {
+            self.add_slots_upto(index);
         }
         self.slots.get_mut(index)
+    }
+
+    #[inline(never)]
+    fn add_slots_upto(&mut self, index: usize) {
+        while self.slots.len() <= index {
+            self.slots.push_back(SlotEvidence::default());
+        }
     }
 }

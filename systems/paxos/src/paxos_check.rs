@@ -4,12 +4,14 @@
 //! reports. Its state fingerprints are compared with the snapshots on its disk.
 
 use super::damage::{DiskReliability, has_lost_memory};
-use super::evidence::{DISK_KINDS, KINDS, PaxosEvent, PaxosLayer, decode};
+use super::evidence::{DISK_KINDS, KINDS, PaxosEvent, PaxosLayer, area_of, decode};
 use super::progress::LivenessBounds;
 use super::property_judge::PropertyJudge;
 use super::uncounted_acceptances::UncountedAcceptances;
+use interregnum_core::paxos::{Body, Record};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, PropertyCounts, Report, View};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKinds};
 use std::fmt;
 use std::marker::PhantomData;
@@ -46,11 +48,19 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         }
     }
 
+    #[inline(never)]
+    fn observe_other(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
+        if let Some(paxos_event) = decode::<M, L>(event) {
+            self.property_judge.observe(now, &paxos_event, report);
+        }
+    }
+
     /// Handles the events that are judged differently if disks may fail. Returns true if the event needs no further
     /// judging.
     ///
     /// A durable acceptance counts only once a sync completes at its node (see `uncounted_acceptances`). A node that
     /// cannot read its promise when it starts has forgotten it.
+    #[inline(never)]
     fn observe_with_failing_disks(
         &mut self,
         event: &Event<'_, M>,
@@ -115,8 +125,25 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
         if disks_may_fail && self.observe_with_failing_disks(event, view, report) {
             return;
         }
-        if let Some(paxos_event) = decode::<M, L>(event) {
-            self.property_judge.observe(view.now(), &paxos_event, report);
+        // Three kinds of events are two thirds of a steady run. They go to the judge directly.
+        let (judge, now) = (&mut self.property_judge, view.now());
+        match *event {
+            Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
+                Some(&Body::Accept { ballot, slot, ref entry, chosen_upto }) => {
+                    judge.on_accept(now, from.node, (ballot, slot, entry), chosen_upto, report);
+                }
+                Some(&Body::Accepted { ballot, slot }) => {
+                    judge.on_acknowledged(now, from.node, ballot, slot, report);
+                }
+                _ => self.observe_other(event, now, report),
+            },
+            Event::Durable { node, at, record, .. }
+                if let Some(&Record::Accepted { slot, ballot, ref entry }) = L::record(record)
+                    && let Some(area) = area_of(at.slot, slot) =>
+            {
+                judge.on_accepted(now, node, (ballot, slot, entry), area, report);
+            }
+            _ => self.observe_other(event, now, report),
         }
     }
 

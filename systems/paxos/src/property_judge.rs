@@ -80,26 +80,25 @@ impl<A: App> PropertyJudge<A> {
         }
     }
 
-    /// Judges one event. This is inlined together with the decoding, so that the compiler never builds a `PaxosEvent`
-    /// in memory.
+    /// Judges one event.
     #[inline(always)]
     pub fn observe(&mut self, now: TrueTime, event: &PaxosEvent<'_, A>, report: &mut Report) {
         match *event {
             PaxosEvent::Accept { from, ballot, slot, entry, chosen_upto } => {
-                report.judge(|| self.on_proposed(now, from, (ballot, slot, entry)));
-                self.on_claimed_upto(now, from, chosen_upto, "sent", report);
+                self.on_accept(now, from, (ballot, slot, entry), chosen_upto, report);
             }
             PaxosEvent::DurableAccepted { node, ballot, slot, entry, lane: area } => {
                 self.on_accepted(now, node, (ballot, slot, entry), area, report);
             }
             PaxosEvent::Acknowledged { from, ballot, slot } => {
-                let is_durable = self.ledger.has_accepted(from, ballot, slot);
-                let losses = &self.ledger.losses;
-                let accepted = (ballot, slot);
-                report.judge(|| {
-                    self.acceptors.on_acknowledged(now, from, accepted, is_durable, losses)
-                });
-                report.judge(|| self.recovery.on_followed(now, from, ballot));
+                self.on_acknowledged(now, from, ballot, slot, report);
+            }
+            PaxosEvent::Asked { client, id, call } => self.answers.on_called(now, client, id, call),
+            PaxosEvent::Replied { node, id, reply } => {
+                self.on_replied(now, node, id, reply, report)
+            }
+            PaxosEvent::Answered { client, id, reply } => {
+                self.on_answered(now, client, id, reply, report)
             }
             PaxosEvent::Granted { from, ballot } => {
                 let (revealed, losses) = ((ballot, "sent a grant"), &self.ledger.losses);
@@ -113,18 +112,11 @@ impl<A: App> PropertyJudge<A> {
             PaxosEvent::ClaimedUpto { from, upto } => {
                 self.on_claimed_upto(now, from, upto, "sent", report)
             }
-            PaxosEvent::Asked { client, id, call } => self.answers.on_called(now, client, id, call),
-            PaxosEvent::Replied { node, id, reply } => {
-                self.on_replied(now, node, id, reply, report)
-            }
-            PaxosEvent::Answered { client, id, reply } => {
-                self.on_answered(now, client, id, reply, report)
-            }
             _ => self.observe_rare(now, event, report),
         }
     }
 
-    /// Judges the events that do not occur with every command.
+    /// Judges the events that do not occur in a steady run.
     #[inline(never)]
     fn observe_rare(&mut self, now: TrueTime, event: &PaxosEvent<'_, A>, report: &mut Report) {
         match *event {
@@ -187,6 +179,36 @@ impl<A: App> PropertyJudge<A> {
         self.catch_up.on_calm(now, healed, self.reference.chosen_upto());
     }
 
+    /// Judges an accept. The frequent events have functions of their own, because the compiler inlines little into the
+    /// arms of a long `match`.
+    #[inline(never)]
+    pub(super) fn on_accept(
+        &mut self,
+        now: TrueTime,
+        from: NodeId,
+        proposal: (Ballot, LogSlot, &LogEntry<A>),
+        chosen_upto: LogSlot,
+        report: &mut Report,
+    ) {
+        report.judge(|| self.on_proposed(now, from, proposal));
+        self.on_claimed_upto(now, from, chosen_upto, "sent", report);
+    }
+
+    #[inline(never)]
+    pub(super) fn on_acknowledged(
+        &mut self,
+        now: TrueTime,
+        from: NodeId,
+        ballot: Ballot,
+        slot: LogSlot,
+        report: &mut Report,
+    ) {
+        let is_durable = self.ledger.has_accepted(from, ballot, slot);
+        let (accepted, losses) = ((ballot, slot), &self.ledger.losses);
+        report.judge(|| self.acceptors.on_acknowledged(now, from, accepted, is_durable, losses));
+        report.judge(|| self.recovery.on_followed(now, from, ballot));
+    }
+
     /// Judges an accept that a leader sent: the leader must know its own promise (A1), own the ballot (A4), and not
     /// contradict a chosen entry (A2).
     #[inline]
@@ -208,8 +230,8 @@ impl<A: App> PropertyJudge<A> {
         failure.or_else(|| self.accepts.judge(now, slot, comparison))
     }
 
-    #[inline]
-    fn on_accepted(
+    #[inline(never)]
+    pub(super) fn on_accepted(
         &mut self,
         now: TrueTime,
         node: NodeId,
@@ -223,7 +245,7 @@ impl<A: App> PropertyJudge<A> {
     }
 
     /// Judges the effect of an acceptance that counts from now on.
-    #[inline]
+    #[inline(always)]
     fn on_counted(
         &mut self,
         now: TrueTime,
@@ -234,15 +256,24 @@ impl<A: App> PropertyJudge<A> {
     ) {
         let CountedAcceptance { comparison, is_newly_chosen } = counted;
         report.judge(|| self.ballots.on_proposed(now, slot, &comparison, false));
-        report.judge(|| self.accepts.judge(now, slot, comparison));
+        if !report.has_failed()
+            && let Some(failure) = self.accepts.judge(now, slot, comparison)
+        {
+            report.fail(failure);
+        }
         // An acceptance can replace a chosen entry on a disk only if there are several proposals for the slot.
         if is_newly_chosen || self.ledger.is_contended(slot) {
             let (cause, ledger) = ("accepts another entry", &self.ledger);
             report.judge(|| self.retention.judge_slot(now, node, slot, cause, ledger));
         }
-        if !is_newly_chosen {
-            return;
+        if is_newly_chosen {
+            self.on_chosen(now, report);
         }
+    }
+
+    /// Replays the entries that are chosen by now.
+    #[inline(never)]
+    fn on_chosen(&mut self, now: TrueTime, report: &mut Report) {
         let requests_before = self.requests_chosen;
         self.reference.advance(&mut self.ledger, |entry| {
             if let LogEntry::Request { operation, .. } = entry {
@@ -256,7 +287,7 @@ impl<A: App> PropertyJudge<A> {
     }
 
     /// Judges a node's claim that every slot up to `upto` is chosen. `source` says how the node made the claim.
-    #[inline]
+    #[inline(always)]
     fn on_claimed_upto(
         &mut self,
         now: TrueTime,
@@ -266,10 +297,11 @@ impl<A: App> PropertyJudge<A> {
         report: &mut Report,
     ) {
         let chosen = self.reference.chosen_upto();
-        report.judge(|| {
-            let failure = self.claims.judge_upto(now, node, upto, chosen, source);
-            failure.map(|failure| with_proposals(failure, chosen.next(), &self.ledger))
-        });
+        if !report.has_failed()
+            && let Some(failure) = self.claims.judge_upto(now, node, upto, chosen, source)
+        {
+            report.fail(with_proposals(failure, chosen.next(), &self.ledger));
+        }
         report.judge(|| self.catch_up.on_applied(now, node, upto));
     }
 

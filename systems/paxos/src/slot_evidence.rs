@@ -24,6 +24,13 @@ pub(super) struct Proposal<A: App> {
     pub(super) chosen_at: Option<(TrueTime, NodeId)>,
 }
 
+impl<A: App> Proposal<A> {
+    #[inline(always)]
+    fn is_of(&self, ballot: Ballot, entry: &LogEntry<A>) -> bool {
+        self.ballot == ballot && self.entry == *entry
+    }
+}
+
 /// The evidence on one slot.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct SlotEvidence<A: App> {
@@ -102,8 +109,10 @@ impl<A: App> SlotEvidence<A> {
     /// recorded as chosen.
     pub(super) fn holders_of_chosen(&self) -> NodeSet {
         let Some(chosen) = self.chosen() else { return NodeSet::EMPTY };
-        let is_copy =
-            |other: &&Proposal<A>| other.ballot >= chosen.ballot && other.entry == chosen.entry;
+        let is_copy = |other: &&Proposal<A>| {
+            std::ptr::eq(*other, chosen)
+                || other.ballot >= chosen.ballot && other.entry == chosen.entry
+        };
         let [area_zero, area_one] = self.recorded_as_chosen;
         self.proposals()
             .filter(is_copy)
@@ -115,7 +124,7 @@ impl<A: App> SlotEvidence<A> {
     }
 
     /// Returns the proposal of this entry in this ballot, and its index. Adds the proposal if it is new.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find_or_add(
         &mut self,
         now: TrueTime,
@@ -123,7 +132,21 @@ impl<A: App> SlotEvidence<A> {
         ballot: Ballot,
         entry: &LogEntry<A>,
     ) -> (usize, &mut Proposal<A>) {
-        let is_same = |known: &Proposal<A>| known.ballot == ballot && known.entry == *entry;
+        if !self.first_proposal.as_ref().is_some_and(|first| first.is_of(ballot, entry)) {
+            return self.find_other_or_add(now, node, ballot, entry);
+        }
+        (0, self.first_proposal.as_mut().expect("it was just compared"))
+    }
+
+    /// Like `find_or_add`, for a proposal that differs from the first one.
+    #[inline(never)]
+    fn find_other_or_add(
+        &mut self,
+        now: TrueTime,
+        node: NodeId,
+        ballot: Ballot,
+        entry: &LogEntry<A>,
+    ) -> (usize, &mut Proposal<A>) {
         let new = || Proposal {
             ballot,
             entry: entry.clone(),
@@ -133,10 +156,10 @@ impl<A: App> SlotEvidence<A> {
             first_seen_at: now,
             chosen_at: None,
         };
-        if self.first_proposal.as_ref().is_none_or(is_same) {
-            return (0, self.first_proposal.get_or_insert_with(new));
+        if self.first_proposal.is_none() {
+            return (0, self.first_proposal.insert(new()));
         }
-        let known_index = self.other_proposals.iter().position(is_same);
+        let known_index = self.other_proposals.iter().position(|known| known.is_of(ballot, entry));
         let index = known_index.unwrap_or_else(|| {
             self.other_proposals.push(new());
             self.other_proposals.len() - 1
@@ -145,11 +168,17 @@ impl<A: App> SlotEvidence<A> {
     }
 
     /// Compares a proposal with the others of its ballot, and with the chosen one.
-    #[inline]
+    #[inline(always)]
     pub(super) fn compare_proposal(&self, index: usize) -> Comparison<A> {
-        if !self.other_proposals.is_empty()
-            && let Some(conflicting_proposals) = self.conflicting_proposals(index)
-        {
+        if self.other_proposals.is_empty() {
+            return Comparison::NothingToCompare;
+        }
+        self.compare_with_others(index)
+    }
+
+    #[inline(never)]
+    fn compare_with_others(&self, index: usize) -> Comparison<A> {
+        if let Some(conflicting_proposals) = self.conflicting_proposals(index) {
             return Comparison::TwoInOneBallot(Box::new(conflicting_proposals));
         }
         let (Some(chosen), Some(proposal)) = (self.chosen(), self.proposal(index)) else {

@@ -12,6 +12,7 @@ pub(super) struct RostersByEpoch(LiteMap<Epoch, Roster>);
 
 impl RostersByEpoch {
     /// Records the roster that becomes durable in this event, if any. The first one of an epoch stays.
+    #[inline(always)]
     pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
         if let Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. } = event {
             self.0.entry(roster.epoch).or_insert_with(|| roster.clone());

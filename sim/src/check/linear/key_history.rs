@@ -363,6 +363,13 @@ impl<S: Sequential> KeyHistory<S> {
         mut update: impl FnMut(&mut OperationStatus<S::Output>) -> bool,
     ) -> Result<(), JudgeError<S>> {
         let Some(index) = self.pending_index(id) else { return Ok(()) };
+        if let [only] = &mut self.configs[..] {
+            if only.statuses.get_mut(index).is_some_and(update) {
+                return Ok(());
+            }
+            let states_before = self.configs.drain(..).map(|config| config.state).collect();
+            return Err(self.violation(id, states_before, spec));
+        }
         let states_before = self.shown_states();
         let configs = std::mem::take(&mut self.configs).into_iter().filter_map(|mut config| {
             config.statuses.get_mut(index).is_some_and(&mut update).then_some(config)

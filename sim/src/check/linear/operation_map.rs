@@ -49,7 +49,7 @@ impl<T> OperationMap<T> {
 
     pub(super) fn remove(&mut self, id: OperationId) -> Option<T> {
         let index = self.position(id)?;
-        self.0.remove(index).map(|(_, value)| value)
+        if index == 0 { self.0.pop_front() } else { self.0.remove(index) }.map(|(_, value)| value)
     }
 
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
@@ -57,7 +57,11 @@ impl<T> OperationMap<T> {
     }
 
     /// Returns the index of a value, counted from the earliest.
+    #[inline]
     pub(super) fn position(&self, id: OperationId) -> Option<usize> {
+        if self.0.front()?.0 == id {
+            return Some(0);
+        }
         self.0.binary_search_by_key(&id, |(id, _)| *id).ok()
     }
 }

@@ -5,7 +5,7 @@ pub(super) mod disk_faults;
 
 use super::kind_options::{KindOptions, rounded_to_millis, stops_processes};
 use super::stable_period::StablePeriod;
-use super::stopped_nodes::remove_excessive_stops;
+use super::stopped_nodes::tolerated_stops;
 use super::{
     DamageBudget, SystemInfo, hung_disks, interrupted_starts, paused_leaders,
     repeated_power_failures, restarts_after_faults,
@@ -74,11 +74,15 @@ impl<'s> ClusterInfo<'s> {
     }
 }
 
+/// A list of faults that is cheap to extend, sort and filter. A fault has 3 KB, and a run has hundreds.
+#[expect(clippy::vec_box, reason = "moving the faults took a tenth of a run")]
+pub(super) type FaultList = Vec<Box<Fault>>;
+
 /// The random faults of a run.
 #[derive(Debug, Default)]
 pub(super) struct RandomFaults {
     /// The faults, ordered by time.
-    pub(super) faults: Vec<Fault>,
+    pub(super) faults: FaultList,
     /// The chosen options with their names, for people.
     pub(super) options: Vec<(String, String)>,
     /// The kinds of faults that exceed what the system claims to survive.
@@ -134,7 +138,6 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if chaos.settings == ChaosSettings::Drawn {
         generated.add_combinations(chaos, cluster, is_allowed, seed, &mut plan_rng);
     }
-    // A fault has 3 KB, so only the keys are sorted, and each fault is moved once.
     generated.faults.sort_by_cached_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
@@ -191,7 +194,7 @@ impl RandomFaults {
             }
             let extent = format!("{} faults", faults.len());
             self.options.push(("disks that hang or fail at the end".to_owned(), extent));
-            self.faults.extend(faults);
+            self.faults.extend(faults.into_iter().map(Box::new));
         }
     }
 
@@ -213,7 +216,7 @@ impl RandomFaults {
     fn add_combination(&mut self, name: &str, (mean_gap, faults): (Span, Vec<Fault>)) {
         let frequency = format!("every {}", rounded_to_millis(mean_gap));
         self.options.push((name.to_owned(), frequency));
-        self.faults.extend(faults);
+        self.faults.extend(faults.into_iter().map(Box::new));
     }
 
     /// In some runs, inserts a period in which no fault begins or ends, so that liveness can be judged during faults.
@@ -233,11 +236,10 @@ impl RandomFaults {
     /// records their kinds instead.
     fn limit_stopped_nodes(&mut self, chaos: &Chaos, cluster: &ClusterInfo<'_>) {
         let Some(limit) = cluster.tolerance.nodes_at_once else { return };
-        let mut tolerated_faults = self.faults.clone();
-        remove_excessive_stops(&mut tolerated_faults, limit, cluster.groups);
+        let mut is_tolerated = tolerated_stops(limit, cluster.groups);
         if chaos.limits == ChaosLimits::Tolerated {
-            self.faults = tolerated_faults;
-        } else if tolerated_faults.len() < self.faults.len() {
+            self.faults.retain(|fault| is_tolerated(fault));
+        } else if !self.faults.iter().all(|fault| is_tolerated(fault)) {
             self.untolerated_kinds.extend([
                 ChaosKind::Crash,
                 ChaosKind::PowerLoss,
@@ -259,7 +261,7 @@ struct FaultGenerator<'s> {
 
 impl FaultGenerator<'_> {
     /// Generates all faults of this kind, at random times until `chaos_length` is over.
-    fn generate(mut self, chaos_length: Span) -> Vec<Fault> {
+    fn generate(mut self, chaos_length: Span) -> FaultList {
         let (mean_gap, mean_length) = (self.options.mean_gap, self.options.mean_length);
         let mut faults = Vec::new();
         let mut begins_at = self.random_span(mean_gap);
@@ -278,9 +280,9 @@ impl FaultGenerator<'_> {
     }
 
     /// Returns a random fault, or `None` if no node may be hit.
-    fn random_fault(&mut self, begins_at: Span, length: Span) -> Option<Fault> {
-        let mut fault =
-            Fault { at: Duration(begins_at), lasts: Some(Duration(length)), ..Fault::default() };
+    fn random_fault(&mut self, begins_at: Span, length: Span) -> Option<Box<Fault>> {
+        let mut fault = Box::<Fault>::default();
+        (fault.at, fault.lasts) = (Duration(begins_at), Some(Duration(length)));
         let (ratio, extra) = (self.options.affected_ratio, self.options.extra_delay);
         let only = self.options.filter.clone();
         match self.options.kind {

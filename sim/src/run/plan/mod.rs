@@ -36,6 +36,7 @@ use chaos::disk_faults;
 pub(super) use chaos::disk_faults::damages_data;
 use damage_budget::DamageBudget;
 use interregnum_core::{LocalTime, NodeId, Span};
+use std::sync::Arc;
 
 /// The shortest time before the calm phase, if the scenario gives no duration.
 const MIN_DURATION: Span = Span::secs(5);
@@ -70,7 +71,7 @@ pub(crate) struct Plan {
 #[derive(Clone, Debug)]
 pub(crate) struct PlannedFault {
     /// The fault, as a scenario file would describe it.
-    pub(crate) fault: Fault,
+    pub(crate) fault: Arc<Fault>,
     /// The fault's index in the scenario file. `None` if the fault was chosen at random.
     pub(crate) file_index: Option<usize>,
     /// Identifies the fault in traces, as a target of other faults, and as a source of random numbers. A file can set
@@ -132,9 +133,9 @@ impl Plan {
             let random_faults = std::mem::take(&mut generated.faults).into_iter();
             // Ids continue after those of the listed faults.
             let random_faults = random_faults.zip(to_u32(faults.len())..);
-            faults.extend(random_faults.map(|(fault, id)| {
-                let limits = disk_faults::damages_records(&fault).then_some(chaos.limits);
-                PlannedFault { fault: Fault { limits, ..fault }, file_index: None, id }
+            faults.extend(random_faults.map(|(mut fault, id)| {
+                fault.limits = disk_faults::damages_records(&fault).then_some(chaos.limits);
+                PlannedFault { fault: fault.into(), file_index: None, id }
             }));
         }
         let chaos::RandomFaults { options, mut untolerated_kinds, stable_period_length, .. } =
@@ -202,7 +203,7 @@ impl Plan {
     pub(crate) fn explicit(&self, scenario: &Scenario) -> Scenario {
         let faults = self.faults.iter().filter(|planned| planned.begins_before(self.calm_at));
         let faults =
-            faults.map(|planned| Fault { dice: Some(planned.id), ..planned.fault.clone() });
+            faults.map(|planned| Fault { dice: Some(planned.id), ..Fault::clone(&planned.fault) });
         Scenario {
             duration: Some(Duration(self.calm_at.since(TrueTime::ZERO))),
             network: self.network.clone(),
@@ -220,7 +221,7 @@ impl PlannedFault {
         let at = Duration(at.since(TrueTime::ZERO));
         let partition = Some(Partition::default());
         Self {
-            fault: Fault { at, partition, ..Fault::default() },
+            fault: Arc::new(Fault { at, partition, ..Fault::default() }),
             file_index: None,
             id: CALM_FAULT,
         }
@@ -235,7 +236,7 @@ impl PlannedFault {
     /// at random. Such a fault may have no effect, so it gets no `file_index`.
     fn from_file(index: usize, fault: Fault) -> Self {
         let file_index = fault.dice.is_none().then_some(index);
-        Self { file_index, id: fault.dice.unwrap_or_else(|| to_u32(index)), fault }
+        Self { file_index, id: fault.dice.unwrap_or_else(|| to_u32(index)), fault: Arc::new(fault) }
     }
 
     fn begins_before(&self, calm_at: TrueTime) -> bool {

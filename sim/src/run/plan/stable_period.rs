@@ -4,6 +4,7 @@
 //! For example, a partition lasts from 2 s to 4 s, and the period begins at 3 s and takes 10 s. Then the partition
 //! lasts until 14 s, and a crash that was planned for 5 s happens at 15 s.
 
+use super::chaos::FaultList;
 use super::kind_options::rounded_to_millis;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{ChaosKind, Duration, Fault, Ratio};
@@ -21,13 +22,13 @@ impl StablePeriod {
     /// In a quarter of the seeds, chooses a period that begins in the middle of a fault. That fault is extended to last
     /// through it.
     pub(super) fn random(
-        faults: &[Fault],
+        faults: &[Box<Fault>],
         chaos_length: Span,
         length: Span,
         rng: &mut SeededRng,
     ) -> Option<Self> {
         let has_period = rng.chance(Ratio::ppm(250_000));
-        let can_surround = |fault: &&Fault| fault.when.is_none() && can_last_through(fault);
+        let can_surround = |fault: &&Box<Fault>| fault.when.is_none() && can_last_through(fault);
         let candidates: Vec<_> = faults.iter().filter(can_surround).collect();
         let fault = rng.choose(&candidates).filter(|_| has_period)?;
         let middle = fault.at.0 + fault.lasts?.0.mul_div_floor(1, 2);
@@ -35,7 +36,7 @@ impl StablePeriod {
     }
 
     /// Changes the times of faults so that none begins or ends in the period. Later faults are delayed by its length.
-    pub(super) fn apply_to(self, faults: &mut Vec<Fault>) {
+    pub(super) fn apply_to(self, faults: &mut FaultList) {
         faults.retain_mut(|fault| self.adjust(fault));
     }
 
@@ -105,7 +106,7 @@ mod tests {
 
     #[test]
     fn nothing_begins_or_ends_while_faults_hold_still() {
-        let mut faults: Vec<Fault> = serde_json::from_value(serde_json::json!([
+        let mut faults: FaultList = serde_json::from_value(serde_json::json!([
             { "at": "1s", "for": "1s", "crash": { "target": "all" } },
             { "at": "2s", "for": "2s", "partition": { "shape": "ring" } },
             { "at": "2s", "for": "2s", "loss": { "ratio": "1%" } },

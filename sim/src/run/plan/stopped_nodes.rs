@@ -13,17 +13,17 @@ struct StoppedNodes {
     stopped_until: Span,
 }
 
-/// Removes faults that would stop more than `limit` nodes at once. `faults` is ordered by time.
+/// Returns a filter that rejects faults that would stop more than `limit` nodes at once. It must see the faults in the
+/// order of their times.
 ///
 /// A fault stays only if there is room for it besides the faults that are kept and have not ended by then. A node that
 /// two faults stop counts once. But a fault with an unknown target may hit any node, so it counts in addition.
-pub(super) fn remove_excessive_stops(
-    faults: &mut Vec<Fault>,
+pub(super) fn tolerated_stops(
     limit: u32,
     groups: &BTreeMap<String, Vec<u8>>,
-) {
+) -> impl FnMut(&Fault) -> bool {
     let mut stopped_by_others: Vec<StoppedNodes> = Vec::new();
-    faults.retain(|fault| {
+    move |fault| {
         let Some(stopped) = nodes_stopped_by(fault, groups) else { return true };
         stopped_by_others.retain(|other| other.stopped_until >= fault.at.0);
         let (mut known, mut unknown_count) = (stopped.known, stopped.unknown_count);
@@ -36,7 +36,7 @@ pub(super) fn remove_excessive_stops(
             stopped_by_others.push(stopped);
         }
         is_tolerated
-    });
+    }
 }
 
 /// Returns the nodes that a fault stops and the latest time at which it ends, or `None` if it stops no process.
@@ -96,7 +96,7 @@ mod tests {
             { "at": "7s", "for": "1s", "crash": { "target": { "node": 2 } } },
             { "at": "9s", "for": "1s", "crash": { "target": { "node": 2 } } },
         ]));
-        remove_excessive_stops(&mut random_faults, 1, &groups);
+        random_faults.retain(tolerated_stops(1, &groups));
         let remaining: Vec<_> =
             random_faults.iter().map(|fault| (fault.at.to_string(), fault.kind_name())).collect();
         let remaining: Vec<_> = remaining.iter().map(|(at, kind)| (at.as_str(), *kind)).collect();

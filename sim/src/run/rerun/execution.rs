@@ -287,7 +287,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
     fn record_fault(&mut self, injected: &InjectedFault, begins: bool) {
         let planned = &mut self.run.plan.faults[injected.fault as usize];
         planned.file_index = Some(injected.fault as usize);
-        let fault = Fault { lasts: None, ..planned.fault.clone() };
+        let fault = Fault { lasts: None, ..Fault::clone(&planned.fault) };
         let affected = injected.targets.resolved(&self.run.cluster);
         if begins {
             self.run.record_start(injected.fault, &fault, &affected);

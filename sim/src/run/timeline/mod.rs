@@ -24,8 +24,8 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 pub(crate) use disk_faults::{DiskEffect, DiskFault};
 pub(crate) use link_faults::{LinkEffect, LinkFault, ResolvedFilter};
-use queue::Queue;
 pub(crate) use queue::ScheduledEvent;
+use queue::{Pair, Queue};
 use rerun::RerunState;
 
 /// Virtual time, the event queue and the random generators.
@@ -40,17 +40,14 @@ pub(crate) struct Timeline<'r, M: Machine> {
     sync_duration: DelayDistribution,
     pub(crate) link_faults: Vec<LinkFault>,
     pub(crate) disk_faults: Vec<DiskFault>,
-    /// For each ordered pair of endpoints, the index of its random generator plus one. 0 if the pair has not yet
-    /// exchanged messages.
-    link_rng_numbers: Vec<u32>,
-    link_rngs: Vec<SeededRng>,
+    /// For each ordered pair of endpoints, its random generator. Generators are created when they are first used.
+    link_rngs: Vec<Option<Box<SeededRng>>>,
     endpoint_count: usize,
-    /// For each process, the generator of the random numbers that it asks for with `Context::pick`. Generators are
-    /// created when they are first used.
-    pick_rngs: Vec<Option<SeededRng>>,
+    /// For each process, the generator of the random numbers that it asks for with `Context::pick`.
+    pick_rngs: Vec<Option<Box<SeededRng>>>,
     /// For each process, the generator that chooses when its timers fire.
-    timer_rngs: Vec<Option<SeededRng>>,
-    disk_rngs: Vec<Option<SeededRng>>,
+    timer_rngs: Vec<Option<Box<SeededRng>>>,
+    disk_rngs: Vec<Option<Box<SeededRng>>>,
     /// For each process, an alarm for each of its timers.
     timer_alarms: Vec<Vec<Alarm>>,
     /// Returns the class of a message. Faults can be limited to one class.
@@ -84,8 +81,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             sync_duration: DelayDistribution::new(&disks.sync),
             link_faults: Vec::new(),
             disk_faults: Vec::new(),
-            link_rng_numbers: vec![0; endpoint_count * endpoint_count],
-            link_rngs: Vec::new(),
+            link_rngs: vec![None; endpoint_count * endpoint_count],
             endpoint_count,
             pick_rngs: vec![None; process_count],
             timer_rngs: vec![None; process_count],
@@ -104,6 +100,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// Schedules an event. If a recording determines the times, the event waits until the recording says that it
     /// happens.
+    #[inline(always)]
     pub(crate) fn schedule(&mut self, at: TrueTime, event: ScheduledEvent) {
         match &mut self.rerun {
             None => self.queue.push(at, event),
@@ -123,7 +120,10 @@ impl<'r, M: Machine> Timeline<'r, M> {
     pub(crate) fn take_timer_if_due(&mut self, process_index: u16, timer_index: u16) -> bool {
         let alarm = &mut self.timer_alarms[usize::from(process_index)][usize::from(timer_index)];
         let action = alarm.on_queue_entry(self.now);
-        self.apply_alarm_action(action, ScheduledEvent::Timer { process_index, timer_index })
+        self.apply_alarm_action(
+            action,
+            ScheduledEvent::Timer(Pair::new(process_index, timer_index)),
+        )
     }
 
     /// Returns true if the client's alarm is due, and clears it in that case. Called when its queue entry comes up.
@@ -161,8 +161,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// Replaces all random generators by those of `seed`.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.seed = seed;
-        self.link_rng_numbers.fill(0);
-        self.link_rngs.clear();
+        self.link_rngs.fill(None);
         self.pick_rngs.fill(None);
         self.timer_rngs.fill(None);
         self.disk_rngs.fill(None);
@@ -170,13 +169,10 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// Returns the random generator of the link between two endpoints. Each link has its own, so that messages on one
     /// link do not change the delays on another.
+    #[inline(always)]
     fn link_rng(&mut self, from: u32, to: u32) -> &mut SeededRng {
-        let entry = &mut self.link_rng_numbers[from as usize * self.endpoint_count + to as usize];
-        if *entry == 0 {
-            self.link_rngs.push(SeededRng::new(self.seed, RandomSource::Link(from, to)));
-            *entry = u32::try_from(self.link_rngs.len()).unwrap_or(u32::MAX);
-        }
-        &mut self.link_rngs[*entry as usize - 1]
+        let (seed, link) = (self.seed, from as usize * self.endpoint_count + to as usize);
+        rng_in(&mut self.link_rngs[link], seed, RandomSource::Link(from, to))
     }
 
     /// Returns the delays or the loss of a message under all current faults. `outcome` is the result without faults.
@@ -211,8 +207,15 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.now
     }
 
-    #[inline(always)]
+    #[inline(never)]
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
+        self.observers.see(cluster, self.now, event);
+    }
+
+    // Without optimisation, the code for the other kinds of events would remain at every caller.
+    #[cfg(not(debug_assertions))]
+    #[inline(always)]
+    fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.observers.see(cluster, self.now, event);
     }
 
@@ -226,10 +229,11 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         }
         let seed = self.seed;
         let source = RandomSource::Pick(u64::try_from(process_index).unwrap_or(u64::MAX));
-        let rng = self.pick_rngs[process_index].get_or_insert_with(|| SeededRng::new(seed, source));
+        let rng = rng_in(&mut self.pick_rngs[process_index], seed, source);
         u32::try_from(rng.below(NonZeroU64::from(bound))).unwrap_or(0)
     }
 
+    #[inline(always)]
     fn decide_delivery(
         &mut self,
         cluster: &mut Cluster<M>,
@@ -272,11 +276,14 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.apply_link_faults(cluster, (from, to, Payload::Notice), outcome)
     }
 
+    #[inline(always)]
     fn sync_duration(&mut self, node: NodeId) -> Span {
         let seed = self.seed;
-        let rng = self.disk_rngs[node.index()]
-            .get_or_insert_with(|| SeededRng::new(seed, RandomSource::Disk(node)));
+        let rng = rng_in(&mut self.disk_rngs[node.index()], seed, RandomSource::Disk(node));
         let normal_time = self.sync_duration.sample(rng.word());
+        if self.link_faults.is_empty() {
+            return normal_time;
+        }
         let times_under_faults =
             self.link_faults.iter().map(|fault| fault.disk_time(node, normal_time, self.now));
         times_under_faults.max().unwrap_or(normal_time)
@@ -307,10 +314,12 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.delay_by_disk_faults(cluster, disk, requester)
     }
 
+    #[inline(always)]
     fn schedule_message(&mut self, key: u32, after: Span) {
         self.schedule(self.now.after(after), ScheduledEvent::Message(key));
     }
 
+    #[inline(always)]
     fn schedule_action(&mut self, key: u32, after: Span) {
         self.schedule(self.now.after(after), ScheduledEvent::Action(key));
     }
@@ -318,8 +327,7 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
     fn schedule_timer(&mut self, process_index: usize, timer_index: usize, window: Window) {
         let seed = self.seed;
         let source = RandomSource::Timers(u64::try_from(process_index).unwrap_or(u64::MAX));
-        let rng =
-            self.timer_rngs[process_index].get_or_insert_with(|| SeededRng::new(seed, source));
+        let rng = rng_in(&mut self.timer_rngs[process_index], seed, source);
         let due = self.now.after(rng.between(window.min, window.max));
         let alarms = &mut self.timer_alarms[process_index];
         if alarms.len() <= timer_index {
@@ -357,14 +365,31 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
     }
 
     fn schedule_watchdog(&mut self, node: NodeId, generation: u16, after: Span) {
-        self.schedule(self.now.after(after), ScheduledEvent::Watchdog { node, generation });
+        self.schedule(
+            self.now.after(after),
+            ScheduledEvent::Watchdog(Pair::new(node.0.into(), generation)),
+        );
     }
+}
+
+/// Returns the generator in `place`. Creates it if this is its first use.
+#[inline(always)]
+fn rng_in(place: &mut Option<Box<SeededRng>>, seed: u64, source: RandomSource) -> &mut SeededRng {
+    match place {
+        Some(rng) => rng,
+        None => place.insert(boxed_rng(seed, source)),
+    }
+}
+
+#[cold]
+fn boxed_rng(seed: u64, source: RandomSource) -> Box<SeededRng> {
+    Box::new(SeededRng::new(seed, source))
 }
 
 #[inline]
 fn timer_event(process_index: usize, timer_index: usize) -> ScheduledEvent {
     let to_u16 = |index| u16::try_from(index).unwrap_or(u16::MAX);
-    ScheduledEvent::Timer { process_index: to_u16(process_index), timer_index: to_u16(timer_index) }
+    ScheduledEvent::Timer(Pair::new(to_u16(process_index), to_u16(timer_index)))
 }
 
 impl<M: Machine> Timeline<'_, M> {

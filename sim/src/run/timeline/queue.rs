@@ -8,7 +8,6 @@
 //! and so on. There is no conflict, because the calendar never covers more ticks than there are lists.
 
 use crate::cluster::clock::TrueTime;
-use interregnum_core::NodeId;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
@@ -19,10 +18,11 @@ pub(crate) enum ScheduledEvent {
     Message(u32),
     /// The pending action with this key in the cluster happens. For example, a call arrives or a sync ends.
     Action(u32),
-    /// A process's timer may be due. It is not if it was set later or disarmed since.
-    Timer { process_index: u16, timer_index: u16 },
-    /// A node's watchdog goes off.
-    Watchdog { node: NodeId, generation: u16 },
+    /// A timer may be due, given by the indices of its process and of the timer. It is not due if it was set later or
+    /// disarmed since.
+    Timer(Pair),
+    /// A watchdog goes off, given by the number of its node and its generation.
+    Watchdog(Pair),
     /// A client's alarm may be due.
     Wake { client: u32 },
     /// The planned fault with this index begins.
@@ -37,44 +37,18 @@ pub(crate) enum ScheduledEvent {
     Reseed,
 }
 
-impl ScheduledEvent {
-    /// Packs the event into one word. Copying events is slow if they are written in smaller pieces than they are read.
-    const fn packed(self) -> u64 {
-        match self {
-            Self::Message(key) => (key as u64) << 8,
-            Self::Timer { process_index, timer_index } => {
-                (process_index as u64) << 24 | (timer_index as u64) << 8 | 1
-            }
-            Self::Watchdog { node, generation } => {
-                (node.0 as u64) << 24 | (generation as u64) << 8 | 2
-            }
-            Self::Wake { client } => (client as u64) << 8 | 3,
-            Self::FaultBegins(fault_index) => (fault_index as u64) << 8 | 4,
-            Self::FaultEnds(fault_index) => (fault_index as u64) << 8 | 5,
-            Self::Action(key) => (key as u64) << 8 | 6,
-            Self::Calm => 7,
-            Self::End => 8,
-            Self::Reseed => 9,
-        }
+/// Two small numbers in one. If every event has at most one `u32`, it is passed in registers and copied in one piece.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Pair(u32);
+
+impl Pair {
+    pub(crate) const fn new(first: u16, second: u16) -> Self {
+        Self((first as u32) << 16 | second as u32)
     }
 
-    /// Unpacks an event.
-    #[inline(always)]
-    #[expect(clippy::cast_possible_truncation, reason = "each field is as wide as it was packed")]
-    const fn unpacked(word: u64) -> Self {
-        let (number, high, low) = ((word >> 8) as u32, (word >> 24) as u16, (word >> 8) as u16);
-        match word as u8 {
-            0 => Self::Message(number),
-            1 => Self::Timer { process_index: high, timer_index: low },
-            2 => Self::Watchdog { node: NodeId(high as u8), generation: low },
-            3 => Self::Wake { client: number },
-            4 => Self::FaultBegins(number),
-            5 => Self::FaultEnds(number),
-            6 => Self::Action(number),
-            7 => Self::Calm,
-            8 => Self::End,
-            _ => Self::Reseed,
-        }
+    #[expect(clippy::cast_possible_truncation, reason = "each half has 16 bits")]
+    pub(crate) const fn split(self) -> (u16, u16) {
+        ((self.0 >> 16) as u16, self.0 as u16)
     }
 }
 
@@ -83,7 +57,7 @@ struct QueueEntry {
     at: TrueTime,
     /// The event's place in the order of scheduling.
     sequence: u64,
-    packed_event: u64,
+    event: ScheduledEvent,
 }
 
 impl QueueEntry {
@@ -177,11 +151,28 @@ impl Queue {
     }
 
     pub(crate) fn push(&mut self, at: TrueTime, event: ScheduledEvent) {
-        self.scheduled_count += 1;
-        let entry = QueueEntry { at, sequence: self.scheduled_count, packed_event: event.packed() };
+        self.scheduled_count = self.scheduled_count.wrapping_add(1);
+        let entry = QueueEntry { at, sequence: self.scheduled_count, event };
+        let is_on_calendar =
+            (1..TICK_COUNT as u64).contains(&entry.tick().wrapping_sub(self.current_tick));
+        if is_on_calendar && (self.first_free as usize) < self.list_items.len() {
+            self.add_to_list(entry);
+        } else {
+            self.push_elsewhere(at, event);
+        }
+    }
+
+    /// Adds the latest event if it belongs into a heap, or if the lists have no free item.
+    #[inline(never)]
+    fn push_elsewhere(&mut self, at: TrueTime, event: ScheduledEvent) {
+        let entry = QueueEntry { at, sequence: self.scheduled_count, event };
         match entry.tick().saturating_sub(self.current_tick) {
             0 => self.current_events.push(entry),
-            ahead if ahead < TICK_COUNT as u64 => self.add_to_list(entry),
+            ahead if ahead < TICK_COUNT as u64 => {
+                self.first_free = u32::try_from(self.list_items.len()).unwrap_or(END_OF_LIST);
+                self.list_items.push(ListItem { entry, next: END_OF_LIST });
+                self.add_to_list(entry);
+            }
             _ => {
                 self.first_later_tick = self.first_later_tick.min(entry.tick());
                 self.later_events.push(entry);
@@ -189,41 +180,37 @@ impl Queue {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop(&mut self) -> Option<(TrueTime, ScheduledEvent)> {
-        let entry =
-            if self.current_events.is_empty() { self.advance() } else { self.current_events.pop() };
-        entry.map(|entry| (entry.at, ScheduledEvent::unpacked(entry.packed_event)))
+        let only_entry = if self.current_events.is_empty() { self.advance() } else { None };
+        let entry = only_entry.or_else(|| self.current_events.pop())?;
+        Some((entry.at, entry.event))
     }
 
-    /// Puts an entry into the list of its tick.
-    #[inline]
+    /// Puts an entry into the list of its tick. There must be a free item.
+    #[inline(always)]
     fn add_to_list(&mut self, entry: QueueEntry) {
-        let list = list_of_tick(entry.tick());
-        let item = ListItem { entry, next: self.list_heads[list] };
-        let item_index = self.first_free;
-        if let Some(first_free) = self.list_items.get_mut(item_index as usize) {
-            self.first_free = first_free.next;
-            *first_free = item;
-            self.list_heads[list] = item_index;
-        } else {
-            self.list_heads[list] = u32::try_from(self.list_items.len()).unwrap_or(END_OF_LIST);
-            self.list_items.push(item);
-        }
+        let (list, item_index) = (list_of_tick(entry.tick()), self.first_free);
+        let item = &mut self.list_items[item_index as usize];
+        self.first_free = item.next;
+        *item = ListItem { entry, next: self.list_heads[list] };
+        self.list_heads[list] = item_index;
         self.occupied[list / 64] |= 1 << (list % 64);
         self.occupied_words |= 1 << (list / 64);
     }
 
-    /// Moves to the next tick that has events, and returns the first of them.
+    /// Moves to the next tick that has events. Puts them into `current_events`, but may return the first one instead.
+    #[inline(always)]
     fn advance(&mut self) -> Option<QueueEntry> {
         let listed_tick = self.next_listed_tick();
         if listed_tick < self.first_later_tick {
             self.current_tick = listed_tick;
             let list = list_of_tick(listed_tick);
-            return self.take_single(list).or_else(|| {
-                self.take_list(list);
-                self.current_events.pop()
-            });
+            if let Some(entry) = self.take_single(list) {
+                return Some(entry);
+            }
+            self.take_list(list);
+            return None;
         }
         self.advance_to_later(listed_tick)
     }
@@ -231,17 +218,20 @@ impl Queue {
     /// Like `advance`, if the next tick with events is beyond the calendar or has events in `later_events`.
     #[cold]
     fn advance_to_later(&mut self, listed_tick: u64) -> Option<QueueEntry> {
-        let next = self.later_events.peek()?.tick();
+        let first = self.later_events.pop()?;
+        let next = first.tick();
         self.current_tick = next;
         while let Some(entry) = self.later_events.peek().filter(|entry| entry.tick() == next) {
             self.current_events.push(*entry);
             self.later_events.pop();
         }
         self.first_later_tick = self.later_events.peek().map_or(NO_TICK, QueueEntry::tick);
-        if listed_tick == next {
-            self.take_list(list_of_tick(next));
+        if listed_tick != next {
+            return Some(first);
         }
-        self.current_events.pop()
+        self.take_list(list_of_tick(next));
+        self.current_events.push(first);
+        None
     }
 
     /// Removes the entry of a list that has only one. This is the most common case, and it avoids the heap.
@@ -302,6 +292,7 @@ impl Queue {
     }
 }
 
+#[inline]
 fn list_of_tick(tick: u64) -> usize {
     usize::try_from(tick % TICK_COUNT as u64).unwrap_or(0)
 }
@@ -312,21 +303,10 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn packing_loses_nothing() {
-        let events = [
-            ScheduledEvent::Message(u32::MAX),
-            ScheduledEvent::Action(u32::MAX),
-            ScheduledEvent::Timer { process_index: u16::MAX, timer_index: 1 },
-            ScheduledEvent::Timer { process_index: 1, timer_index: u16::MAX },
-            ScheduledEvent::Watchdog { node: NodeId(u8::MAX), generation: 1 },
-            ScheduledEvent::Watchdog { node: NodeId(1), generation: u16::MAX },
-            ScheduledEvent::Wake { client: u32::MAX },
-            ScheduledEvent::FaultBegins(u32::MAX),
-            ScheduledEvent::FaultEnds(u32::MAX),
-            ScheduledEvent::Calm,
-            ScheduledEvent::End,
-        ];
-        assert_eq!(events.map(|event| ScheduledEvent::unpacked(event.packed())), events);
+    fn a_pair_keeps_both_numbers() {
+        for (first, second) in [(u16::MAX, 1), (1, u16::MAX)] {
+            assert_eq!(Pair::new(first, second).split(), (first, second));
+        }
     }
 
     proptest! {
