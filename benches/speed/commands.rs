@@ -14,18 +14,20 @@ const ROUNDS: usize = 3;
 /// The unit of CPU time in `/proc`, per second.
 const TICKS: u64 = 100;
 
-/// The swarms that the first release has, each with a number of seeds that takes about two seconds.
-const SWARMS: [(&str, u64); 9] = [
-    ("paxos/swarm.json", 150),
-    ("paxos-lease/swarm.json", 200),
-    ("register/swarm.json", 150),
-    ("disk-paxos/swarm.json", 60),
-    ("election/swarm-paxos.json", 120),
-    ("election/swarm-register.json", 150),
-    ("election/swarm-disk-paxos.json", 80),
-    ("leadership/swarm.json", 40),
-    ("recovery/swarm.json", 60),
+/// The swarms that the first release has.
+const SWARMS: [&str; 9] = [
+    "paxos/swarm.json",
+    "paxos-lease/swarm.json",
+    "register/swarm.json",
+    "disk-paxos/swarm.json",
+    "election/swarm-paxos.json",
+    "election/swarm-register.json",
+    "election/swarm-disk-paxos.json",
+    "leadership/swarm.json",
+    "recovery/swarm.json",
 ];
+/// A few runs of a swarm take twenty times as long as most, so fewer seeds would measure luck.
+const SWARM_SEEDS: u64 = 400;
 
 /// Prints a row for each of these scenarios with its number of seeds, and for each swarm. Needs Linux.
 pub(super) fn compare(scenarios: &[(&str, Value, u64)]) {
@@ -56,8 +58,12 @@ pub(super) fn compare(scenarios: &[(&str, Value, u64)]) {
         fs::write(&file, scenario.to_string()).expect("a temporary file");
         print_row(name, [file.clone(), file], *seeds);
     }
-    for (name, seeds) in SWARMS {
-        print_row(name, [Path::new(OWN_SCENARIOS).join(name), other_scenarios.join(name)], seeds);
+    for name in SWARMS {
+        print_row(
+            name,
+            [Path::new(OWN_SCENARIOS).join(name), other_scenarios.join(name)],
+            SWARM_SEEDS,
+        );
     }
 }
 

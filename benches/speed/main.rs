@@ -13,6 +13,11 @@ use interregnum_sim::registry::PreparedScenario;
 use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
+const ROUNDS: usize = 5;
+const NODE_COUNTS: [u8; 3] = [5, 25, 101];
+/// Small clusters run more seeds, so that each measurement takes at least half a second.
+const SEEDS_TIMES_NODES: u64 = 100;
+
 /// The same allocator as in the command.
 #[cfg(feature = "mimalloc")]
 #[global_allocator]
@@ -26,29 +31,30 @@ fn main() {
     }
     let scale = if is_test { 100 } else { 1 };
     println!("{:<44} {:>12} {:>14} {:>9}", "", "events", "events/CPU-s", "of bare");
-    let bare_rate = median(3, || bare_event_loop::rate(20_000_000 / scale));
-    print_row(
-        "bare loop: heap, ChaCha8, trivial machines",
-        20_000_000 / scale,
-        bare_rate,
-        bare_rate,
-    );
-    for nodes in [5, 25, 101] {
-        let steady = prepare(&steady_scenario(nodes, 60 / scale.min(30)));
-        let mut events = 0;
-        let rate = median(3, || {
-            let (delivered, rate) = measure(|| steady.run(1).events);
-            events = delivered;
-            rate
+    let steady = NODE_COUNTS.map(|nodes| prepare(&steady_scenario(nodes, 60 / scale.min(30))));
+    let bare_events = 20_000_000 / scale;
+    // The loop and the clusters take turns, because the speed of a shared computer drifts.
+    let round = |_| {
+        let clusters = NODE_COUNTS.iter().zip(&steady).map(|(nodes, prepared)| {
+            let seeds = 1..=(SEEDS_TIMES_NODES / scale / u64::from(*nodes)).max(1);
+            measure(|| seeds.map(|seed| prepared.run(seed).events).sum())
         });
-        print_row(&format!("Paxos, {nodes} nodes, 1 % loss, steady"), events, rate, bare_rate);
+        [(bare_events, bare_event_loop::rate(bare_events))].into_iter().chain(clusters).collect()
+    };
+    let rounds: Vec<Vec<_>> = (0..ROUNDS).map(round).collect();
+    let rate_in_row = |row: usize| median(rounds.iter().map(|round| round[row].1));
+    let bare_rate = rate_in_row(0);
+    print_row("bare loop: heap, ChaCha8, trivial machines", bare_events, bare_rate, bare_rate);
+    for (row, nodes) in (1..).zip(NODE_COUNTS) {
+        let (name, events) = (format!("Paxos, {nodes} nodes, 1 % loss, steady"), rounds[0][row].0);
+        print_row(&name, events, rate_in_row(row), bare_rate);
     }
     measure_short_runs(is_test, bare_rate);
     if !is_test {
         memory::compare();
         commands::compare(&[
             ("Paxos, 5 nodes, steady", steady_scenario(5, 60), 30),
-            ("Paxos, fresh clusters", short_scenario(), 3_000),
+            ("Paxos, fresh clusters", short_scenario(), 6_000),
         ]);
     }
 }
@@ -58,11 +64,11 @@ fn measure_short_runs(is_test: bool, bare_rate: u64) {
     let short = prepare(&short_scenario());
     let runs = if is_test { 20 } else { 4000 };
     let mut events_per_run = 0;
-    let rate = median(3, || {
+    let rate = median((0..ROUNDS).map(|_| {
         let (events, rate) = measure(|| (0..runs).map(|seed| short.run(seed).events).sum());
         events_per_run = events / runs;
         rate
-    });
+    }));
     print_row(
         &format!("Paxos, fresh clusters of {events_per_run} events"),
         events_per_run * runs,
@@ -91,10 +97,10 @@ fn measure(work: impl FnOnce() -> u64) -> (u64, u64) {
     (events, u64::try_from(rate).unwrap_or(u64::MAX))
 }
 
-fn median(times: usize, mut rate: impl FnMut() -> u64) -> u64 {
-    let mut rates: Vec<_> = (0..times).map(|_| rate()).collect();
+fn median(rates: impl Iterator<Item = u64>) -> u64 {
+    let mut rates: Vec<_> = rates.collect();
     rates.sort_unstable();
-    rates[times / 2]
+    rates[rates.len() / 2]
 }
 
 fn prepare(scenario: &Value) -> Box<dyn PreparedScenario> {

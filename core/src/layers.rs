@@ -14,7 +14,7 @@
 
 use crate::{
     DiskImage, DiskOutcome, DiskPlace, Effect, FingerprintHasher, Host, Input, Machine, NodePart,
-    ProcessId, SlotContent, StableHash, Volume,
+    ProcessId, SlotContent, StableHash, Volume, Window,
 };
 use alloc::boxed::Box;
 use core::fmt;
@@ -242,6 +242,19 @@ impl<L: Machine, U: Layered<L>> Host<L> for LayerHost<'_, L, U> {
 
     fn emit_send(&mut self, to: ProcessId, message: L::Message) {
         self.upper.emit_send(to, U::Message::lower(message));
+    }
+
+    fn emit_arm(&mut self, timer: L::Timer, window: Window) {
+        self.upper.emit_arm(U::Timer::lower(timer), window);
+    }
+
+    fn emit_write(&mut self, at: DiskPlace, record: L::Record) {
+        let at = DiskPlace { volume: U::outward(at.volume), ..at };
+        self.upper.emit_write(at, U::Record::lower(record));
+    }
+
+    fn emit_sync(&mut self, volume: Volume, ticket: L::Ticket) {
+        self.upper.emit_sync(U::outward(volume), U::Ticket::lower(ticket));
     }
 
     fn emit(&mut self, effect: Effect<L>) {

@@ -163,7 +163,7 @@ impl<A: App, R: Rules> Machine for Paxos<A, R> {
         }
         // A candidate may have been waiting for the newly applied slots before it can lead, and a leader before it can
         // propose in the slots that phase 1 left open.
-        if self.last_applied > previously_applied {
+        if self.last_applied > previously_applied && !matches!(self.role, Role::Follower) {
             self.become_leader_if_promised(config, cx);
             self.propose_open_slots(config, cx);
         }

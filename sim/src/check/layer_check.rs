@@ -94,6 +94,7 @@ impl<U: Machine, L: Machine, C: ?Sized> LayerCheck<U, L, C> {
     /// Moves changes of the layer's leader from the highlights to the layer's lane, because this leader is not the
     /// leader of the whole system. Without a lane, the changes are not reported at all. The first `earlier_count`
     /// highlights come from other checks and stay as they are.
+    #[cold]
     fn move_leader_changes(&mut self, now: TrueTime, report: &mut Report, earlier_count: usize) {
         let is_leader_change = |kind| matches!(kind, HighlightKind::Rose | HighlightKind::Fell);
         let Some(leader_lane) = &mut self.leader_lane else {
@@ -117,7 +118,7 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
     }
 
     fn observe(&mut self, event: &Event<'_, U>, view: View<'_, U>, report: &mut Report) {
-        let Some(event) = (self.translate)(event) else { return };
+        let Some(event) = &(self.translate)(event) else { return };
         let now = view.now();
         if let (Some(leader_lane), Some(process)) = (&mut self.leader_lane, event.process())
             && PROCESS_ENDS.contains(event.kind())
@@ -128,8 +129,10 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
             return;
         }
         let earlier_count = report.highlights.len();
-        view.with_layer(|view| self.check.observe(&event, view, report));
-        self.move_leader_changes(now, report, earlier_count);
+        view.with_layer(|view| self.check.observe(event, view, report));
+        if report.highlights.len() > earlier_count {
+            self.move_leader_changes(now, report, earlier_count);
+        }
     }
 
     fn finish(&mut self, view: View<'_, U>, report: &mut Report) {

@@ -45,7 +45,8 @@ impl PropertyCounts {
     /// Counts an evaluation that was trivially true.
     #[inline]
     pub const fn checked(&mut self) {
-        self.checked += 1;
+        // No run reaches 2^64, so the counts need no test for overflow.
+        self.checked = self.checked.wrapping_add(1);
     }
 
     /// Adds the counts of another check for the same property.
@@ -62,8 +63,8 @@ impl PropertyCounts {
     /// Counts an evaluation that could have been false.
     #[inline]
     pub const fn exercised(&mut self, now: TrueTime) {
-        self.checked += 1;
-        self.exercised += 1;
+        self.checked();
+        self.exercised = self.exercised.wrapping_add(1);
         self.last_exercised = Some(now);
     }
 }

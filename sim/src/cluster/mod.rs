@@ -46,7 +46,7 @@ use interregnum_core::{CallId, Effect, Input, Machine, NodeId, NodeSet, ProcessI
 use litemap::LiteMap;
 use messages::MessageInFlight;
 use network::Network;
-use slab::Slab;
+use slab::{Slab, fill};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use step::EffectHandling;
@@ -365,6 +365,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Returns the index of a process in the cluster.
+    #[inline]
     pub(crate) fn process_index(&self, id: ProcessId) -> Option<usize> {
         let node = self.nodes.get(id.node.index())?;
         let part = usize::from(id.part.0);
@@ -453,11 +454,12 @@ impl<M: Machine> Cluster<M> {
         if let SendOutcome::Arrives { after, .. } =
             driver.decide_delivery(self, from, to, Payload::Call)
         {
+            let (key, place) = self.pending_actions.vacant_place();
             let delivery = Delivery::new(Input::Call { id, call });
-            let key = self.pending_actions.insert(PendingAction::Delivery {
-                receiver_index: to_u32(process_index),
-                delivery,
-            });
+            fill(
+                place,
+                PendingAction::Delivery { receiver_index: to_u32(process_index), delivery },
+            );
             driver.schedule_action(key, after);
         }
     }

@@ -200,10 +200,18 @@ impl DelayDistribution {
     #[must_use]
     pub fn sample(&self, random_bits: u64) -> Span {
         let factor = exponential(random_bits);
-        let above_min = (u128::from(self.mean_above_min) * u128::from(factor)) >> 16;
-        let above_min = u64::try_from(above_min).unwrap_or(u64::MAX);
+        let above_min = match self.mean_above_min.checked_mul(factor) {
+            Some(product) => product >> 16,
+            None => scaled_wide(self.mean_above_min, factor),
+        };
         Span::nanos(self.min.saturating_add(above_min).min(self.max))
     }
+}
+
+/// Multiplies a mean of an hour or more by a factor in 1/65536ths.
+#[cold]
+fn scaled_wide(mean: u64, factor: u64) -> u64 {
+    u64::try_from((u128::from(mean) * u128::from(factor)) >> 16).unwrap_or(u64::MAX)
 }
 
 /// Returns an exponentially distributed number with mean one, in 1/65536ths.
@@ -216,6 +224,7 @@ fn exponential(mut random_bits: u64) -> u64 {
     let mut start = 0;
     // At most four bytes are skipped, so that enough bits are left for the segment and the interpolation.
     while random_bits >> 56 == 0xff && start < 4 * TAIL {
+        std::hint::cold_path();
         start += TAIL;
         random_bits <<= 8;
     }

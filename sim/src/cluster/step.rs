@@ -171,6 +171,7 @@ impl<M: Machine> Cluster<M> {
         self.submit_change(process_index, at.volume, change, driver);
     }
 
+    #[inline(always)]
     pub(super) fn send_notice(
         &mut self,
         process_index: usize,
@@ -188,9 +189,11 @@ impl<M: Machine> Cluster<M> {
         if let SendOutcome::Arrives { after, .. } = driver.decide_notice_delivery(self, ends) {
             let last_notice_arrival = &mut self.processes[process_index].last_notice_arrival;
             *last_notice_arrival = driver.now().after(after).max(*last_notice_arrival);
-            let delivery = Delivery::new(Input::Notice { from: process.part, notice });
-            let receiver_index = to_u32(receiver_index);
-            self.schedule(PendingAction::Delivery { receiver_index, delivery }, after, driver);
+            let (from, receiver_index) = (process.part, to_u32(receiver_index));
+            let (key, place) = self.pending_actions.vacant_place();
+            let delivery = Delivery::new(Input::Notice { from, notice });
+            fill(place, PendingAction::Delivery { receiver_index, delivery });
+            driver.schedule_action(key, after);
         }
     }
 
@@ -310,7 +313,9 @@ impl<M: Machine> Cluster<M> {
         if let SendOutcome::Arrives { after, .. } =
             driver.decide_delivery(self, from, to, Payload::Reply)
         {
-            self.schedule(PendingAction::Reply { client, id, reply }, after, driver);
+            let (key, place) = self.pending_actions.vacant_place();
+            fill(place, PendingAction::Reply { client, id, reply });
+            driver.schedule_action(key, after);
         }
     }
 }

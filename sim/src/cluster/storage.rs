@@ -60,8 +60,9 @@ impl<R: Clone> Storage<R> {
 
     #[inline(always)]
     pub(super) fn add_write(&mut self, by: ProcessId, home: DiskPlace, record: R) {
-        self.unsynced
-            .push_back(DiskChange { by, kind: ChangeKind::Write(StoredRecord { home, record }) });
+        // The queue grows first, so that the record is moved directly to its place.
+        let change = self.unsynced.push_back_mut(DiskChange { by, kind: ChangeKind::Ignored });
+        change.kind = ChangeKind::Write(StoredRecord { home, record });
     }
 
     /// Adds a change that may have failed because of a fault.

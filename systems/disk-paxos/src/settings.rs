@@ -146,7 +146,8 @@ impl DiskPaxosSettings {
 
 /// Chooses random settings for a seed.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(&[2, 3, 5]);
+    // Few processors are more likely, because their runs find more bugs per CPU-second.
+    variation.nodes(&[2, 2, 2, 3, 3, 5]);
     variation.clock_rate(&[1_000, 100_000]);
     variation.setting("disks", &[1, 2, 3, 3, 3, 4, 5]);
     // With the shortest time, exchanges complete only because the time doubles. Disks that are slow all the time have

@@ -158,13 +158,15 @@ impl ElectionSettings {
 
 /// Chooses the settings of a seed at random.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(&[3, 3, 4, 5, 5]);
+    variation.nodes(&[3, 3, 3, 3, 4, 5, 5]);
     // Large errors are more likely, because small ones leave no time in which a missing margin shows.
     let rate = variation.clock_rate(&[1_000, 20_000, 100_000, 100_000]);
     variation.setting("clock_rate_bound_ppm", &[rate]);
     variation.setting("grant", &["1500ms", "4s"]);
-    // Candidates that check often do so while their disks are busy and while they start.
-    variation.setting("check_every", &[None, None, Some("10ms"), Some("100ms")]);
+    // Candidates that check often do so while their disks are busy and while they start. But their runs take three
+    // times as long.
+    variation
+        .setting("check_every", &[None, None, None, Some("10ms"), Some("100ms"), Some("100ms")]);
     variation.workload("clients", &[2, 8]);
     variation.workload("staying", &[0, 0, 1]);
     variation.workload("pause", &["10ms", "100ms"]);

@@ -170,7 +170,12 @@ pub(super) fn clock_error(scenario: &Scenario) -> Ppm {
 pub(super) fn vary(variation: &mut RandomSettings) {
     // A program that contains the service needs no other process on its node, so clusters of such nodes are larger.
     let has_library = variation.given_setting("library").is_some_and(|library| *library == true);
-    variation.nodes(if has_library { &[3, 5, 7, 9] } else { &[3, 4, 5] });
+    // Small clusters are more likely, because their runs find more bugs per CPU-second.
+    variation.nodes(if has_library {
+        &[3, 3, 3, 3, 3, 3, 5, 5, 7, 9]
+    } else {
+        &[3, 3, 3, 4, 4, 5]
+    });
     // Large errors are more likely, because small ones leave no time in which a missing margin shows.
     let rate = variation.clock_rate(&[1_000, 20_000, 100_000, 100_000]);
     let log_settings = |snapshot_every: u64, has_lease: bool| {

@@ -155,11 +155,11 @@ impl PaxosLeaseSettings {
 
 /// Chooses random settings for a seed.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(&[3, 4, 5, 7]);
+    variation.nodes(RandomSettings::USUAL_CLUSTERS);
     let rate = variation.clock_rate(&[1_000, 20_000, 100_000]);
     variation.setting("clock_rate_bound_ppm", &[rate]);
     // Some nodes ask late for a renewal. Some ask all the time, and others hardly ever.
-    if let Some(grant) = variation.setting("grant", &[300, 700, 2_000].map(Millis)) {
+    if let Some(grant) = variation.setting("grant", &[300, 300, 700, 700, 2_000].map(Millis)) {
         let percent = |percent: u32| Value::from(Millis(grant.0 * percent / 100));
         let range = |min, max| json!({ "min": percent(min), "max": percent(max) });
         variation.setting("renewal", &[Value::Null, Value::Null, range(70, 80)]);

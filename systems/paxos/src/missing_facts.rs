@@ -11,7 +11,7 @@
 use super::evidence::{PaxosEvent, PaxosLayer, decode};
 use super::properties::{A2, A7};
 use interregnum_core::consensus::LogSlot;
-use interregnum_core::paxos::Ballot;
+use interregnum_core::paxos::{Ballot, Record};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -70,6 +70,24 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
 
     #[inline]
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        // Most events are acceptances in a ballot whose owner has reported to lead.
+        if let Event::Durable { record, .. } = event
+            && let Some(Record::Accepted { ballot, .. }) = L::record(record)
+            && self.reported_facts.led_ballots.get(ballot.node.index()) == Some(ballot)
+        {
+            return;
+        }
+        self.observe_other(event, view, report);
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        Vec::new()
+    }
+}
+
+impl<M: Machine, L: PaxosLayer<M>> MissingFactsCheck<M, L> {
+    #[inline(never)]
+    fn observe_other(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let failure = match decode::<M, L>(event) {
             Some(PaxosEvent::Led { node, ballot }) => {
                 self.reported_facts.on_led(node, ballot);
@@ -90,10 +108,6 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
         if let Some(failure) = failure {
             report.fail(failure);
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        Vec::new()
     }
 }
 

@@ -288,7 +288,7 @@ impl RecoverySettings {
 /// Chooses the settings of a seed at random. The times without heartbeats, the patience and the recovery time follow
 /// from the heartbeat, the steps, the network and the disks, so they vary with them.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    let nodes = variation.nodes(&[3, 4, 5, 7]);
+    let nodes = variation.nodes(RandomSettings::USUAL_CLUSTERS);
     variation.clock_rate(&[1_000, 20_000, 100_000]);
     variation.setting("step", &["2ms", "10ms", "40ms"]);
     variation.setting("checkpoint_every", &[2, 5, 20]);
@@ -308,7 +308,8 @@ pub(super) fn vary(variation: &mut RandomSettings) {
     // Frequent snapshots make nodes that lag read the table of epochs from a snapshot.
     let log = |snapshot_every, retained| json!({ "snapshot_every": snapshot_every, "retained": retained });
     variation.setting("log", &[log(50, 20), log(5, 0)]);
-    variation.setting("elects_director", &[false, false, true]);
+    // The election doubles the cost of a run.
+    variation.setting("elects_director", &[false, false, false, true]);
 }
 
 /// Returns the path of the setting that causes this error.

@@ -136,7 +136,7 @@ impl RegisterSettings {
 
 /// Chooses random settings for a seed.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(&[3, 4, 5, 7]);
+    variation.nodes(RandomSettings::USUAL_CLUSTERS);
     variation.clock_rate(&[1_000, 100_000]);
     variation.setting("bricks", &[None, None, None, Some(1), Some(3), Some(4)]);
     variation.setting("tries", &[5, 7]);

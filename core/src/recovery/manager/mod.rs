@@ -166,15 +166,14 @@ impl Manager {
                     cx.layer(|cx| log.step(config, input, cx));
                 }
             }
-            Err(input) => {
-                let input = match (&mut self.director, config.roles()) {
-                    (Some(director), Some(roles)) => director.step(roles, input, cx),
-                    _ => Some(input),
-                };
-                if let Some(input) = input {
-                    self.on_own_input(config, input, cx);
+            Err(input) => match (&mut self.director, config.roles()) {
+                (Some(director), Some(roles)) => {
+                    if let Some(input) = director.step(roles, input, cx) {
+                        self.on_own_input(config, input, cx);
+                    }
                 }
-            }
+                _ => self.on_own_input(config, input, cx),
+            },
         }
         self.apply_table(config, cx);
     }

@@ -208,7 +208,9 @@ impl<S: Sequential> KeyHistory<S> {
         let Some(operation) = self.operations.get_mut(id) else { return Ok(0) };
         operation.completion = Completion::Returned;
         operation.observed.returned = Some((at_ns, output.clone()));
-        if self.place_without_search(id, &output, spec) {
+        if self.place_without_search(id, &output, spec)
+            || self.confirm_result(id, &output, spec, budget)
+        {
             return Ok(1);
         }
         self.waiting_events.push_back(WaitingEvent::Ended(id));
@@ -251,6 +253,36 @@ impl<S: Sequential> KeyHistory<S> {
         config.statuses.clear();
         self.finish_operation(id);
         true
+    }
+
+    /// Ends an operation if the only configuration already explains its result: it was placed with this result, or it is
+    /// a read that could return it. A search would find the same. Returns false in all other cases.
+    fn confirm_result(
+        &mut self,
+        id: OperationId,
+        output: &S::Output,
+        spec: &S,
+        budget: &CheckerBudget,
+    ) -> bool {
+        let is_quiet = self.waiting_events.is_empty()
+            && self.deferred.operations().is_empty()
+            && self.pending_count <= budget.speculation;
+        let (Some(index), Some(operation), [config], true) =
+            (self.pending_index(id), self.operations.get(id), &mut self.configs[..], is_quiet)
+        else {
+            return false;
+        };
+        let is_explained = match &config.statuses[index] {
+            OperationStatus::Placed(result) => result == output,
+            OperationStatus::NotPlaced(results) => operation.only_reads && results.contains(output),
+            OperationStatus::PlacedUnanswered => false,
+        };
+        if is_explained {
+            config.statuses.remove(index);
+            self.finish_operation(id);
+            self.prune_unanswered(spec);
+        }
+        is_explained
     }
 
     /// Removes a placed operation. Its description is kept to be shown with a violation.
@@ -388,6 +420,9 @@ impl<S: Sequential> KeyHistory<S> {
             .retain(|event| !matches!(event, WaitingEvent::Invoked(other) if *other == id));
         if let Some(index) = index {
             self.pending_count -= 1;
+            if let [only] = &mut self.configs[..] {
+                return drop(only.statuses.remove(index));
+            }
             let configs = std::mem::take(&mut self.configs).into_iter().map(|mut config| {
                 config.statuses.remove(index);
                 config

@@ -19,15 +19,14 @@ pub(super) struct StablePeriod {
 }
 
 impl StablePeriod {
-    /// In a quarter of the seeds, chooses a period that begins in the middle of a fault. That fault is extended to last
-    /// through it.
+    /// In some seeds, chooses a period that begins in the middle of a fault. That fault is extended to last through it.
     pub(super) fn random(
         faults: &[Box<Fault>],
         chaos_length: Span,
         length: Span,
         rng: &mut SeededRng,
     ) -> Option<Self> {
-        let has_period = rng.chance(Ratio::ppm(250_000));
+        let has_period = rng.chance(share_of_runs(chaos_length, length));
         let can_surround = |fault: &&Box<Fault>| fault.when.is_none() && can_last_through(fault);
         let candidates: Vec<_> = faults.iter().filter(can_surround).collect();
         let fault = rng.choose(&candidates).filter(|_| has_period)?;
@@ -73,6 +72,14 @@ impl StablePeriod {
     }
 }
 
+/// Returns the share of the runs that have a period of this length: a quarter, or fewer if the periods would then take
+/// more than a third of all virtual time. They can be ten times as long as the faults, and most bugs need faults.
+fn share_of_runs(chaos_length: Span, length: Span) -> Ratio {
+    const QUARTER_PPM: u32 = 250_000;
+    let ppm = u128::from(chaos_length.as_nanos()) * 500_000 / u128::from(length.as_nanos().max(1));
+    Ratio::ppm(u32::try_from(ppm).map_or(QUARTER_PPM, |ppm| ppm.min(QUARTER_PPM)))
+}
+
 /// Returns true if a fault may last through the period, because its effect is constant. All other faults end when the
 /// period begins. A fault that begins in the middle of some later step may not have begun yet, so it ends too.
 fn can_last_through(fault: &Fault) -> bool {
@@ -103,6 +110,12 @@ impl fmt::Display for StablePeriod {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_periods_are_rare() {
+        let share = |seconds| share_of_runs(Span::secs(20), Span::secs(seconds));
+        assert_eq!([0, 40, 200].map(share), [250_000, 250_000, 50_000].map(Ratio::ppm));
+    }
 
     #[test]
     fn nothing_begins_or_ends_while_faults_hold_still() {

@@ -171,8 +171,8 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// link do not change the delays on another.
     #[inline(always)]
     fn link_rng(&mut self, from: u32, to: u32) -> &mut SeededRng {
-        let (seed, link) = (self.seed, from as usize * self.endpoint_count + to as usize);
-        rng_in(&mut self.link_rngs[link], seed, RandomSource::Link(from, to))
+        let link = from as usize * self.endpoint_count + to as usize;
+        rng_in(&mut self.link_rngs[link], &self.seed, || RandomSource::Link(from, to))
     }
 
     /// Returns the delays or the loss of a message under all current faults. `outcome` is the result without faults.
@@ -227,9 +227,8 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         if let Some(rerun) = &mut self.rerun {
             return rerun.pick(process_index, bound);
         }
-        let seed = self.seed;
-        let source = RandomSource::Pick(u64::try_from(process_index).unwrap_or(u64::MAX));
-        let rng = rng_in(&mut self.pick_rngs[process_index], seed, source);
+        let source = || RandomSource::Pick(u64::try_from(process_index).unwrap_or(u64::MAX));
+        let rng = rng_in(&mut self.pick_rngs[process_index], &self.seed, source);
         u32::try_from(rng.below(NonZeroU64::from(bound))).unwrap_or(0)
     }
 
@@ -244,12 +243,12 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         if self.rerun.is_some() {
             return SendOutcome::Arrives { after: Span::ZERO, duplicate_after: None };
         }
-        let (loss, duplication, distribution) = (self.loss, self.duplication, self.message_delay);
         // Each message uses two random numbers, so that the start or end of a fault does not change later ones. The
         // first one decides about loss (high half) and duplication (low half). The second one gives the delay. The
         // delay of the duplicate comes from both.
         let rng = self.link_rng(from.number, to.number);
         let (chance_bits, delay_bits) = (rng.word(), rng.word());
+        let (loss, duplication, distribution) = (self.loss, self.duplication, &self.message_delay);
         let after = distribution.sample(delay_bits);
         let outcome = if is_within(chance_bits >> 32, loss) {
             SendOutcome::Lost(DropCause::Loss)
@@ -278,8 +277,8 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
 
     #[inline(always)]
     fn sync_duration(&mut self, node: NodeId) -> Span {
-        let seed = self.seed;
-        let rng = rng_in(&mut self.disk_rngs[node.index()], seed, RandomSource::Disk(node));
+        let rng =
+            rng_in(&mut self.disk_rngs[node.index()], &self.seed, || RandomSource::Disk(node));
         let normal_time = self.sync_duration.sample(rng.word());
         if self.link_faults.is_empty() {
             return normal_time;
@@ -325,9 +324,8 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
     }
 
     fn schedule_timer(&mut self, process_index: usize, timer_index: usize, window: Window) {
-        let seed = self.seed;
-        let source = RandomSource::Timers(u64::try_from(process_index).unwrap_or(u64::MAX));
-        let rng = rng_in(&mut self.timer_rngs[process_index], seed, source);
+        let source = || RandomSource::Timers(u64::try_from(process_index).unwrap_or(u64::MAX));
+        let rng = rng_in(&mut self.timer_rngs[process_index], &self.seed, source);
         let due = self.now.after(rng.between(window.min, window.max));
         let alarms = &mut self.timer_alarms[process_index];
         if alarms.len() <= timer_index {
@@ -374,10 +372,14 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
 
 /// Returns the generator in `place`. Creates it if this is its first use.
 #[inline(always)]
-fn rng_in(place: &mut Option<Box<SeededRng>>, seed: u64, source: RandomSource) -> &mut SeededRng {
+fn rng_in<'a>(
+    place: &'a mut Option<Box<SeededRng>>,
+    seed: &u64,
+    source: impl FnOnce() -> RandomSource,
+) -> &'a mut SeededRng {
     match place {
         Some(rng) => rng,
-        None => place.insert(boxed_rng(seed, source)),
+        None => place.insert(boxed_rng(*seed, source())),
     }
 }
 
