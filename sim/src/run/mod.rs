@@ -64,8 +64,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 /// The highest number of messages in flight. A run with more ends as inconclusive, before it exhausts the memory.
 const MAX_IN_FLIGHT: usize = 1 << 20;
 
-/// The number of events between two checks for cancellation and for too many messages.
+/// The number of events between two checks for too many messages.
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 6;
+/// The number of events between two checks for cancellation.
+const CANCEL_CHECK_INTERVAL: u64 = 16 * LIMIT_CHECK_INTERVAL;
 
 /// The state of one run.
 struct Run<'r, S: System> {
@@ -245,7 +247,9 @@ impl<'r, S: System> Run<'r, S> {
                 if events_left == 0 {
                     return Ok(Observed::Inconclusive(self.describe_event_limit()));
                 }
-                self.check_cancelled()?;
+                if events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
+                    self.check_cancelled()?;
+                }
                 if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
                     return Ok(Observed::Inconclusive(self.describe_message_limit()));
                 }
