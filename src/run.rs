@@ -282,6 +282,9 @@ impl RunSession<'_> {
             if output.has_no_output() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let end = match batch_result {
+            None if self.pool.current_num_threads() == 1 => {
+                campaign.run_in_current_thread(progress, on_outcome)
+            }
             None => campaign.run(&self.pool, progress, on_outcome),
             Some(result) => result.map(|outcome| {
                 let runs = u64::from(outcome.is_some());

@@ -123,7 +123,7 @@ impl fmt::Debug for CallId {
     }
 }
 
-/// A set of nodes, stored as one 128-bit mask.
+/// A set of nodes, stored as one 128-bit mask. Its methods panic if they are given a node above 127.
 ///
 /// ```
 /// use interregnum_core::{NodeId, NodeSet};

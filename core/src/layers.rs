@@ -21,7 +21,7 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
 
-/// A type that contains the corresponding type of a lower layer.
+/// A type that contains the corresponding type of a lower layer. `into_lower` and `as_lower` must accept the same values.
 pub trait Contains<T>: Sized {
     /// Wraps a value of the lower layer.
     fn lower(value: T) -> Self;

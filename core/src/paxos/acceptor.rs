@@ -11,7 +11,7 @@
 
 use super::log::SlotState;
 use super::message::{Ballot, Body, Promise, ReportedEntry, SlotReport, Ticket};
-use super::record::{self, PROMISED, Record, VOLUME};
+use super::record::{self, EntryArea, PROMISED, Record, VOLUME};
 use super::rules::Rules;
 use super::{Config, Paxos, StepDownReason};
 use crate::consensus::{App, LogEntry, LogSlot};
@@ -202,6 +202,14 @@ impl<A: App, R: Rules> Paxos<A, R> {
         // A leader must store its own proposals, and their number is limited by `in_flight`.
         let is_own_proposal = ballot.node == config.me();
         let max_length = if is_own_proposal { u64::MAX } else { config.max_log_length() };
+        // Most entries are for the slot after the last one, which holds nothing that they could displace.
+        if self.log.can_append(slot, max_length)
+            && !ballot.is_none()
+            && config.rules.may_displace(false, entry == LogEntry::Noop)
+        {
+            let area = self.log.append(ballot, entry.clone());
+            return self.write_acceptance(config, ballot, (slot, area), entry, cx);
+        }
         let Some(slot_state) = self.log.get_or_grow(slot, max_length) else {
             cx.probe("paxos/accept-out-of-reach");
             return;
@@ -222,6 +230,19 @@ impl<A: App, R: Rules> Paxos<A, R> {
             cx.probe("paxos/faulty-slot-healed");
         }
         let area = slot_state.replace(ballot, entry.clone());
+        self.write_acceptance(config, ballot, (slot, area), entry, cx);
+    }
+
+    /// Writes an acceptance to the disk, and requests the sync after which it is answered.
+    #[inline(always)]
+    fn write_acceptance(
+        &mut self,
+        config: &Config<R>,
+        ballot: Ballot,
+        (slot, area): (LogSlot, EntryArea),
+        entry: LogEntry<A>,
+        cx: &mut Context<'_, Self>,
+    ) {
         // If the entry is later unreadable, a second copy shows if it was lost or never acknowledged.
         if config.settings().mirror {
             let [first, second] = record::mirrored_places(slot, area);

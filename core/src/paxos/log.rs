@@ -98,6 +98,19 @@ impl<A: App> Log<A> {
         self.slots.get_mut(index)
     }
 
+    /// Returns true if `slot` follows the last one, and the window has fewer than `max_len` slots.
+    pub(super) fn can_append(&self, slot: LogSlot, max_len: u64) -> bool {
+        self.index(slot) == Some(self.slots.len()) && (self.slots.len() as u64) < max_len
+    }
+
+    /// Appends an accepted entry whose leader waits for a reply. Returns the area for its record.
+    #[inline]
+    pub(super) fn append(&mut self, ballot: Ballot, entry: LogEntry<A>) -> EntryArea {
+        let slot_state = self.slots.push_back_mut(SlotState::EMPTY);
+        slot_state.needs_reply = true;
+        slot_state.replace(ballot, entry)
+    }
+
     /// Returns true if the slot's entry is known to be chosen.
     pub(super) fn is_chosen(&self, slot: LogSlot) -> bool {
         self.get(slot).is_some_and(|slot_state| slot_state.is_chosen)

@@ -160,6 +160,27 @@ impl Campaign<'_> {
         Ok(CampaignEnd { runs: run_count, interrupted: run_count < self.seeds.count })
     }
 
+    /// Like [`Campaign::run`], but makes the runs in the current thread. This is faster than a pool with one thread:
+    /// handing a run to another thread and back takes a fifth as long as a short run.
+    ///
+    /// # Errors
+    /// Fails if the simulator panicked in a run.
+    pub fn run_in_current_thread(
+        &self,
+        monitor: &dyn Monitor,
+        mut on_result: impl FnMut(Outcome) -> ControlFlow<()>,
+    ) -> Result<CampaignEnd, SimulatorFailure> {
+        let mut run_count = 0;
+        while run_count < self.seeds.count && !monitor.is_cancelled() {
+            let Some(outcome) = self.run_one(run_count, monitor)? else { break };
+            run_count += 1;
+            if on_result(outcome).is_break() {
+                break;
+            }
+        }
+        Ok(CampaignEnd { runs: run_count, interrupted: run_count < self.seeds.count })
+    }
+
     /// Makes one run in the current thread. Runs are numbered from 0.
     ///
     /// # Errors
@@ -173,8 +194,7 @@ impl Campaign<'_> {
 }
 
 /// Calls `job` in `pool` for each number below `job_count`, and `on_result` with the results in the order of their
-/// numbers. The result is `None` if the job was cancelled. Call this from a thread outside the pool. If the
-/// pool has only one thread, the calling thread does its work.
+/// numbers. The result is `None` if the job was cancelled. Call this from a thread outside the pool.
 ///
 /// Jobs end in any order. A result that comes before its turn waits in `early_results`. If job 0 is slow, the others
 /// must not fill the memory meanwhile. So a job starts only if fewer than `max_unreported` started jobs wait to be
@@ -189,15 +209,6 @@ fn run_in_order<T: Send, E: Send>(
     job: impl Fn(u64) -> Result<Option<T>, E> + Sync,
     mut on_result: impl FnMut(Option<T>) -> ControlFlow<()>,
 ) -> Result<(), E> {
-    if pool.current_num_threads() == 1 {
-        // Handing a job to another thread and back takes a fifth as long as a short run.
-        for number in (0..job_count).take_while(|_| !monitor.is_cancelled()) {
-            if on_result(job(number)?).is_break() {
-                break;
-            }
-        }
-        return Ok(());
-    }
     // With four jobs for each thread, the others rarely run out of work while one is slow.
     let max_unreported = 4 * pool.current_num_threads() as u64;
     let is_over = AtomicBool::new(false);
@@ -350,6 +361,26 @@ mod tests {
         let none =
             campaign(&fake, 0).run(&pool(1), &CountingMonitor::default(), |_| unreachable!());
         assert_eq!(none, Ok(CampaignEnd { runs: 0, interrupted: false }));
+    }
+
+    #[test]
+    fn the_current_thread_runs_the_seeds_in_order_until_it_is_stopped() {
+        let fake = FakeScenario(empty_outcome);
+        let run = |count, cancelled_after, stop_at| {
+            let monitor = CountingMonitor { cancelled_after, ..CountingMonitor::default() };
+            let mut seeds = Vec::new();
+            let ended = campaign(&fake, count).run_in_current_thread(&monitor, |outcome| {
+                seeds.push(outcome.seed);
+                if outcome.seed == stop_at { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+            let CampaignEnd { runs, interrupted } = ended.unwrap();
+            assert_eq!(runs, seeds.len() as u64);
+            (seeds, interrupted)
+        };
+        let first_three = vec![u64::MAX - 1, u64::MAX, 0];
+        assert_eq!(run(3, None, 9), (first_three.clone(), false));
+        assert_eq!(run(9, Some(3), 9), (first_three.clone(), true));
+        assert_eq!(run(9, None, 0), (first_three, true));
     }
 
     /// Returns the numbers of the runs that violated `repeatable`.

@@ -161,7 +161,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Completes a sync that a process requested in one of its lives. The covered changes become durable unless the
-    /// sync fails. Returns its error if it does.
+    /// sync fails. Returns the error of a failed sync.
     #[inline(always)]
     pub(super) fn end_sync(
         &mut self,

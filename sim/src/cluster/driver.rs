@@ -258,7 +258,8 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
 }
 
 impl<M: Machine, D> StepHost<'_, M, D> {
-    /// Records that a panic is not the machine's from now on. Returns true if no fault may interrupt the step.
+    /// Begins an effect, so that a panic is not attributed to the machine. Returns true if no fault may interrupt the
+    /// step.
     #[inline(always)]
     fn begin_effect(&mut self) -> bool {
         self.cluster.is_performing = true;

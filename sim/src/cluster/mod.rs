@@ -393,7 +393,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     pub(crate) fn in_flight_count(&self) -> usize {
-        self.messages.len() + self.pending_actions.len()
+        self.messages.len().wrapping_add(self.pending_actions.len())
     }
 
     pub(crate) fn effect_counts(&self) -> &[u64] {

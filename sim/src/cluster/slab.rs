@@ -62,11 +62,11 @@ impl<T> Slab<T> {
     }
 
     pub(crate) const fn len(&self) -> usize {
-        self.places.len() - self.free_keys.len()
+        self.places.len().wrapping_sub(self.free_keys.len())
     }
 }
 
-/// Puts a value into a place that is empty. An assignment would test that, and keep a copy of the value meanwhile.
+/// Puts a value into an empty place. An assignment is slower: it keeps the value on the stack while it drops the old one.
 #[inline(always)]
 pub(super) fn fill<T>(place: &mut Option<T>, value: T) {
     debug_assert!(place.is_none(), "the place is empty");

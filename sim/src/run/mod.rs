@@ -64,10 +64,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 /// The highest number of messages in flight. A run with more ends as inconclusive, before it exhausts the memory.
 const MAX_IN_FLIGHT: usize = 1 << 20;
 
-/// The number of events between two checks for too many messages.
-const LIMIT_CHECK_INTERVAL: u64 = 1 << 6;
 /// The number of events between two checks for cancellation.
-const CANCEL_CHECK_INTERVAL: u64 = 16 * LIMIT_CHECK_INTERVAL;
+const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
 
 /// The state of one run.
 struct Run<'r, S: System> {
@@ -243,18 +241,16 @@ impl<'r, S: System> Run<'r, S> {
             if self.timeline.observers.failure.is_some() {
                 break;
             }
-            if events_left.is_multiple_of(LIMIT_CHECK_INTERVAL) {
+            if events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
                 if events_left == 0 {
                     return Ok(Observed::Inconclusive(self.describe_event_limit()));
                 }
-                if events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
-                    self.check_cancelled()?;
-                }
-                if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
-                    return Ok(Observed::Inconclusive(self.describe_message_limit()));
-                }
+                self.check_cancelled()?;
             }
             events_left -= 1;
+            if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
+                return Ok(Observed::Inconclusive(self.describe_message_limit()));
+            }
             if event == ScheduledEvent::End || self.is_settled() {
                 break;
             }

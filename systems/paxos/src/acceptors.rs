@@ -357,6 +357,9 @@ impl Acceptor {
             self.first_slot = self.first_slot.plus((index + 1 - MAX_ACKNOWLEDGED_SLOTS) as u64);
             return self.acknowledge(slot, new);
         }
+        if index == self.acknowledged.len() && new.ballot > NO_ACKNOWLEDGEMENT.ballot {
+            return self.acknowledged.push_back(new);
+        }
         while index >= self.acknowledged.len() {
             self.acknowledged.push_back(NO_ACKNOWLEDGEMENT);
         }

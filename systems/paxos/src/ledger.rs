@@ -180,7 +180,7 @@ impl<A: App> Ledger<A> {
         if !proposal.accepted_by.insert(node) {
             return CountedAcceptance::without_choice(Comparison::NothingToCompare);
         }
-        if proposal.accepted_by.len() != quorum {
+        if proposal.chosen_at.is_some() || proposal.accepted_by.len() != quorum {
             return CountedAcceptance::without_choice(evidence.compare_proposal(index));
         }
         proposal.chosen_at = Some((now, node));
@@ -222,11 +222,7 @@ impl<A: App> Ledger<A> {
     /// Records that the disk of `node` was replaced.
     pub(super) fn on_replaced(&mut self, node: NodeId) {
         self.losses.lose_format(node);
-        for evidence in &mut self.slots {
-            for area in EntryArea::BOTH {
-                evidence.remove_record(node, area as usize);
-            }
-        }
+        self.slots.iter_mut().for_each(|evidence| evidence.remove_all_records(node));
     }
 
     /// Returns the nodes that a fault excuses from holding `slot`, because it destroyed their record.
@@ -238,11 +234,7 @@ impl<A: App> Ledger<A> {
     /// Records that `node` erased its records from `first` up to but not including `end`.
     pub(super) fn on_erased(&mut self, node: NodeId, first: LogSlot, end: LogSlot) {
         let range = self.indices(first, end);
-        for evidence in self.slots.range_mut(range) {
-            for area in EntryArea::BOTH {
-                evidence.remove_record(node, area as usize);
-            }
-        }
+        self.slots.range_mut(range).for_each(|evidence| evidence.remove_all_records(node));
     }
 
     /// Returns true if there is more than one proposal for the slot.

@@ -48,6 +48,37 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         }
     }
 
+    #[inline(always)]
+    fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
+        // Three kinds of events are two thirds of a steady run. They go to the judge directly.
+        let judge = &mut self.property_judge;
+        match *event {
+            Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
+                Some(&Body::Accept { ballot, slot, ref entry, chosen_upto }) => {
+                    judge.on_accept(now, from.node, (ballot, slot, entry), chosen_upto, report);
+                }
+                Some(&Body::Accepted { ballot, slot }) => {
+                    judge.on_acknowledged(now, from.node, ballot, slot, report);
+                }
+                _ => self.observe_other(event, now, report),
+            },
+            Event::Durable { node, at, record, .. }
+                if let Some(&Record::Accepted { slot, ballot, ref entry }) = L::record(record)
+                    && let Some(area) = area_of(at.slot, slot) =>
+            {
+                judge.on_accepted(now, node, (ballot, slot, entry), area, report);
+            }
+            _ => self.observe_other(event, now, report),
+        }
+    }
+
+    #[inline(never)]
+    fn judge_with_failing_disks(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        if !self.observe_with_failing_disks(event, view, report) {
+            self.judge(event, view.now(), report);
+        }
+    }
+
     #[inline(never)]
     fn observe_other(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
         if let Some(paxos_event) = decode::<M, L>(event) {
@@ -60,7 +91,6 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     ///
     /// A durable acceptance counts only once a sync completes at its node (see `uncounted_acceptances`). A node that
     /// cannot read its promise when it starts has forgotten it.
-    #[inline(never)]
     fn observe_with_failing_disks(
         &mut self,
         event: &Event<'_, M>,
@@ -121,29 +151,9 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
 
     #[inline]
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        let disks_may_fail = self.disk_reliability == DiskReliability::MayFail;
-        if disks_may_fail && self.observe_with_failing_disks(event, view, report) {
-            return;
-        }
-        // Three kinds of events are two thirds of a steady run. They go to the judge directly.
-        let (judge, now) = (&mut self.property_judge, view.now());
-        match *event {
-            Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
-                Some(&Body::Accept { ballot, slot, ref entry, chosen_upto }) => {
-                    judge.on_accept(now, from.node, (ballot, slot, entry), chosen_upto, report);
-                }
-                Some(&Body::Accepted { ballot, slot }) => {
-                    judge.on_acknowledged(now, from.node, ballot, slot, report);
-                }
-                _ => self.observe_other(event, now, report),
-            },
-            Event::Durable { node, at, record, .. }
-                if let Some(&Record::Accepted { slot, ballot, ref entry }) = L::record(record)
-                    && let Some(area) = area_of(at.slot, slot) =>
-            {
-                judge.on_accepted(now, node, (ballot, slot, entry), area, report);
-            }
-            _ => self.observe_other(event, now, report),
+        match self.disk_reliability {
+            DiskReliability::Sound => self.judge(event, view.now(), report),
+            DiskReliability::MayFail => self.judge_with_failing_disks(event, view, report),
         }
     }
 

@@ -204,10 +204,22 @@ impl<A: App> SlotEvidence<A> {
 
     /// Records that `node` has no record of this slot in `area` any more.
     pub(super) fn remove_record(&mut self, node: NodeId, area: usize) {
-        for proposal in self.first_proposal.iter_mut().chain(&mut self.other_proposals) {
-            proposal.holders[area].remove(node);
+        self.for_each_holder_set(|holders| _ = holders[area].remove(node));
+    }
+
+    /// Records that `node` has no record of this slot in either area any more.
+    pub(super) fn remove_all_records(&mut self, node: NodeId) {
+        self.for_each_holder_set(|holders| holders.iter_mut().for_each(|set| _ = set.remove(node)));
+    }
+
+    /// Passes the holders of each kind of record to `update`, by area.
+    #[inline(always)]
+    fn for_each_holder_set(&mut self, mut update: impl FnMut(&mut [NodeSet; 2])) {
+        update(&mut self.recorded_as_chosen);
+        if let Some(first) = &mut self.first_proposal {
+            update(&mut first.holders);
         }
-        self.recorded_as_chosen[area].remove(node);
+        self.other_proposals.iter_mut().for_each(|proposal| update(&mut proposal.holders));
     }
 
     /// Marks a proposal as chosen, and compares it with all proposals in its ballot and above.

@@ -138,7 +138,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if chaos.settings == ChaosSettings::Drawn {
         generated.add_combinations(chaos, cluster, is_allowed, seed, &mut plan_rng);
     }
-    generated.faults.sort_by_cached_key(|fault| fault.at);
+    generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
     generated

@@ -162,7 +162,7 @@ impl Queue {
         }
     }
 
-    /// Adds the latest event if it belongs into a heap, or if the lists have no free item.
+    /// Adds the latest event if it belongs in a heap, or if the lists have no free item.
     #[inline(never)]
     fn push_elsewhere(&mut self, at: TrueTime, event: ScheduledEvent) {
         let entry = QueueEntry { at, sequence: self.scheduled_count, event };
@@ -199,7 +199,8 @@ impl Queue {
         self.occupied_words |= 1 << (list / 64);
     }
 
-    /// Moves to the next tick that has events. Puts them into `current_events`, but may return the first one instead.
+    /// Moves to the next tick that has events, and puts them into `current_events`. If the first one is known without
+    /// comparing them, returns that one instead of putting it there.
     #[inline(always)]
     fn advance(&mut self) -> Option<QueueEntry> {
         let listed_tick = self.next_listed_tick();
