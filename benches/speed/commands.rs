@@ -1,7 +1,8 @@
 //! Measures whole commands in runs per CPU-second, so that another build or version can be compared with this one.
 //!
 //! `INTERREGNUM_OTHER` names the other command. It runs the swarms in `INTERREGNUM_OTHER_SCENARIOS`, or else those of this
-//! version. Swarms differ between versions, so that comparison includes the cost of further faults and checks.
+//! version. Swarms differ between versions in their faults, checks, cluster sizes and lengths, so their ratios do not
+//! measure the simulator alone.
 
 use serde_json::Value;
 use std::env;

@@ -13,15 +13,16 @@
 //! looks at the state of the lower one after each step.
 
 use crate::{
-    DiskImage, DiskOutcome, DiskPlace, Effect, FingerprintHasher, Host, Input, Machine, NodePart,
-    ProcessId, SlotContent, StableHash, Volume, Window,
+    DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, FingerprintHasher, Host, Input, Machine,
+    NodePart, ProcessId, SlotContent, StableHash, Volume, Window,
 };
 use alloc::boxed::Box;
 use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
 
-/// A type that contains the corresponding type of a lower layer. `into_lower` and `as_lower` must accept the same values.
+/// A type that contains the corresponding type of a lower layer. `into_lower` and `as_lower` must accept the same
+/// values.
 pub trait Contains<T>: Sized {
     /// Wraps a value of the lower layer.
     fn lower(value: T) -> Self;
@@ -248,9 +249,8 @@ impl<L: Machine, U: Layered<L>> Host<L> for LayerHost<'_, L, U> {
         self.upper.emit_arm(U::Timer::lower(timer), window);
     }
 
-    fn emit_write(&mut self, at: DiskPlace, record: L::Record) {
-        let at = DiskPlace { volume: U::outward(at.volume), ..at };
-        self.upper.emit_write(at, U::Record::lower(record));
+    fn emit_write(&mut self, volume: Volume, slot: DiskSlot, record: L::Record) {
+        self.upper.emit_write(U::outward(volume), slot, U::Record::lower(record));
     }
 
     fn emit_sync(&mut self, volume: Volume, ticket: L::Ticket) {

@@ -344,8 +344,9 @@ pub trait Host<M: Machine> {
     fn emit_arm(&mut self, timer: M::Timer, window: Window) {
         self.emit(Effect::Arm { timer, window });
     }
-    /// Emits [`Effect::Write`] for one record.
-    fn emit_write(&mut self, at: DiskPlace, record: M::Record) {
+    /// Emits [`Effect::Write`] for one record. The place comes in two parts, because those are passed in registers.
+    fn emit_write(&mut self, volume: Volume, slot: DiskSlot, record: M::Record) {
+        let at = DiskPlace { volume, slot };
         self.emit(Effect::Write { at, records: RecordRange::One(record) });
     }
     /// Emits [`Effect::Sync`].
@@ -441,7 +442,7 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Writes one record. It is durable after a later sync.
     pub fn write(&mut self, at: DiskPlace, record: M::Record) {
-        self.host.emit_write(at, record);
+        self.host.emit_write(at.volume, at.slot, record);
     }
 
     /// Writes consecutive records. A power failure may keep some of them and lose the others.

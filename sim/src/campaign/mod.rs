@@ -371,7 +371,11 @@ mod tests {
             let mut seeds = Vec::new();
             let ended = campaign(&fake, count).run_in_current_thread(&monitor, |outcome| {
                 seeds.push(outcome.seed);
-                if outcome.seed == stop_at { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+                if outcome.seed == stop_at {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
             });
             let CampaignEnd { runs, interrupted } = ended.unwrap();
             assert_eq!(runs, seeds.len() as u64);

@@ -365,7 +365,8 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Schedules the action with this key, which completes at `disk`, for a process of node `requester`. Faults can delay it.
+    /// Schedules the action with this key, which completes at `disk`, for a process of node `requester`. Faults can
+    /// delay it.
     ///
     /// A delayed action stays in `delayed_actions` until its fault ends, its delay is over, or the disk is repaired.
     #[inline(always)]
@@ -429,8 +430,12 @@ impl<M: Machine> Cluster<M> {
 }
 
 /// Returns the result of a sync that ended with this error, or with none.
-pub(super) fn sync_outcome<R>(error: Option<DiskError>) -> DiskOutcome<R> {
-    error.map_or(DiskOutcome::Synced, DiskOutcome::Failed)
+#[inline(always)]
+pub(super) const fn sync_outcome<R>(error: Option<DiskError>) -> DiskOutcome<R> {
+    match error {
+        None => DiskOutcome::Synced,
+        Some(error) => DiskOutcome::Failed(error),
+    }
 }
 
 /// Sorts the slots and removes duplicates.

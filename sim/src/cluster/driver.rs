@@ -4,8 +4,8 @@ use super::Cluster;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::{DropCause, Event};
 use interregnum_core::{
-    DiskError, DiskPlace, Effect, Host, Life, LocalTime, Machine, NodeId, NodePart, ProcessId,
-    RecordRange, Span, Volume, WallTime, Window,
+    DiskError, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, NodeId, NodePart,
+    ProcessId, RecordRange, Span, Volume, WallTime, Window,
 };
 use std::num::NonZeroU32;
 
@@ -19,8 +19,8 @@ pub(crate) trait Driver<M: Machine> {
     fn now(&self) -> TrueTime;
     /// Receives every event of the cluster, in order.
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>);
-    /// Like [`Driver::see`], for the places at which most events of a run occur. A driver may inline this method, so that
-    /// only the code for one kind of event remains.
+    /// Like [`Driver::see`], for the places at which most events of a run occur. A driver may inline this method, so
+    /// that only the code for one kind of event remains.
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.see(cluster, event);
     }
@@ -225,17 +225,22 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         self.end_effect();
     }
 
-    fn emit_write(&mut self, at: DiskPlace, record: M::Record) {
+    fn emit_write(&mut self, volume: Volume, slot: DiskSlot, record: M::Record) {
+        let at = DiskPlace { volume, slot };
         if !self.begin_effect() {
             return self.emit(Effect::Write { at, records: RecordRange::One(record) });
         }
         self.cluster.show_written(self.process_index, at, &record, self.driver);
         // Nearly all writes go to a local volume without faults. They are moved only once.
-        if let (Volume::Local(volume), false) = (at.volume, self.driver.has_disk_faults()) {
+        if let (Volume::Local(volume), false) = (volume, self.driver.has_disk_faults()) {
             let by = self.cluster.processes[self.process_index].id;
-            self.cluster.volume(by.node, volume).add_write(by, at, record);
+            self.cluster.volume(by.node, volume).add_write(
+                by,
+                DiskPlace::local(volume, slot.0),
+                record,
+            );
         } else {
-            self.cluster.write(self.process_index, at, record, self.driver);
+            self.cluster.write(self.process_index, DiskPlace { volume, slot }, record, self.driver);
         }
         self.end_effect();
     }

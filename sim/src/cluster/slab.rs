@@ -66,7 +66,8 @@ impl<T> Slab<T> {
     }
 }
 
-/// Puts a value into an empty place. An assignment is slower: it keeps the value on the stack while it drops the old one.
+/// Puts a value into an empty place. An assignment is slower: it keeps the value on the stack while it drops the old
+/// one.
 #[inline(always)]
 pub(super) fn fill<T>(place: &mut Option<T>, value: T) {
     debug_assert!(place.is_none(), "the place is empty");

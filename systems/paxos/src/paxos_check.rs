@@ -73,7 +73,12 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     }
 
     #[inline(never)]
-    fn judge_with_failing_disks(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn judge_with_failing_disks(
+        &mut self,
+        event: &Event<'_, M>,
+        view: View<'_, M>,
+        report: &mut Report,
+    ) {
         if !self.observe_with_failing_disks(event, view, report) {
             self.judge(event, view.now(), report);
         }

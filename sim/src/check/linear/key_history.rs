@@ -255,8 +255,8 @@ impl<S: Sequential> KeyHistory<S> {
         true
     }
 
-    /// Ends an operation if the only configuration already explains its result: it was placed with this result, or it is
-    /// a read that could return it. A search would find the same. Returns false in all other cases.
+    /// Ends an operation if the only configuration already explains its result: it was placed with this result, or it
+    /// is a read that could return it. A search would find the same. Returns false in all other cases.
     fn confirm_result(
         &mut self,
         id: OperationId,
