@@ -6,7 +6,7 @@ use super::{
 };
 use crate::cluster::seen::{Client, DiskResult, DropCause, Event};
 use crate::scenario::SeamSide;
-use interregnum_core::{CallId, DiskOutcome, Input, Life, Machine, NodePart, ProcessId};
+use interregnum_core::{CallId, DiskOutcome, Input, Machine, ProcessId};
 
 /// A reply that has reached its client, for the workload to process.
 pub(crate) struct ArrivedReply<M: Machine> {
@@ -23,9 +23,6 @@ impl<M: Machine> ArrivedReply<M> {
 }
 
 impl<M: Machine> Cluster<M> {
-    /// Takes the place of an input that was moved out of its action.
-    const NO_INPUT: Input<M> = Input::Exited { part: NodePart::MAIN, life: Life(0) };
-
     /// Returns true if the action is an answer to a client.
     pub(crate) fn is_answer(&self, key: u32) -> bool {
         matches!(self.pending_actions.get(key), Some(PendingAction::Reply { .. }))
@@ -46,11 +43,12 @@ impl<M: Machine> Cluster<M> {
             PendingAction::Delivery { .. } => self.carry_out_delivery(key, driver),
             PendingAction::EndSync { .. } => self.carry_out_sync(key, driver),
             PendingAction::SharedDisk(_) => self.handle_disk_request(key, driver),
-            PendingAction::Reply { .. } => {
-                if let PendingAction::Reply { client, id, reply } = self.pending_actions.take(key) {
+            PendingAction::Reply { .. } => match self.pending_actions.take(key) {
+                PendingAction::Reply { client, id, reply } => {
                     return Some(ArrivedReply { client, id, reply });
                 }
-            }
+                other => wrong_kind(other),
+            },
             _ => self.carry_out_rare(key, driver),
         }
         None
@@ -74,11 +72,11 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         driver.see_frequent(self, &delivery.event_at(process.id));
-        if let Some(PendingAction::Delivery { delivery, .. }) = self.pending_actions.get_mut(key) {
-            let input = std::mem::replace(&mut delivery.input, Self::NO_INPUT);
-            self.pending_actions.remove(key);
-            self.step(process_index, input, driver);
-        }
+        let input = match self.pending_actions.take(key) {
+            PendingAction::Delivery { delivery, .. } => delivery.input,
+            other => wrong_kind(other),
+        };
+        self.step(process_index, input, driver);
     }
 
     /// Returns true if the process receives any input at once: it runs, and no fault may delay or interrupt it.
@@ -108,9 +106,11 @@ impl<M: Machine> Cluster<M> {
         };
         let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
         driver.see_frequent(self, &Event::DiskDone { process: id, ticket, end });
-        let input = Input::Disk { ticket: ticket.clone(), outcome: sync_outcome(error) };
-        self.pending_actions.remove(key);
-        self.step(process_index, input, driver);
+        let ticket = match self.pending_actions.take(key) {
+            PendingAction::EndSync { ticket, .. } => ticket,
+            other => wrong_kind(other),
+        };
+        self.step(process_index, Input::Disk { ticket, outcome: sync_outcome(error) }, driver);
     }
 
     /// Ends a sync that a fault may interrupt, or whose result its process may not be able to receive at once.
@@ -264,6 +264,14 @@ impl<M: Machine> Delivery<M> {
             }
         }
     }
+}
+
+/// Panics, because an action is not of the kind that was just seen. The action is not dropped: for that, the caller
+/// would have to copy every action to its stack as a whole.
+#[inline(always)]
+fn wrong_kind<M: Machine>(action: PendingAction<M>) -> ! {
+    std::mem::forget(action);
+    unreachable!("an action has changed its kind")
 }
 
 fn result_of<R>(outcome: &DiskOutcome<R>) -> DiskResult {

@@ -38,18 +38,6 @@ impl<T> Slab<T> {
         self.places.get(key as usize)?.as_ref()
     }
 
-    #[inline(always)]
-    pub(crate) fn get_mut(&mut self, key: u32) -> Option<&mut T> {
-        self.places.get_mut(key as usize)?.as_mut()
-    }
-
-    /// Drops the value with this key without moving it. It must exist.
-    #[inline(always)]
-    pub(crate) fn remove(&mut self, key: u32) {
-        self.places[key as usize] = None;
-        self.free_keys.push(key);
-    }
-
     /// Removes and returns the value with this key. It must exist.
     #[inline(always)]
     pub(crate) fn take(&mut self, key: u32) -> T {
