@@ -75,7 +75,6 @@ impl<'s> ClusterInfo<'s> {
 }
 
 /// A list of faults that is cheap to extend, sort and filter. A fault has 3 KB, and a run has hundreds.
-#[expect(clippy::vec_box, reason = "moving the faults took a tenth of a run")]
 pub(super) type FaultList = Vec<Box<Fault>>;
 
 /// The random faults of a run.
