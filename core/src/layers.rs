@@ -21,8 +21,7 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
 
-/// A type that contains the corresponding type of a lower layer. `into_lower` and `as_lower` must accept the same
-/// values.
+/// A type that contains the corresponding type of a lower layer.
 pub trait Contains<T>: Sized {
     /// Wraps a value of the lower layer.
     fn lower(value: T) -> Self;
@@ -181,23 +180,11 @@ pub trait Layered<L: Machine>:
     /// Returns the input unchanged if it is not meant for the layer. [`Input::Exited`] is always meant for the
     /// uppermost layer.
     fn inward(input: Input<Self>) -> Result<Input<L>, Input<Self>> {
-        // Inputs can be large, so those for the upper machine are recognised before they are taken apart.
-        let is_for_layer = match &input {
-            Input::Message { message, .. } => message.as_lower().is_some(),
-            Input::Timer(timer) => timer.as_lower().is_some(),
-            Input::Disk { ticket, .. } => ticket.as_lower().is_some(),
-            Input::Call { call, .. } => call.as_lower().is_some(),
-            Input::Notice { notice, .. } => notice.as_lower().is_some(),
-            Input::Exited { .. } => false,
-        };
-        if !is_for_layer {
-            return Err(input);
-        }
         match input {
-            Input::Message { from, message } => match message.into_lower() {
-                Ok(message) => Ok(Input::Message { from, message }),
-                Err(message) => Err(Input::Message { from, message }),
-            },
+            Input::Message { from, message } => message
+                .into_lower()
+                .map(|message| Input::Message { from, message })
+                .map_err(|message| Input::Message { from, message }),
             Input::Timer(timer) => timer.into_lower().map(Input::Timer).map_err(Input::Timer),
             Input::Disk { ticket, outcome } => match ticket.into_lower() {
                 Ok(ticket) => Ok(Input::Disk { ticket, outcome: Self::outcome(outcome) }),

@@ -215,7 +215,7 @@ impl<M: Machine> Cluster<M> {
     /// Returns the places of a node's volumes that are unreadable or hold a record that belongs elsewhere.
     pub(crate) fn defective_places(&self, node: NodeId) -> impl Iterator<Item = DiskPlace> + '_ {
         let volumes = self.nodes.get(node.index()).map_or(&[][..], |node| &node.volumes);
-        // Long runs have thousands of such places. `flat_map` needs four times as long for each.
+        // Long runs have thousands of such places. They are visited one by one, which is slow with `flat_map`.
         let mut volumes = (0..=u8::MAX).zip(volumes);
         let mut current = None;
         std::iter::from_fn(move || {

@@ -22,7 +22,7 @@ impl RandomSettings {
     /// Candidates for [`RandomSettings::nodes`], from three to seven nodes. Small clusters are more likely, so that
     /// each size gets a similar share of the CPU time. A run with seven nodes takes about six times as long as one with
     /// three, and finds few more bugs.
-    pub const USUAL_CLUSTERS: &[u8] = &[3, 3, 3, 3, 3, 4, 4, 5, 5, 7];
+    pub const NODE_COUNTS: &[u8] = &[3, 3, 3, 3, 3, 4, 4, 5, 5, 7];
 
     /// The name under which a randomly chosen number of nodes is reported.
     pub(crate) const NODES: &str = "cluster.nodes";

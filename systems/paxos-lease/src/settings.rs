@@ -155,7 +155,7 @@ impl PaxosLeaseSettings {
 
 /// Chooses random settings for a seed.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(RandomSettings::USUAL_CLUSTERS);
+    variation.nodes(RandomSettings::NODE_COUNTS);
     let rate = variation.clock_rate(&[1_000, 20_000, 100_000]);
     variation.setting("clock_rate_bound_ppm", &[rate]);
     // Some nodes ask late for a renewal. Some ask all the time, and others hardly ever.

@@ -77,7 +77,7 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
         {
             return;
         }
-        self.observe_other(event, view, report);
+        self.decode_and_judge(event, view, report);
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
@@ -87,7 +87,7 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
 
 impl<M: Machine, L: PaxosLayer<M>> MissingFactsCheck<M, L> {
     #[inline(never)]
-    fn observe_other(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn decode_and_judge(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let failure = match decode::<M, L>(event) {
             Some(PaxosEvent::Led { node, ballot }) => {
                 self.reported_facts.on_led(node, ballot);

@@ -48,9 +48,10 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         }
     }
 
+    /// Passes an event to the judge. Accepts, acknowledgements and durable acceptances are two thirds of a steady run,
+    /// so they are recognised here, in the same way as in [`decode`].
     #[inline(always)]
     fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
-        // Three kinds of events are two thirds of a steady run. They go to the judge directly.
         let judge = &mut self.property_judge;
         match *event {
             Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
@@ -60,7 +61,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
                 Some(&Body::Accepted { ballot, slot }) => {
                     judge.on_acknowledged(now, from.node, ballot, slot, report);
                 }
-                _ => self.observe_other(event, now, report),
+                _ => self.decode_and_judge(event, now, report),
             },
             Event::Durable { node, at, record, .. }
                 if let Some(&Record::Accepted { slot, ballot, ref entry }) = L::record(record)
@@ -68,7 +69,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
             {
                 judge.on_accepted(now, node, (ballot, slot, entry), area, report);
             }
-            _ => self.observe_other(event, now, report),
+            _ => self.decode_and_judge(event, now, report),
         }
     }
 
@@ -79,13 +80,13 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         view: View<'_, M>,
         report: &mut Report,
     ) {
-        if !self.observe_with_failing_disks(event, view, report) {
+        if !self.track_disk_faults(event, view, report) {
             self.judge(event, view.now(), report);
         }
     }
 
     #[inline(never)]
-    fn observe_other(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
+    fn decode_and_judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
         if let Some(paxos_event) = decode::<M, L>(event) {
             self.property_judge.observe(now, &paxos_event, report);
         }
@@ -96,7 +97,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     ///
     /// A durable acceptance counts only once a sync completes at its node (see `uncounted_acceptances`). A node that
     /// cannot read its promise when it starts has forgotten it.
-    fn observe_with_failing_disks(
+    fn track_disk_faults(
         &mut self,
         event: &Event<'_, M>,
         view: View<'_, M>,

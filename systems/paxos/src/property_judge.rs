@@ -116,7 +116,7 @@ impl<A: App> PropertyJudge<A> {
         }
     }
 
-    /// Judges the events that do not occur in a steady run.
+    /// Judges the events that do not occur with every command or heartbeat.
     #[inline(never)]
     fn observe_rare(&mut self, now: TrueTime, event: &PaxosEvent<'_, A>, report: &mut Report) {
         match *event {

@@ -276,7 +276,7 @@ impl PaxosSettings {
 /// than the difference that builds up between the fastest and the slowest clock during a grant. A guard this short
 /// hides no mistake in the allowance for clock drift.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(RandomSettings::USUAL_CLUSTERS);
+    variation.nodes(RandomSettings::NODE_COUNTS);
     let rate = variation.clock_rate(&[1_000, 20_000, 100_000]);
     variation.setting("clock_rate_bound_ppm", &[rate]);
     let lease = |grant| json!({ "grant": grant, "guard": "100us" });

@@ -288,7 +288,7 @@ impl RecoverySettings {
 /// Chooses the settings of a seed at random. The times without heartbeats, the patience and the recovery time follow
 /// from the heartbeat, the steps, the network and the disks, so they vary with them.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    let nodes = variation.nodes(RandomSettings::USUAL_CLUSTERS);
+    let nodes = variation.nodes(RandomSettings::NODE_COUNTS);
     variation.clock_rate(&[1_000, 20_000, 100_000]);
     variation.setting("step", &["2ms", "10ms", "40ms"]);
     variation.setting("checkpoint_every", &[2, 5, 20]);

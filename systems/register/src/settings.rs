@@ -136,7 +136,7 @@ impl RegisterSettings {
 
 /// Chooses random settings for a seed.
 pub(super) fn vary(variation: &mut RandomSettings) {
-    variation.nodes(RandomSettings::USUAL_CLUSTERS);
+    variation.nodes(RandomSettings::NODE_COUNTS);
     variation.clock_rate(&[1_000, 100_000]);
     variation.setting("bricks", &[None, None, None, Some(1), Some(3), Some(4)]);
     variation.setting("tries", &[5, 7]);

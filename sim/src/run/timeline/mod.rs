@@ -25,7 +25,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 pub(crate) use disk_faults::{DiskEffect, DiskFault};
 pub(crate) use link_faults::{LinkEffect, LinkFault, ResolvedFilter};
 pub(crate) use queue::ScheduledEvent;
-use queue::{Pair, Queue};
+use queue::{PackedPair, Queue};
 use rerun::RerunState;
 
 /// Virtual time, the event queue and the random generators.
@@ -120,10 +120,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
     pub(crate) fn take_timer_if_due(&mut self, process_index: u16, timer_index: u16) -> bool {
         let alarm = &mut self.timer_alarms[usize::from(process_index)][usize::from(timer_index)];
         let action = alarm.on_queue_entry(self.now);
-        self.apply_alarm_action(
-            action,
-            ScheduledEvent::Timer(Pair::new(process_index, timer_index)),
-        )
+        self.apply_alarm_action(action, timer_event(process_index.into(), timer_index.into()))
     }
 
     /// Returns true if the client's alarm is due, and clears it in that case. Called when its queue entry comes up.
@@ -365,7 +362,7 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
     fn schedule_watchdog(&mut self, node: NodeId, generation: u16, after: Span) {
         self.schedule(
             self.now.after(after),
-            ScheduledEvent::Watchdog(Pair::new(node.0.into(), generation)),
+            ScheduledEvent::Watchdog(PackedPair::new(node.0.into(), generation)),
         );
     }
 }
@@ -391,7 +388,7 @@ fn boxed_rng(seed: u64, source: RandomSource) -> Box<SeededRng> {
 #[inline]
 fn timer_event(process_index: usize, timer_index: usize) -> ScheduledEvent {
     let to_u16 = |index| u16::try_from(index).unwrap_or(u16::MAX);
-    ScheduledEvent::Timer(Pair::new(to_u16(process_index), to_u16(timer_index)))
+    ScheduledEvent::Timer(PackedPair::new(to_u16(process_index), to_u16(timer_index)))
 }
 
 impl<M: Machine> Timeline<'_, M> {

@@ -20,9 +20,9 @@ pub(crate) enum ScheduledEvent {
     Action(u32),
     /// A timer may be due, given by the indices of its process and of the timer. It is not due if it was set later or
     /// disarmed since.
-    Timer(Pair),
+    Timer(PackedPair),
     /// A watchdog goes off, given by the number of its node and its generation.
-    Watchdog(Pair),
+    Watchdog(PackedPair),
     /// A client's alarm may be due.
     Wake { client: u32 },
     /// The planned fault with this index begins.
@@ -37,11 +37,11 @@ pub(crate) enum ScheduledEvent {
     Reseed,
 }
 
-/// Two small numbers in one. If every event has at most one `u32`, it is passed in registers and copied in one piece.
+/// Two `u16` packed into a `u32`. So every event has at most one field, and is passed in two registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Pair(u32);
+pub(crate) struct PackedPair(u32);
 
-impl Pair {
+impl PackedPair {
     pub(crate) const fn new(first: u16, second: u16) -> Self {
         Self((first as u32) << 16 | second as u32)
     }
@@ -306,7 +306,7 @@ mod tests {
     #[test]
     fn a_pair_keeps_both_numbers() {
         for (first, second) in [(u16::MAX, 1), (1, u16::MAX)] {
-            assert_eq!(Pair::new(first, second).split(), (first, second));
+            assert_eq!(PackedPair::new(first, second).split(), (first, second));
         }
     }
 
