@@ -130,6 +130,21 @@ fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
     assert_eq!(run["seed"], row["seed"], "the file contains its seed");
 }
 
+/// In this run, a leader applies a slot too early. The slot is chosen before its snapshot is durable, so the snapshot is
+/// right, and it agrees with the early report.
+#[test]
+fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
+    let planted = "paxos/votes-across-ballots";
+    let file = format!("scenarios/audit/{planted}.json");
+    let (_, text, _) = interregnum(&["run", &file, "--seed", "1", "--format", "json"]);
+    let results: Value = serde_json::from_str(&text).unwrap();
+    let run = &results["runs"][0];
+    let violation = &run["violation"];
+    assert!(violation["what"].as_str().unwrap().ends_with("before it was chosen"), "{violation:#}");
+    let a7 = run["invariants"].as_array().unwrap().iter().find(|row| row["id"] == "A7").unwrap();
+    assert_eq!(a7["verdict"], "violated");
+}
+
 /// Here the planted bug counts as a real failure, because the scenario does not expect it.
 #[test]
 fn a_failed_run_is_stored_as_a_shrunk_scenario() {

@@ -68,7 +68,7 @@ interregnum_sim::planted_bugs! {
         "a leader adds up votes for an equal entry from different ballots",
         or by [
             ("A2", "a later ballot proposes another entry"),
-            ("A7", "the state contains an entry that was not chosen in the end"),
+            ("A7", "the state contains an entry that is chosen only later, or never"),
             ("A8", "an answer shows the effect of an entry that was not chosen in the end"),
         ];
     "P12" LateReplies = "late-replies-count", caught by "A2":

@@ -5,7 +5,9 @@
 //! this node sends or makes durable:
 //!
 //! - If the snapshot is wrong too, the state is wrong, and A7 is *violated*.
-//! - If the snapshot is right, the evidence is *inconsistent*.
+//! - If the snapshot is right and has the reported fingerprint, the node applied slots before they were chosen, and A7
+//!   is *violated*.
+//! - If the snapshot is right and has another fingerprint, the evidence is *inconsistent*.
 //! - If none appears before the run ends without another failure, the evidence is inconsistent as well, because only
 //!   the report suggests a wrong state. The node may have crashed before it finished writing the snapshot.
 //!
@@ -38,7 +40,23 @@ pub(super) struct StateJudge {
 struct UnconfirmedReport {
     node: NodeId,
     applied: LogSlot,
+    state: Fingerprint,
     reported_at: TrueTime,
+    /// The last slot of the chosen prefix at the time of the report.
+    chosen_upto: LogSlot,
+}
+
+impl UnconfirmedReport {
+    /// Describes the report, and why it is wrong.
+    fn fact(&self) -> String {
+        let applied = self.applied;
+        if self.chosen_upto < applied {
+            let unchosen = self.chosen_upto.next();
+            format!("reported its state after {applied}, although {unchosen} was not chosen")
+        } else {
+            format!("reported a fingerprint after {applied} that differs from the replay")
+        }
+    }
 }
 
 impl StateJudge {
@@ -86,8 +104,8 @@ impl StateJudge {
         self.compare_with_reference(now, node, snapshot, ledger, reference, "sent")
     }
 
-    /// Compares a snapshot with the reference replay. If it is right, it disproves an earlier report of another state
-    /// by this node.
+    /// Compares a snapshot with the reference replay. If it is right, it decides an earlier report of the same slot by
+    /// this node.
     fn compare_with_reference<A: App>(
         &mut self,
         now: TrueTime,
@@ -117,7 +135,14 @@ impl StateJudge {
             |report: &UnconfirmedReport| report.node == node && report.applied == applied;
         let index = self.unconfirmed_reports.iter().position(is_same_state)?;
         let report = self.unconfirmed_reports.remove(index);
-        Some(self.fail_unconfirmed(now, report, "its snapshot of that slot is right"))
+        if report.state != expected.fingerprint() {
+            return Some(self.fail_unconfirmed(now, report, "its snapshot of that slot is right"));
+        }
+        let summary = format!("{node} applied {} before it was chosen", report.chosen_upto.next());
+        let failure = Failure::new(&A7, summary)
+            .because(report.reported_at, node, report.fact())
+            .because(now, node, format!("{source}: a snapshot with the reported state"));
+        Some(self.fail(failure))
     }
 
     /// Judges the fingerprint that `node` reported for its state.
@@ -140,7 +165,9 @@ impl StateJudge {
         self.counts.exercised(now);
         let expected = reference.state_after(ledger, applied).map(|replica| replica.fingerprint());
         if expected != Some(state) && self.unconfirmed_reports.len() < MAX_UNCONFIRMED_REPORTS {
-            self.unconfirmed_reports.push(UnconfirmedReport { node, applied, reported_at: now });
+            let chosen_upto = reference.chosen_upto();
+            let report = UnconfirmedReport { node, applied, state, reported_at: now, chosen_upto };
+            self.unconfirmed_reports.push(report);
         }
         None
     }
@@ -153,13 +180,11 @@ impl StateJudge {
 
     /// Counts a violation, and returns the failure for a report that the node's snapshots do not confirm.
     fn fail_unconfirmed(&mut self, now: TrueTime, report: UnconfirmedReport, why: &str) -> Failure {
-        let UnconfirmedReport { node, applied, reported_at } = report;
+        let UnconfirmedReport { node, applied, reported_at, .. } = report;
         let summary =
             format!("{node} reported a state after {applied} that its disk does not confirm");
-        let report_fact =
-            format!("reported a fingerprint after {applied} that differs from the replay");
         let failure = Failure::new(&A7, summary)
-            .because(reported_at, node, report_fact)
+            .because(reported_at, node, report.fact())
             .because(now, node, why);
         self.fail(failure).inconsistent()
     }
