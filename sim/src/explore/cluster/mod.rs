@@ -43,6 +43,7 @@ mod bounds;
 mod checks;
 mod choices;
 mod exercise_counts;
+mod recent_nodes;
 mod relevance;
 mod replay;
 mod scenario_search;

@@ -6,6 +6,7 @@
 use super::bounds::{self, CLAIMS_BOUND, COMBINATIONS_BOUND, EFFECTS_BOUND, SYSTEM_BOUND};
 use super::checks::{CheckState, Checks};
 use super::choices::affected_node;
+use super::recent_nodes::RecentNodes;
 use super::search_driver::{SearchDriver, StepEffects};
 use super::state::{
     ClientProgress, ClusterState, NetworkMessage, clients_fingerprint, node_fingerprint,
@@ -27,6 +28,7 @@ pub struct ClusterWorkspace<'r, M: Machine> {
     pub(super) cluster: Cluster<M>,
     /// For each node, the state that the cluster currently has.
     loaded_nodes: Vec<Option<Arc<NodeState<M>>>>,
+    recent_nodes: RecentNodes<M>,
     pub(super) checks: Checks<M>,
     pub(super) effects: StepEffects,
     /// The time that traces show. It does not influence the search.
@@ -71,6 +73,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         Self {
             cluster,
             loaded_nodes: (0..node_count).map(|_| None).collect(),
+            recent_nodes: RecentNodes::new(node_count),
             checks,
             effects: StepEffects::default(),
             now: TrueTime::ZERO,
@@ -415,10 +418,13 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         let next = &mut self.next;
         let mut nodes = match next.nodes_after_beat.is_empty() {
             true => state.nodes.clone(),
-            false => std::mem::take(&mut next.nodes_after_beat),
+            false => {
+                let nodes = next.nodes_after_beat.drain(..).enumerate();
+                nodes.map(|(index, node)| self.recent_nodes.share(index, node)).collect()
+            }
         };
         if let Some(node_state) = next.node_state.take() {
-            nodes[next.changed_node] = node_state;
+            nodes[next.changed_node] = self.recent_nodes.share(next.changed_node, node_state);
         }
         let mut checks = state.checks.clone();
         next.changed_checks.drain(..).for_each(|(index, check)| checks[index] = check);
