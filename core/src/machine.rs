@@ -359,7 +359,8 @@ pub trait Host<M: Machine> {
     }
 }
 
-/// Forwards all methods but `emit` to the host in the given field, for hosts that only convert effects.
+/// Forwards methods to the host in the given field, for hosts that only convert effects. `emit` and the `emit_*` methods
+/// are left out, so that every effect passes through the host's own `emit`.
 macro_rules! forward_all_but_emit {
     ($host:ident) => {
         fn now(&mut self) -> $crate::LocalTime {

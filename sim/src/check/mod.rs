@@ -258,7 +258,7 @@ impl Report {
         // This follows nearly every event, so it is one test and not four.
         self.failure.is_none()
             & self.failure_if_stable.is_none()
-            & (self.highlights.len() | self.waived_properties.len() == 0)
+            & ((self.highlights.len() | self.waived_properties.len()) == 0)
     }
 
     pub(crate) fn take_highlights(&mut self, now: TrueTime) -> impl Iterator<Item = Highlight> {

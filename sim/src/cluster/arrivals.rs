@@ -59,17 +59,17 @@ impl<M: Machine> Cluster<M> {
         let Some(PendingAction::Delivery { receiver_index, delivery }) =
             self.pending_actions.get(key)
         else {
-            return;
+            changed_kind()
         };
         let process_index = *receiver_index as usize;
         let process = &self.processes[process_index];
         // A message is an action only after it has waited for a busy node. Its link may be cut by now.
         let is_message = matches!(delivery.input, Input::Message { .. });
         if is_message || !self.can_receive(process) || !delivery.is_for(process.life) {
-            if let PendingAction::Delivery { delivery, .. } = self.pending_actions.take(key) {
-                self.deliver_or_queue(process_index, delivery, driver);
-            }
-            return;
+            let PendingAction::Delivery { delivery, .. } = self.pending_actions.take(key) else {
+                changed_kind()
+            };
+            return self.deliver_or_queue(process_index, delivery, driver);
         }
         driver.see_frequent(self, &delivery.event_at(process.id));
         let input = match self.pending_actions.take(key) {
@@ -93,7 +93,7 @@ impl<M: Machine> Cluster<M> {
         let Some(&PendingAction::EndSync { process_index, life, volume, sync_point, .. }) =
             self.pending_actions.get(key)
         else {
-            return;
+            changed_kind()
         };
         let process = &self.processes[process_index];
         if !self.can_receive(process) || process.life != life {
@@ -102,7 +102,7 @@ impl<M: Machine> Cluster<M> {
         let id = process.id;
         let error = self.end_sync((process_index, life), id.node, volume, sync_point, driver);
         let Some(PendingAction::EndSync { ticket, .. }) = self.pending_actions.get(key) else {
-            return;
+            changed_kind()
         };
         let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
         driver.see_frequent(self, &Event::DiskDone { process: id, ticket, end });
@@ -119,7 +119,7 @@ impl<M: Machine> Cluster<M> {
         let PendingAction::EndSync { process_index, life, volume, sync_point, ticket } =
             self.pending_actions.take(key)
         else {
-            return;
+            changed_kind()
         };
         if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
             return;
@@ -139,7 +139,7 @@ impl<M: Machine> Cluster<M> {
                 self.release_delayed(DelaySelector::SlowAction(key), driver)
             }
             PendingAction::Boot(process_index) => self.boot(process_index, driver),
-            _ => unreachable!("`carry_out` handles the other kinds"),
+            _ => changed_kind(),
         }
     }
 
@@ -266,12 +266,18 @@ impl<M: Machine> Delivery<M> {
     }
 }
 
-/// Panics, because an action is not of the kind that was just seen. The action is not dropped: for that, the caller
-/// would have to copy every action to its stack as a whole.
+/// Panics, because an action is not of the kind that [`Cluster::carry_out`] has just seen.
+#[cold]
+pub(super) fn changed_kind() -> ! {
+    unreachable!("an action has changed its kind")
+}
+
+/// Calls [`changed_kind`] without dropping the action. To drop it, the caller would have to copy every action to its
+/// stack as a whole.
 #[inline(always)]
 fn wrong_kind<M: Machine>(action: PendingAction<M>) -> ! {
     std::mem::forget(action);
-    unreachable!("an action has changed its kind")
+    changed_kind()
 }
 
 fn result_of<R>(outcome: &DiskOutcome<R>) -> DiskResult {

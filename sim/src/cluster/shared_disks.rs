@@ -198,7 +198,9 @@ impl<M: Machine> Cluster<M> {
     /// in between, the process receives no result.
     #[inline(never)]
     pub(super) fn handle_disk_request(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let PendingAction::SharedDisk(request) = self.pending_actions.take(key) else { return };
+        let PendingAction::SharedDisk(request) = self.pending_actions.take(key) else {
+            super::arrivals::changed_kind()
+        };
         let SharedDiskRequest { process_index, life, disk, number, .. } = request;
         let (requester, receiver) = (self.processes[process_index].id, (process_index, life));
         let fault_keeping_down = self.nodes[disk.index()].faults_keeping_disk_down.first().copied();

@@ -178,6 +178,7 @@ pub(super) const DISK_KINDS: EventKinds = EventKinds::of(&[
 ]);
 
 /// Returns the Paxos event that `event` contains, or `None` if no check needs it.
+// For speed, `PaxosCheck::judge` decodes accepts, acknowledgements and durable acceptances itself. Keep both the same.
 #[inline(always)]
 pub fn decode<'a, M: Machine, L: PaxosLayer<M>>(
     event: &Event<'a, M>,

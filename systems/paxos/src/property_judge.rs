@@ -256,6 +256,7 @@ impl<A: App> PropertyJudge<A> {
     ) {
         let CountedAcceptance { comparison, is_newly_chosen } = counted;
         report.judge(|| self.ballots.on_proposed(now, slot, &comparison, false));
+        // This is `report.judge` without a closure, which the compiler would not inline here.
         if !report.has_failed()
             && let Some(failure) = self.accepts.judge(now, slot, comparison)
         {
@@ -297,6 +298,7 @@ impl<A: App> PropertyJudge<A> {
         report: &mut Report,
     ) {
         let chosen = self.reference.chosen_upto();
+        // As in `on_counted`, a closure would cost a call.
         if !report.has_failed()
             && let Some(failure) = self.claims.judge_upto(now, node, upto, chosen, source)
         {

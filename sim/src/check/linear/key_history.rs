@@ -421,7 +421,8 @@ impl<S: Sequential> KeyHistory<S> {
         if let Some(index) = index {
             self.pending_count -= 1;
             if let [only] = &mut self.configs[..] {
-                return drop(only.statuses.remove(index));
+                only.statuses.remove(index);
+                return;
             }
             let configs = std::mem::take(&mut self.configs).into_iter().map(|mut config| {
                 config.statuses.remove(index);
