@@ -1,7 +1,9 @@
 //! Lets states share equal nodes.
 //!
 //! Millions of states are combinations of far fewer states of single nodes, and nodes take most of a state's memory.
-//! Checks are not shared in this way: their fingerprints omit data that belongs to one history, such as counts.
+//!
+//! Sharing must not change the states that a search visits. So checks are not shared: their fingerprints omit data of
+//! one history, such as counts. Nor are nodes if time passes: their fingerprints omit clocks and expired records.
 
 use crate::cluster::NodeState;
 use interregnum_core::Machine;
@@ -24,11 +26,8 @@ impl<M: Machine> RecentNodes<M> {
     pub(super) fn share(&mut self, index: usize, node: Arc<NodeState<M>>) -> Arc<NodeState<M>> {
         let hash = usize::try_from(node.fingerprint.0 % SLOTS_PER_NODE as u128).unwrap_or(0);
         let slot = &mut self.slots[index * SLOTS_PER_NODE + hash];
-        // The fingerprint has deadlines relative to the clock, but not the clock itself.
         match slot {
-            Some(known) if known.fingerprint == node.fingerprint && known.clock == node.clock => {
-                Arc::clone(known)
-            }
+            Some(known) if known.fingerprint == node.fingerprint => Arc::clone(known),
             _ => Arc::clone(slot.insert(node)),
         }
     }

@@ -418,13 +418,13 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         let next = &mut self.next;
         let mut nodes = match next.nodes_after_beat.is_empty() {
             true => state.nodes.clone(),
-            false => {
-                let nodes = next.nodes_after_beat.drain(..).enumerate();
-                nodes.map(|(index, node)| self.recent_nodes.share(index, node)).collect()
-            }
+            false => std::mem::take(&mut next.nodes_after_beat),
         };
         if let Some(node_state) = next.node_state.take() {
-            nodes[next.changed_node] = self.recent_nodes.share(next.changed_node, node_state);
+            nodes[next.changed_node] = match self.has_time {
+                true => node_state,
+                false => self.recent_nodes.share(next.changed_node, node_state),
+            };
         }
         let mut checks = state.checks.clone();
         next.changed_checks.drain(..).for_each(|(index, check)| checks[index] = check);
