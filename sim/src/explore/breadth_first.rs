@@ -9,8 +9,10 @@ use std::sync::{Mutex, PoisonError};
 /// The number of batches in each round. After each round, new states are added to the table. The number does not depend
 /// on the threads, so the counted bytes always reach the limit at the same state.
 const BATCHES: usize = 16;
-/// The number of states in a batch.
-const BATCH_SIZE: usize = 64;
+/// The largest number of states in a round.
+const MAX_ROUND_SIZE: usize = 1024;
+/// The number of choices that a round should try. Each may build a state before the limit on memory is checked again.
+const CHOICES_PER_ROUND: usize = 4096;
 
 /// The step by which a state was first reached.
 #[derive(Clone, Copy, Debug)]
@@ -80,6 +82,13 @@ fn run_parallel(pool: &ThreadPool, job_count: usize, job: &(dyn Fn(usize) + Sync
     pool.install(|| (0..job_count).into_par_iter().for_each(job));
 }
 
+/// Returns the number of states for the round after one in which `state_count` states had `choice_count` choices. A
+/// round is at most twice as large as the one before it, because its states may have more choices.
+fn next_round_size(state_count: usize, choice_count: u64) -> usize {
+    let choice_count = usize::try_from(choice_count).unwrap_or(usize::MAX).max(1);
+    (CHOICES_PER_ROUND * state_count / choice_count).clamp(1, MAX_ROUND_SIZE.min(2 * state_count))
+}
+
 /// A search by layers, with its progress so far.
 struct BreadthFirstSearch<'a, M: Model> {
     search: &'a Search<'a, M>,
@@ -89,6 +98,8 @@ struct BreadthFirstSearch<'a, M: Model> {
     /// The states of the current layer.
     frontier: Vec<M::State>,
     next_layer: Vec<M::State>,
+    /// The number of states in the next round.
+    round_size: usize,
     /// The size of all states in `frontier` and `next_layer`, in bytes.
     state_bytes: u64,
     exclusions: Vec<u64>,
@@ -120,6 +131,7 @@ impl<M: Model> Search<'_, M> {
             origins: Vec::new(),
             state_bytes: self.model.weight(&initial) as u64,
             next_layer: Vec::new(),
+            round_size: 1,
             exclusions: vec![0; self.model.bounds().len()],
             exercised: vec![0; self.model.properties().len()],
             held_back: None,
@@ -159,10 +171,11 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
         let (model, mut first_number) = (self.search.model, 0);
         while frontier.len() > 0 {
             // These states are dropped after the round. Traces need only their origins.
-            let states: Vec<_> = frontier.by_ref().take(BATCHES * BATCH_SIZE).collect();
-            let (known_states, state_groups) = (&self.known_states, states.chunks(BATCH_SIZE));
+            let states: Vec<_> = frontier.by_ref().take(self.round_size).collect();
+            let batch_size = states.len().div_ceil(BATCHES);
+            let (known_states, state_groups) = (&self.known_states, states.chunks(batch_size));
             let jobs =
-                batches.iter_mut().zip(state_groups).zip((first_number..).step_by(BATCH_SIZE));
+                batches.iter_mut().zip(state_groups).zip((first_number..).step_by(batch_size));
             let jobs: Vec<_> = jobs.map(Mutex::new).collect();
             run_parallel(pool, jobs.len(), &|index| {
                 let mut job = jobs[index].lock().unwrap_or_else(PoisonError::into_inner);
@@ -173,6 +186,8 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
             if let Some(end) = self.check_limits(batches, states.len() + frontier.len()) {
                 return Some(end);
             }
+            let choice_count = batches.iter().map(|batch| batch.transitions).sum();
+            self.round_size = next_round_size(states.len(), choice_count);
             for batch in &mut *batches {
                 if let Some(end) = self.add_batch(batch, on_state) {
                     return Some(end);

@@ -4,6 +4,7 @@ use super::*;
 use interregnum_core::Fingerprint;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
+use std::sync::Mutex;
 
 /// Counters up to a limit. A choice raises one of them by one, or by two as long as the budget for jumps lasts. The
 /// model fails when the sum is `failing_sum`.
@@ -166,6 +167,26 @@ fn the_memory_of_the_process_is_limited_too() {
             assert_eq!(matches!(result.end, SearchEnd::OutOfMemory), !is_enough);
         }
     }
+}
+
+/// All states of a round are built before the limit is checked, so rounds must be short if states have many choices.
+#[test]
+fn the_limits_are_checked_often_in_a_wide_model() {
+    struct LongestRound(Mutex<(u64, u64)>);
+    impl SearchWatcher for LongestRound {
+        fn stops(&self, progress: SearchStatus) -> bool {
+            let (last, longest) = &mut *self.0.lock().unwrap();
+            *longest = (*longest).max(progress.transitions - *last);
+            *last = progress.transitions;
+            progress.transitions > 100_000
+        }
+    }
+    let wide = Counters { counters: 100, max_value: 3, jumps: 0, failing_sum: None };
+    let watch = LongestRound(Mutex::default());
+    let result = Search { watch: &watch, ..Search::of(&wide) }.breadth_first(&pool(1));
+    assert!(matches!(result.end, SearchEnd::Cancelled));
+    let (_, longest) = watch.0.into_inner().unwrap();
+    assert!(longest < 5_000, "a round tried {longest} choices");
 }
 
 proptest! {

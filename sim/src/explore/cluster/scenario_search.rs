@@ -215,7 +215,10 @@ fn describe_end(
         SearchEnd::Wrong(SearchFailure::Unfit(why)) => return Err(why),
         SearchEnd::OutOfMemory => (
             None,
-            Some(format!("it needs more than {} MiB of memory, its limit", memory_bytes >> 20)),
+            Some(format!(
+                "it reached its limit of {} MiB of memory: raise `--memory`, lower the bounds, or try `--deep`",
+                memory_bytes >> 20
+            )),
         ),
         SearchEnd::Cancelled => (None, Some("it was interrupted".to_owned())),
     })
