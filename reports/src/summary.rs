@@ -1,6 +1,6 @@
 //! Sums up all runs of one scenario in a limited amount of memory.
 
-use crate::{KeptRun, RunRecord, ScenarioInfo};
+use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{Finding, PropertyKind};
 use interregnum_sim::run::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
@@ -150,6 +150,16 @@ impl ScenarioSummary {
     #[must_use]
     pub const fn is_complete(&self) -> bool {
         self.runs >= self.seeds.count
+    }
+
+    /// Describes the number of nodes, which seeds may choose at random.
+    pub(crate) fn describe_nodes(&self) -> String {
+        let mut runs = self.runs_to_explain().chain(&self.example);
+        match runs.find_map(|run| run.outcome.nodes_drawn()) {
+            None => format_count(u64::from(self.case.nodes), "node"),
+            Some(nodes) if self.runs == 1 => format_count(u64::from(nodes), "node"),
+            Some(_) => "clusters of random sizes".to_owned(),
+        }
     }
 
     /// Describes the seeds, and how many of them were run if that is not all.

@@ -10,6 +10,7 @@ use interregnum_reports::format_number;
 use interregnum_reports::fuzz::CampaignResults;
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The time for shrinking findings after the campaign's own time is over.
@@ -98,12 +99,15 @@ impl CampaignStatus {
                 format!("{} runs in {}s", format_number(state.runs), format_number(self.seconds()))
             }
         };
-        let properties = || state.scenarios.iter().flat_map(|summary| &summary.properties);
-        let exercised = properties().filter(|sum| sum.exercised_runs > 0).count();
+        // Many scenarios have the same system, and each of its properties counts once.
+        let properties = state.scenarios.iter().flat_map(|summary| {
+            summary.properties.iter().map(|sum| (&summary.case.system, &sum.total.id))
+        });
+        let property_count = properties.collect::<BTreeSet<_>>().len();
+        let exercised = property_count.saturating_sub(state.never_exercised().len());
         format!(
-            "{runs}, {rate}/s, {} findings, {exercised} of {} properties exercised, {} verified",
+            "{runs}, {rate}/s, {} findings, {exercised} of {property_count} properties exercised, {} verified",
             state.findings.len(),
-            properties().count(),
             format_number(state.verified)
         )
     }

@@ -28,7 +28,7 @@ pub(super) fn section(
             @if !scenario.why.is_empty() { p.why { (scenario.why) } }
             dl {
                 dt { "File" } dd { code { (scenario.path) } }
-                dt { "System" } dd { (scenario.system) ", " (node_count(summary)) }
+                dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
                 @if let Some(mutant) = &scenario.mutant { dt { "Planted bug" } dd { code { (mutant) } } }
                 dt { "Expected" } dd { (scenario.expectation) }
                 dt { "Ran" }
@@ -52,17 +52,6 @@ pub(super) fn section(
             @if summary.runs != 1 { (runs) }
             (runs_table(summary, budget))
         }
-    }
-}
-
-/// Returns the number of nodes, which seeds may choose at random.
-fn node_count(summary: &ScenarioSummary) -> String {
-    let runs = summary.runs_to_explain().chain(&summary.example);
-    let drawn: Vec<u8> = runs.filter_map(|run| run.outcome.nodes_drawn()).collect();
-    match drawn[..] {
-        [] => format_count(u64::from(summary.case.nodes), "node"),
-        [nodes, ..] if summary.runs == 1 => format_count(u64::from(nodes), "node"),
-        _ => "a number of nodes that each seed chooses".to_owned(),
     }
 }
 

@@ -85,8 +85,7 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
         Some(mutant) => format!("planted bug {mutant}"),
         None => scenario.system.clone(),
     };
-    let mut details =
-        vec![system, format_count(u64::from(scenario.nodes), "node"), summary.describe_seeds()];
+    let mut details = vec![system, summary.describe_nodes(), summary.describe_seeds()];
     details.push(format_count(summary.events, "event"));
     details.push(format!("{} of virtual time", format_time(summary.virtual_ns)));
     let _ = writeln!(text, "  {}", style.dim(details.join(" · ")));

@@ -2,7 +2,7 @@
 
 use super::TerminalStyle;
 use comfy_table::{
-    Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle,
+    Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width,
     presets::NOTHING,
 };
 
@@ -32,13 +32,17 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
     }
     for (index, name) in header.iter().enumerate() {
         if let Some(column) = table.column_mut(index) {
-            if index == 0 {
-                // The first column names the subject of the row, so it is never wrapped.
-                column.set_constraint(ColumnConstraint::ContentWidth);
-            }
             column.set_padding((u16::from(index == 0), 2));
             if name.starts_with('>') {
                 column.set_cell_alignment(CellAlignment::Right);
+                // A number is never split, even if the line is then longer than the terminal.
+                let cells = rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
+                let width = longest_word(cells.chain([&name[1..]])).saturating_add(2);
+                column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
+            }
+            if index == 0 {
+                // The first column names the subject of the row, so it is never wrapped.
+                column.set_constraint(ColumnConstraint::ContentWidth);
             }
         }
     }
@@ -52,4 +56,21 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
         text.push('\n');
     }
     text
+}
+
+fn longest_word<'a>(texts: impl Iterator<Item = &'a str>) -> u16 {
+    let lengths = texts.flat_map(str::split_whitespace).map(|word| word.chars().count());
+    u16::try_from(lengths.max().unwrap_or(0)).unwrap_or(u16::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_subject_does_not_split_numbers() {
+        let rows = [vec!["a".repeat(90), "1,462,939".to_owned(), "0".to_owned()]];
+        let text = table(TerminalStyle::PLAIN, &["Scenario", ">Events", ">Inconclusive"], &rows);
+        assert!(text.contains("1,462,939") && text.contains("Inconclusive"), "{text}");
+    }
 }
