@@ -26,22 +26,21 @@ use std::time::Instant;
 /// The subfolder of `--out` for the histories that were found.
 const HISTORIES_FOLDER: &str = "histories";
 
-/// The number of bytes by which the process may grow in a search before its memory counts. So the process may exceed
-/// the limit by about twice as much.
-const UNCOUNTED_GROWTH: u64 = 32 << 20;
+/// The number of bytes by which the process may grow in a search before its memory counts. So a tiny search ends
+/// normally, even if the process was above the limit before it began.
+const UNCOUNTED_GROWTH: u64 = 4 << 20;
 
 /// Watches a search and the memory of the process.
 struct SearchMonitor {
     progress: SearchProgress,
-    /// Up to this number of bytes, the memory of the process does not count. After an earlier search, much of it is
-    /// free and will be used again.
+    /// Up to this number of bytes, the memory of the process does not count. An allocator may have kept the
+    /// memory of an earlier search, and will use it again.
     uncounted_bytes: u64,
 }
 
 impl SearchMonitor {
-    fn new(progress: SearchProgress, memory_limit: u64) -> Self {
-        let bytes_before = resident_bytes().unwrap_or(0).min(memory_limit + UNCOUNTED_GROWTH);
-        Self { progress, uncounted_bytes: bytes_before + UNCOUNTED_GROWTH }
+    fn new(progress: SearchProgress) -> Self {
+        Self { progress, uncounted_bytes: resident_bytes().unwrap_or(0) + UNCOUNTED_GROWTH }
     }
 }
 
@@ -189,7 +188,13 @@ fn search_one(
     bounds.depth = args.depth.or(bounds.depth);
     let memory_bytes = args.memory << 20;
     let progress = SearchProgress::new(io, &path.display().to_string(), args.quiet);
-    let monitor = SearchMonitor::new(progress, memory_bytes);
+    // The memory of the previous search returns to the operating system. Each thread holds a part of it.
+    #[cfg(feature = "mimalloc")]
+    {
+        pool.broadcast(|_| mimalloc::collect(true));
+        mimalloc::collect(true);
+    }
+    let monitor = SearchMonitor::new(progress);
     let started = Instant::now();
     let result = loaded.prepared.explore(SearchOptions {
         explore: &bounds,
@@ -296,11 +301,11 @@ fn reproduce_command(
 mod tests {
     use super::*;
 
-    /// A search may use 32 MiB before the memory of the process counts. Then all of it counts.
+    /// A search may use 4 MiB before the memory of the process counts. Then all of it counts.
     #[test]
     fn the_memory_of_the_process_counts_after_it_has_grown() {
         let io = Io::new(Box::new(std::io::sink()), Box::new(std::io::sink()));
-        let monitor = SearchMonitor::new(SearchProgress::new(&io, "model", true), 1 << 30);
+        let monitor = SearchMonitor::new(SearchProgress::new(&io, "model", true));
         assert_eq!(monitor.process_bytes(), None);
         let states = vec![1_u8; 64 << 20];
         let counted = monitor.process_bytes();
