@@ -83,7 +83,10 @@ fn revision() -> Option<String> {
             println!("cargo::rerun-if-changed={path}");
         }
     }
-    git(&["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"])
+    let commit = git(&["describe", "--always", "--abbrev=12", "--exclude=*"])?;
+    // `describe --dirty` would rewrite the index, and so make the next build repeat this one.
+    let changes = git(&["--no-optional-locks", "status", "--porcelain", "--untracked-files=no"]);
+    Some(if changes.is_some() { commit + "-dirty" } else { commit })
 }
 
 fn git(args: &[&str]) -> Option<String> {
