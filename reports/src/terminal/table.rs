@@ -33,11 +33,11 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
     for (index, name) in header.iter().enumerate() {
         if let Some(column) = table.column_mut(index) {
             column.set_padding((u16::from(index == 0), 2));
-            if name.starts_with('>') {
+            if let Some(name) = name.strip_prefix('>') {
                 column.set_cell_alignment(CellAlignment::Right);
                 // A number is never split, even if the line is then longer than the terminal.
                 let cells = rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
-                let width = longest_word(cells.chain([&name[1..]])).saturating_add(2);
+                let width = longest_word(cells.chain([name])).saturating_add(2);
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
             if index == 0 {
