@@ -109,7 +109,7 @@ impl Machine for Replica {
             }
             Input::Timer(()) => {
                 self.paxos.tick();
-                cx.arm((), Window::between(TICK, TICK.scaled_up(5, 4)));
+                cx.arm((), Window::between(TICK, TICK.mul_div_ceil(5, 4)));
             }
             Input::Call { id, .. } => self.paxos.append(Command(id)).expect("nobody reconfigures"),
             Input::Disk { outcome: DiskOutcome::Synced, .. } => {

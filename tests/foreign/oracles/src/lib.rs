@@ -70,5 +70,5 @@ pub fn judge<S: Sequential>(
     }
     // Whatever it finds is in the verdict.
     let _ = checker.finish();
-    Ok((checker.verdict(), checker.most_steps()))
+    Ok((checker.verdict(), checker.max_steps()))
 }
