@@ -36,7 +36,10 @@ fn check_defect(text: &str, details: &[&str]) {
 
 #[test]
 fn a_removed_leader_panics() {
-    check_defect(include_str!("../scenarios/defects/removed-leader.json"), &["raft.rs:1055", "raft.rs:943"]);
+    check_defect(
+        include_str!("../scenarios/defects/removed-leader.json"),
+        &["raft.rs:1055", "raft.rs:943"],
+    );
 }
 
 #[test]
