@@ -6,8 +6,8 @@ use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::panics::record_panic_places;
 use interregnum_sim::scenario::Scenario;
 
-/// The number of seeds with and without the workaround.
-const SEEDS: u64 = 50;
+/// The number of seeds with and without the workaround. The rarest defect shows in 3 of 100 seeds.
+const SEEDS: u64 = 200;
 
 fn run_seeds(scenario: &Scenario) -> Vec<Outcome> {
     let prepared = register(TikvRaft).prepare(scenario).unwrap_or_else(|wrong| panic!("{wrong:?}"));
