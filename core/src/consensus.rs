@@ -254,10 +254,11 @@ impl<A: App> Replica<A> {
             Operation::Command(command) => self.app.apply(command),
             Operation::Query(query) => self.app.query(query),
         };
-        let updated = Session { request: *request, slot, output: output.clone() };
+        // A closure builds the session in its place, without a copy.
+        let updated = || Session { request: *request, slot, output: output.clone() };
         match session {
-            Some(session) => *session = updated,
-            None => drop(self.sessions.insert(*client, updated)),
+            Some(session) => *session = updated(),
+            None => drop(self.sessions.insert(*client, updated())),
         }
         Applied::Outcome { slot, output }
     }

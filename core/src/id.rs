@@ -194,6 +194,7 @@ impl NodeSet {
         if self.0 >> 64 == 0 {
             (self.0 & u64::MAX as u128).count_ones()
         } else {
+            core::hint::cold_path();
             self.0.count_ones()
         }
     }

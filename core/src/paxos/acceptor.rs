@@ -111,9 +111,10 @@ impl Acceptor {
     #[inline]
     pub(super) fn durable_copy_count(&self, ballot: Ballot) -> u8 {
         let is_current =
-            |copy: SavedPromise| copy.ballot >= ballot && copy.longest_lease >= self.longest_lease;
+            |copy: &SavedPromise| copy.ballot >= ballot && copy.longest_lease >= self.longest_lease;
+        let [first, second] = &self.promise_copies;
         if self.is_boot_synced {
-            self.promise_copies.map(|copy| u8::from(is_current(copy))).iter().sum()
+            u8::from(is_current(first)) + u8::from(is_current(second))
         } else {
             0
         }
@@ -205,7 +206,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         // Most entries are for the slot after the last one, which holds nothing that they could displace.
         if self.log.can_append(slot, max_length)
             && !ballot.is_none()
-            && config.rules.may_displace(false, entry == LogEntry::Noop)
+            && config.rules.may_displace(false, matches!(entry, LogEntry::Noop))
         {
             let area = self.log.append(ballot, entry.clone());
             return self.write_acceptance(config, ballot, (slot, area), entry, cx);

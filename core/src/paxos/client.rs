@@ -15,6 +15,7 @@ use crate::{CallId, Context, LocalTime, NodeId};
 
 impl<A: App, R: Rules> Paxos<A, R> {
     /// Handles a client's call: answers a read under the lease at once, and proposes everything else.
+    #[inline(never)]
     pub(super) fn on_call(
         &mut self,
         config: &Config<R>,

@@ -90,8 +90,8 @@ impl Election {
     }
 
     /// Returns the nodes that answered in this round, with their views.
-    fn received_views(&self) -> impl Iterator<Item = (NodeId, ElectionView)> {
-        self.views.iter().filter_map(|(node, view)| Some((node, (*view)?)))
+    fn received_views(&self) -> impl Iterator<Item = (NodeId, &ElectionView)> {
+        self.views.iter().filter_map(|(node, view)| Some((node, view.as_ref()?)))
     }
 
     /// Returns a node that has answered in this round that it leads. If there is none, returns the one that others follow:
@@ -115,14 +115,14 @@ impl Election {
         }
         if self.elected != self.candidacy {
             // Another node owns the elected ballot. It must have answered, and be happy itself.
-            let is_leader = |view: ElectionView| view.is_happy && view.candidacy == self.elected;
+            let is_leader = |view: &ElectionView| view.is_happy && view.candidacy == self.elected;
             return self.received_views().any(|(_, view)| is_leader(view));
         }
         let knows_none_higher = |view: &ElectionView| view.elected <= self.candidacy;
         let followers =
             self.received_views().filter(|(_, view)| knows_none_higher(view)).map(|(node, _)| node);
         // If an answering node follows a higher ballot, this node need not run for leader again.
-        let follows_higher = |view: ElectionView| view.is_happy && view.elected > self.candidacy;
+        let follows_higher = |view: &ElectionView| view.is_happy && view.elected > self.candidacy;
         rules.may_stay_elected(is_quorum(followers.collect()))
             || self.received_views().any(|(_, view)| follows_higher(view))
     }
@@ -176,6 +176,7 @@ impl Election {
 
 impl<A: App, R: Rules> Paxos<A, R> {
     /// Ends a heartbeat round and begins the next one.
+    #[inline(never)]
     pub(super) fn on_round_end(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         self.acceptor.on_round_end();
         // A node that may not lead still follows the election, because clients ask it for the leader.

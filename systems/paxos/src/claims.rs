@@ -34,6 +34,20 @@ impl AcceptJudge {
         slot: LogSlot,
         comparison: Comparison<A>,
     ) -> Option<Failure> {
+        if matches!(comparison, Comparison::NothingToCompare) {
+            self.counts.checked();
+            return None;
+        }
+        self.judge_any(now, slot, comparison)
+    }
+
+    #[cold]
+    fn judge_any<A: App>(
+        &mut self,
+        now: TrueTime,
+        slot: LogSlot,
+        comparison: Comparison<A>,
+    ) -> Option<Failure> {
         match comparison {
             // A4 covers two entries in one ballot.
             Comparison::NothingToCompare

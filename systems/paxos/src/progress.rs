@@ -139,10 +139,19 @@ impl RecoveryJudge {
         from: NodeId,
         ballot: Ballot,
     ) -> Option<Failure> {
-        let calm_since = self.calm_since?;
-        if self.leader_heard_at.is_some() {
-            return None;
-        }
+        let calm_since = self.calm_since.filter(|_| self.leader_heard_at.is_none())?;
+        self.count_follower(now, from, ballot, calm_since)
+    }
+
+    /// Counts a follower in the calm phase, while no leader has been heard.
+    #[cold]
+    fn count_follower(
+        &mut self,
+        now: TrueTime,
+        from: NodeId,
+        ballot: Ballot,
+        calm_since: TrueTime,
+    ) -> Option<Failure> {
         let index = self.followers.iter().position(|(known, _)| *known == ballot);
         let index = index.unwrap_or_else(|| {
             if self.followers.len() >= MAX_WATCHED_BALLOTS {

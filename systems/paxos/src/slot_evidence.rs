@@ -52,8 +52,9 @@ pub(super) struct SlotEvidence<A: App> {
 pub(super) enum Comparison<A: App> {
     /// There was nothing to compare with.
     NothingToCompare,
-    /// The proposal agrees with the chosen entry, in this many comparisons across ballots.
-    Agrees(u32),
+    /// The proposal agrees with the chosen entry, in this many comparisons across ballots. The number is as wide as the
+    /// boxes below, so that a comparison is returned in two registers.
+    Agrees(usize),
     /// A later ballot proposes another entry than the chosen one, which comes first.
     Contradicts(Box<[Proposal<A>; 2]>),
     /// One ballot proposes two entries.
@@ -176,7 +177,7 @@ impl<A: App> SlotEvidence<A> {
         self.compare_with_others(index)
     }
 
-    #[inline(never)]
+    #[cold]
     fn compare_with_others(&self, index: usize) -> Comparison<A> {
         if let Some(conflicting_proposals) = self.conflicting_proposals(index) {
             return Comparison::TwoInOneBallot(Box::new(conflicting_proposals));
