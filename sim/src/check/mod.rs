@@ -196,6 +196,8 @@ pub struct Report {
     pub(crate) excused: Vec<&'static str>,
     /// Those of the `excused` properties that have failed since this list was last emptied.
     pub(crate) waived_properties: Vec<&'static str>,
+    /// True if anything was reported since a run cleared this flag. A run tests it after nearly every event.
+    pub(crate) has_news: bool,
 }
 
 impl Report {
@@ -208,6 +210,7 @@ impl Report {
     /// Reports a failure. The first failure of a judged property counts and ends the run.
     #[cold]
     pub fn fail(&mut self, failure: Failure) {
+        self.has_news = true;
         if self.excused.contains(&failure.property.id) {
             self.waived_properties.push(failure.property.id);
         } else {
@@ -229,6 +232,7 @@ impl Report {
     /// Reports a failure that is allowed while faults change. It counts if enough nodes can serve and nothing has
     /// changed for longer than the system needs to recover.
     pub fn fail_if_stable(&mut self, failure: Failure) {
+        self.has_news = true;
         self.failure_if_stable.get_or_insert(failure);
     }
 
@@ -251,14 +255,8 @@ impl Report {
         kind: HighlightKind,
         description: impl Into<String>,
     ) {
+        self.has_news = true;
         self.highlights.push((node, kind, description.into()));
-    }
-
-    pub(crate) const fn is_empty(&self) -> bool {
-        // This follows nearly every event, so it is one test and not four.
-        self.failure.is_none()
-            & self.failure_if_stable.is_none()
-            & ((self.highlights.len() | self.waived_properties.len()) == 0)
     }
 
     pub(crate) fn take_highlights(&mut self, now: TrueTime) -> impl Iterator<Item = Highlight> {

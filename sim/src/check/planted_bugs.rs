@@ -92,6 +92,7 @@ impl<B: Copy + PartialEq> BugSwitch<B> {
         if self.bug != Some(bug) {
             return correct;
         }
+        std::hint::cold_path();
         let wrong_answer = wrong();
         if wrong_answer != correct {
             self.deviations.fetch_add(1, Ordering::Relaxed);

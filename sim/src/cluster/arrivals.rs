@@ -1,6 +1,7 @@
 //! Carries out pending actions: calls, replies, notices and disk results arrive, and syncs end. Also fires timers.
 
 use super::disks::sync_outcome;
+use super::storage::SyncPoint;
 use super::{
     BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, PendingAction, Process, QueuedInput,
 };
@@ -90,37 +91,33 @@ impl<M: Machine> Cluster<M> {
 
     #[inline(never)]
     fn carry_out_sync(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let Some(&PendingAction::EndSync { process_index, life, volume, sync_point, .. }) =
-            self.pending_actions.get(key)
-        else {
-            changed_kind()
+        let (process_index, life, volume, sync_point, ticket) = match self.pending_actions.take(key)
+        {
+            PendingAction::EndSync { process_index, life, volume, sync_point, ticket } => {
+                (process_index, life, volume, sync_point, ticket)
+            }
+            other => wrong_kind(other),
         };
         let process = &self.processes[process_index];
         if !self.can_receive(process) || process.life != life {
-            return self.carry_out_sync_checked(key, driver);
+            let sync = (volume, sync_point, ticket);
+            return self.carry_out_sync_checked((process_index, life), sync, driver);
         }
         let id = process.id;
         let error = self.end_sync((process_index, life), id.node, volume, sync_point, driver);
-        let Some(PendingAction::EndSync { ticket, .. }) = self.pending_actions.get(key) else {
-            changed_kind()
-        };
         let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
-        driver.see_frequent(self, &Event::DiskDone { process: id, ticket, end });
-        let ticket = match self.pending_actions.take(key) {
-            PendingAction::EndSync { ticket, .. } => ticket,
-            other => wrong_kind(other),
-        };
+        driver.see_frequent(self, &Event::DiskDone { process: id, ticket: &ticket, end });
         self.step(process_index, Input::Disk { ticket, outcome: sync_outcome(error) }, driver);
     }
 
     /// Ends a sync that a fault may interrupt, or whose result its process may not be able to receive at once.
-    #[inline(never)]
-    fn carry_out_sync_checked(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let PendingAction::EndSync { process_index, life, volume, sync_point, ticket } =
-            self.pending_actions.take(key)
-        else {
-            changed_kind()
-        };
+    #[cold]
+    fn carry_out_sync_checked(
+        &mut self,
+        (process_index, life): (usize, u32),
+        (volume, sync_point, ticket): (u8, SyncPoint, M::Ticket),
+        driver: &mut impl Driver<M>,
+    ) {
         if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
             return;
         }

@@ -244,6 +244,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Makes the oldest change durable, including the effects of faults, and reports this to the driver.
+    #[inline]
     pub(super) fn make_next_durable(
         &mut self,
         node: NodeId,
@@ -257,6 +258,7 @@ impl<M: Machine> Cluster<M> {
             .front()
             .and_then(|change| self.show_durable(node, volume, change, driver));
         if let Some((fault, record_kind)) = fault_with_effect {
+            std::hint::cold_path();
             self.record_fault_effect(fault);
             self.add_affected_record(fault, record_kind);
         }
@@ -265,7 +267,25 @@ impl<M: Machine> Cluster<M> {
 
     /// Reports to the driver that a change became durable. If a fault misdirected or discarded the change, returns the
     /// fault and the kind of the record.
+    #[inline(always)]
     fn show_durable(
+        &self,
+        node: NodeId,
+        volume: u8,
+        change: &DiskChange<M::Record>,
+        driver: &mut impl Driver<M>,
+    ) -> Option<(u32, &'static str)> {
+        let DiskChange { by, kind: ChangeKind::Write(stored) } = change else {
+            return self.show_rare_change(node, volume, change, driver);
+        };
+        let event = Event::Durable { node, at: stored.home, by: *by, record: &stored.record };
+        driver.see_frequent(self, &event);
+        None
+    }
+
+    /// Like `show_durable`, for all changes but ordinary writes.
+    #[cold]
+    fn show_rare_change(
         &self,
         node: NodeId,
         volume: u8,
@@ -274,10 +294,6 @@ impl<M: Machine> Cluster<M> {
     ) -> Option<(u32, &'static str)> {
         let by = change.by;
         match &change.kind {
-            ChangeKind::Write(stored) => {
-                let event = Event::Durable { node, at: stored.home, by, record: &stored.record };
-                driver.see_frequent(self, &event);
-            }
             ChangeKind::Erase(slots) => {
                 let volume = Volume::Local(volume);
                 driver.see(self, &Event::Erased { node, volume, slots, by });
@@ -294,7 +310,7 @@ impl<M: Machine> Cluster<M> {
                 }
                 return Some((*fault, kind));
             }
-            ChangeKind::Failed(_) | ChangeKind::Ignored => {}
+            ChangeKind::Write(_) | ChangeKind::Failed(_) | ChangeKind::Ignored => {}
         }
         None
     }

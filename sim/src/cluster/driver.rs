@@ -1,6 +1,8 @@
 //! The interface through which the cluster asks for every decision, and the host that machines see during a step.
 
 use super::Cluster;
+use super::disk_content::{ChangeKind, StoredRecord};
+use super::slab::fill;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::{DropCause, Event};
 use interregnum_core::{
@@ -171,20 +173,23 @@ impl<M: Machine> Cluster<M> {
 /// effects.
 pub(super) struct StepHost<'a, M: Machine, D> {
     pub(super) cluster: &'a mut Cluster<M>,
-    /// The index of the process that executes the step.
+    /// The process that executes the step, and its index.
+    pub(super) process: ProcessId,
     pub(super) process_index: usize,
+    /// True if no fault may interrupt the step, and no effect has stopped the process. Only `emit` can change this.
+    pub(super) is_uninterruptible: bool,
     pub(super) driver: &'a mut D,
 }
 
 impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     fn now(&mut self) -> LocalTime {
-        self.driver.on_clock_reading(self.cluster.processes[self.process_index].id, false);
+        self.driver.on_clock_reading(self.process, false);
         self.cluster.record_monotonic_reading(self.process_index);
         self.cluster.clock_of(self.process_index).monotonic(self.driver.now())
     }
 
     fn wall(&mut self) -> WallTime {
-        self.driver.on_clock_reading(self.cluster.processes[self.process_index].id, true);
+        self.driver.on_clock_reading(self.process, true);
         self.cluster.record_wall_clock_reading(self.process_index);
         self.cluster.clock_of(self.process_index).wall(self.driver.now())
     }
@@ -204,6 +209,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         } else {
             self.cluster.emit_interruptible(self.process_index, effect, self.driver);
         }
+        self.is_uninterruptible = self.cluster.is_uninterruptible(self.process_index);
         self.end_effect();
     }
 
@@ -211,8 +217,12 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         if !self.begin_effect() {
             return self.emit(Effect::Send { to, message });
         }
-        if let Some(envelope) = self.cluster.send(self.process_index, to, &message, self.driver) {
-            self.cluster.put_in_flight(envelope, message, self.driver);
+        let from = (self.process_index, self.process);
+        if let Some(envelope) = self.cluster.send(from, to, &message, self.driver) {
+            // This is `put_in_flight`, but passing the message to it would copy the message once more.
+            let (key, place) = self.cluster.messages.vacant_place();
+            fill(place, envelope.with(message));
+            self.driver.schedule_message(key, envelope.after);
         }
         self.end_effect();
     }
@@ -226,19 +236,22 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     }
 
     fn emit_write(&mut self, volume: Volume, slot: DiskSlot, record: M::Record) {
-        let at = DiskPlace { volume, slot };
         if !self.begin_effect() {
+            let at = DiskPlace { volume, slot };
             return self.emit(Effect::Write { at, records: RecordRange::One(record) });
         }
-        self.cluster.show_written(self.process_index, at, &record, self.driver);
+        let process = self.process;
+        let event = Event::Written { process, at: DiskPlace { volume, slot }, record: &record };
+        self.driver.see_frequent(self.cluster, &event);
         // Nearly all writes go to a local volume without faults. They are moved only once.
         if let (Volume::Local(volume), false) = (volume, self.driver.has_disk_faults()) {
-            let by = self.cluster.processes[self.process_index].id;
-            self.cluster.volume(by.node, volume).add_write(
-                by,
-                DiskPlace::local(volume, slot.0),
-                record,
-            );
+            let home = DiskPlace::local(volume, slot.0);
+            let change = self.cluster.volume(process.node, volume).add_empty_change(process);
+            // As in `fill`, an assignment would be slower. The empty change owns nothing.
+            std::mem::forget(std::mem::replace(
+                change,
+                ChangeKind::Write(StoredRecord { home, record }),
+            ));
         } else {
             self.cluster.write(self.process_index, DiskPlace { volume, slot }, record, self.driver);
         }
@@ -267,8 +280,12 @@ impl<M: Machine, D> StepHost<'_, M, D> {
     /// step.
     #[inline(always)]
     fn begin_effect(&mut self) -> bool {
+        debug_assert_eq!(
+            self.is_uninterruptible,
+            self.cluster.is_uninterruptible(self.process_index)
+        );
         self.cluster.is_performing = true;
-        self.cluster.is_uninterruptible(self.process_index)
+        self.is_uninterruptible
     }
 
     #[inline(always)]

@@ -108,8 +108,9 @@ impl<M: Machine> Cluster<M> {
         process.is_up = true;
         let config = Arc::clone(&process.config);
         self.interrupt_at_start(process_index, SeamSide::Before, driver);
-        self.begin_step(process_index);
-        let mut host = StepHost { cluster: self, process_index, driver };
+        let is_uninterruptible = self.begin_step(process_index);
+        let mut host =
+            StepHost { cluster: self, process: id, process_index, is_uninterruptible, driver };
         let machine = M::boot(&config, &image, &mut Context::new(id, &mut host));
         let process = &mut self.processes[process_index];
         if process.is_up {
@@ -307,6 +308,11 @@ impl<M: Machine> Cluster<M> {
                 None => break,
             }
         }
+    }
+
+    /// Returns true if a fault has reached its seam or a node has lost power, and the run has not handled that yet.
+    pub(crate) fn has_news_for_run(&self) -> bool {
+        self.reached_seams.len() | self.power_failures.len() != 0
     }
 
     /// Removes and returns a node that lost power in the middle of a step, with the fault that caused it.

@@ -42,7 +42,19 @@ pub(super) struct Envelope {
     receiver_index: u32,
     id: MessageId,
     from: ProcessId,
-    after: Span,
+    pub(super) after: Span,
+}
+
+impl Envelope {
+    #[inline(always)]
+    pub(super) const fn with<M: Machine>(self, message: M::Message) -> MessageInFlight<M> {
+        MessageInFlight {
+            receiver_index: self.receiver_index,
+            id: self.id,
+            from: self.from,
+            message,
+        }
+    }
 }
 
 impl<M: Machine> Cluster<M> {
@@ -51,12 +63,11 @@ impl<M: Machine> Cluster<M> {
     #[inline(always)]
     pub(super) fn send(
         &mut self,
-        process_index: usize,
+        (process_index, from): (usize, ProcessId),
         to: ProcessId,
         message: &M::Message,
         driver: &mut impl Driver<M>,
     ) -> Option<Envelope> {
-        let from = self.processes[process_index].id;
         self.sent_message_count += 1;
         let id = MessageId(self.sent_message_count);
         driver.see_frequent(self, &Event::Sent { id, from, to, message });
@@ -94,10 +105,9 @@ impl<M: Machine> Cluster<M> {
         message: M::Message,
         driver: &mut impl Driver<M>,
     ) {
-        let Envelope { receiver_index, id, from, after } = envelope;
         let (key, place) = self.messages.vacant_place();
-        fill(place, MessageInFlight { receiver_index, id, from, message });
-        driver.schedule_message(key, after);
+        fill(place, envelope.with(message));
+        driver.schedule_message(key, envelope.after);
     }
 
     #[cold]
@@ -130,7 +140,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Delivers a message that its process may not be able to receive at once.
-    #[inline(never)]
+    #[cold]
     fn receive_checked(&mut self, key: u32, driver: &mut impl Driver<M>) {
         let MessageInFlight { receiver_index, id, from, message } = self.messages.take(key);
         self.deliver_or_queue(

@@ -85,16 +85,31 @@ impl RandomSource {
 }
 
 /// A random generator for one source.
+#[derive(Clone, Debug)]
+pub struct SeededRng {
+    /// The index of the next word in the batch. A run has many generators, and most batches are not in the processor's
+    /// first cache. With the index outside the batch, a word costs one cache miss instead of two.
+    next: usize,
+    batch: Box<Batch>,
+}
+
+/// Words that were made in advance, because the library's method for one word is too large to be inlined.
 #[derive(Debug)]
-pub struct SeededRng(ChaCha8Rng);
+struct Batch {
+    words: [[u8; 8]; WORDS_PER_BATCH],
+    generator: ChaCha8Rng,
+}
+
+/// The library makes this many words at once.
+const WORDS_PER_BATCH: usize = 32;
 
 /// The library does not clone its generators, because copies would repeat secret numbers. These here are no secret.
-impl Clone for SeededRng {
+impl Clone for Batch {
     fn clone(&self) -> Self {
-        let mut rng = ChaCha8Rng::from_seed(self.0.get_seed());
-        rng.set_stream(self.0.get_stream());
-        rng.set_word_pos(self.0.get_word_pos());
-        Self(rng)
+        let mut generator = ChaCha8Rng::from_seed(self.generator.get_seed());
+        generator.set_stream(self.generator.get_stream());
+        generator.set_word_pos(self.generator.get_word_pos());
+        Self { words: self.words, generator }
     }
 }
 
@@ -106,15 +121,37 @@ impl SeededRng {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
         key[8..24].copy_from_slice(b"interregnum dice");
-        let mut rng = ChaCha8Rng::from_seed(key);
-        rng.set_stream(source.stream());
-        Self(rng)
+        let (words, generator) = ([[0; 8]; WORDS_PER_BATCH], ChaCha8Rng::from_seed(key));
+        let mut batch = Box::new(Batch { words, generator });
+        batch.generator.set_stream(source.stream());
+        Self { next: WORDS_PER_BATCH, batch }
     }
 
     /// Returns 64 random bits.
-    #[inline]
+    #[inline(always)]
     pub fn word(&mut self) -> u64 {
-        self.0.next_u64()
+        let Some(&word) = self.batch.words.get(self.next) else { return self.refill() };
+        self.next += 1;
+        u64::from_le_bytes(word)
+    }
+
+    /// Returns the next two words.
+    #[inline(always)]
+    pub(crate) fn two_words(&mut self) -> [u64; 2] {
+        let Some(&words) = self.batch.words.get(self.next..).and_then(<[_]>::first_chunk) else {
+            std::hint::cold_path();
+            return [self.word(), self.word()];
+        };
+        self.next += 2;
+        words.map(u64::from_le_bytes)
+    }
+
+    /// Makes new words, and returns the first.
+    #[cold]
+    fn refill(&mut self) -> u64 {
+        self.batch.generator.fill_bytes(self.batch.words.as_flattened_mut());
+        self.next = 1;
+        u64::from_le_bytes(self.batch.words[0])
     }
 
     /// Returns a uniformly random number below `bound`.
@@ -183,7 +220,7 @@ pub(crate) fn is_within(random_bits: u64, ratio: Ratio) -> bool {
 pub struct DelayDistribution {
     min: u64,
     mean_above_min: u64,
-    max: u64,
+    max_above_min: u64,
 }
 
 impl DelayDistribution {
@@ -191,27 +228,33 @@ impl DelayDistribution {
     #[must_use]
     pub fn new(delay: &crate::scenario::Delay) -> Self {
         let (min, mean) = (delay.min.0.as_nanos(), delay.mean.0.as_nanos());
-        let max = delay.longest().as_nanos().max(min);
-        Self { min, mean_above_min: mean.saturating_sub(min), max }
+        let max_above_min = delay.longest().as_nanos().saturating_sub(min);
+        Self { min, mean_above_min: mean.saturating_sub(min), max_above_min }
     }
 
     /// Returns the delay that belongs to these 64 random bits.
     #[inline]
     #[must_use]
     pub fn sample(&self, random_bits: u64) -> Span {
-        let factor = exponential(random_bits);
-        let above_min = match self.mean_above_min.checked_mul(factor) {
-            Some(product) => product >> 16,
-            None => scaled_wide(self.mean_above_min, factor),
-        };
-        Span::nanos(self.min.saturating_add(above_min).min(self.max))
+        // The factor is below 2^19 here, so a mean of up to 2^45 ns, about nine hours, cannot overflow.
+        if random_bits >> 56 == 0xff || self.mean_above_min >> 45 != 0 {
+            return self.sample_wide(random_bits);
+        }
+        self.limited(self.mean_above_min.wrapping_mul(interpolated_quantile(random_bits)) >> 16)
     }
-}
 
-/// Multiplies a mean of an hour or more by a factor in 1/65536ths.
-#[cold]
-fn scaled_wide(mean: u64, factor: u64) -> u64 {
-    u64::try_from((u128::from(mean) * u128::from(factor)) >> 16).unwrap_or(u64::MAX)
+    /// Like `sample`, for any mean and for the tail of the distribution.
+    #[cold]
+    fn sample_wide(&self, random_bits: u64) -> Span {
+        let product = u128::from(self.mean_above_min) * u128::from(exponential(random_bits));
+        self.limited(u64::try_from(product >> 16).unwrap_or(u64::MAX))
+    }
+
+    /// Returns the minimum plus this many nanoseconds, but at most the maximum.
+    #[inline(always)]
+    fn limited(&self, above_min: u64) -> Span {
+        Span::nanos(self.min.wrapping_add(above_min.min(self.max_above_min)))
+    }
 }
 
 /// Returns an exponentially distributed number with mean one, in 1/65536ths.
@@ -219,19 +262,23 @@ fn scaled_wide(mean: u64, factor: u64) -> u64 {
 /// The top byte selects a segment of the quantile function, and the next 16 bits interpolate within it. The last
 /// segment extends to infinity. The distribution has no memory, so this tail is the start of the segment plus another
 /// number from the remaining bits.
-#[inline]
 fn exponential(mut random_bits: u64) -> u64 {
     let mut start = 0;
     // At most four bytes are skipped, so that enough bits are left for the segment and the interpolation.
     while random_bits >> 56 == 0xff && start < 4 * TAIL {
-        std::hint::cold_path();
         start += TAIL;
         random_bits <<= 8;
     }
+    start + interpolated_quantile(random_bits)
+}
+
+/// Returns the value of the quantile function for the top 24 bits, in 1/65536ths. It is at most `TAIL`.
+#[inline(always)]
+fn interpolated_quantile(random_bits: u64) -> u64 {
     let segment = usize::from(random_bits.to_be_bytes()[0]);
     let low = u64::from(QUANTILES[segment]);
     let high = u64::from(QUANTILES[segment + 1]);
-    start + low + (((high - low) * ((random_bits >> 40) & 0xffff)) >> 16)
+    low + (high.wrapping_sub(low).wrapping_mul((random_bits >> 40) & 0xffff) >> 16)
 }
 
 /// ln(256) in 1/65536ths.
@@ -289,6 +336,35 @@ mod tests {
         });
         assert_eq!(distribution.sample(0), Span::millis(1));
         assert_eq!(distribution.sample(u64::MAX), Span::millis(9));
+    }
+
+    /// The library's own method is the reference, also where a pair of words spans two batches.
+    #[test]
+    fn batches_have_the_words_of_the_library() {
+        let mut rng = SeededRng::new(7, RandomSource::Link(1, 2));
+        let mut library = rng.clone().batch.generator;
+        for _ in 0..100 {
+            assert_eq!(rng.word(), library.next_u64());
+            assert_eq!(rng.two_words(), [library.next_u64(), library.next_u64()]);
+        }
+    }
+
+    #[test]
+    fn narrow_arithmetic_gives_the_same_delays_as_wide() {
+        let mut rng = SeededRng::new(7, RandomSource::Plan);
+        let means = (0..64).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);
+        for mean_above_min in means {
+            let distribution =
+                DelayDistribution { min: 5, mean_above_min, max_above_min: u64::MAX - 5 };
+            // The first number gives the largest factor outside the tail.
+            for bits in [(0xff << 56) - 1, u64::MAX, 0, rng.word(), rng.word()] {
+                assert_eq!(
+                    distribution.sample(bits),
+                    distribution.sample_wide(bits),
+                    "{distribution:?}"
+                );
+            }
+        }
     }
 
     #[test]

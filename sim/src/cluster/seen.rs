@@ -152,6 +152,14 @@ pub enum Event<'a, M: Machine> {
     Calm { core: NodeSet },
 }
 
+impl<M: Machine> Clone for Event<'_, M> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<M: Machine> Copy for Event<'_, M> {}
+
 macro_rules! kinds {
     ($($variant:ident $name:literal),* $(,)?) => {
         /// The kinds of [`Event`] values.

@@ -7,8 +7,8 @@
 use interregnum_core::DiskSlot;
 use std::ops::Range;
 
-const SLOTS_PER_PAGE: u64 = 64;
-/// The initial capacity of a page, in records.
+const SLOTS_PER_PAGE: u64 = 256;
+/// The smallest initial capacity of a page, in records.
 const INITIAL_CAPACITY: usize = 16;
 
 /// A sparse array of records.
@@ -58,7 +58,8 @@ impl<T> SlotMap<T> {
                 if *number == slot.0 / SLOTS_PER_PAGE
                     && records.last().is_some_and(|(last, _)| *last < slot) =>
             {
-                records.push((slot, value));
+                // Unlike `push`, this is inlined, which saves a copy of the record.
+                records.extend([(slot, value)]);
             }
             _ => self.insert_anywhere(slot, value),
         }
@@ -68,10 +69,10 @@ impl<T> SlotMap<T> {
     fn insert_anywhere(&mut self, slot: DiskSlot, value: T) {
         let page_number = slot.0 / SLOTS_PER_PAGE;
         self.last_written = self.find_page(page_number).unwrap_or_else(|index| {
-            self.pages.insert(
-                index,
-                Page { number: page_number, records: Vec::with_capacity(INITIAL_CAPACITY) },
-            );
+            // A log fills one page after the other, and their numbers of records differ by one at most.
+            let previous = index.checked_sub(1).map_or(0, |index| self.pages[index].records.len());
+            let records = Vec::with_capacity(INITIAL_CAPACITY.max(previous + 1));
+            self.pages.insert(index, Page { number: page_number, records });
             index
         });
         let records = &mut self.pages[self.last_written].records;
@@ -151,7 +152,10 @@ mod tests {
     }
 
     fn op() -> impl Strategy<Value = Op> {
-        let slot = prop_oneof![0..400_u64, u64::MAX - 200..=u64::MAX];
+        let page_edge =
+            (1..7_u64, 0..4_u64).prop_map(|(page, nth)| page * SLOTS_PER_PAGE - 2 + nth);
+        let slot =
+            prop_oneof![0..6 * SLOTS_PER_PAGE, page_edge, u64::MAX - 3 * SLOTS_PER_PAGE..=u64::MAX];
         prop_oneof![
             (slot.clone(), any::<u8>()).prop_map(|(slot, value)| Op::Insert(slot, value)),
             (slot.clone(), slot).prop_map(|(start, end)| Op::Erase(start, end)),
@@ -173,10 +177,10 @@ mod tests {
                         tree.retain(|slot, _| !(DiskSlot(start)..DiskSlot(end)).contains(slot));
                     }
                 }
-                let slot = DiskSlot(200);
+                let slot = DiskSlot(3 * SLOTS_PER_PAGE);
                 prop_assert_eq!(pages.get(slot), tree.get(&slot));
                 prop_assert!(pages.iter().eq(tree.iter().map(|(slot, value)| (*slot, value))));
-                let few = DiskSlot(150)..DiskSlot(300);
+                let few = DiskSlot(2 * SLOTS_PER_PAGE + 20)..DiskSlot(4 * SLOTS_PER_PAGE + 40);
                 let in_tree = tree.range(few.clone()).map(|(slot, value)| (*slot, value));
                 prop_assert!(pages.range(&few).eq(in_tree));
             }

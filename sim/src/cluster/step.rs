@@ -27,13 +27,16 @@ pub(super) enum EffectHandling {
 
 impl<M: Machine> Process<M> {
     /// Prepares the handling of effects. Steps that no fault may interrupt take a faster path.
+    /// Returns true for such a step.
     #[inline(always)]
-    const fn begin_step(&mut self, no_seam_is_watched: bool) {
-        self.effect_handling = if no_seam_is_watched && self.planned_interruptions.is_empty() {
-            EffectHandling::Perform
-        } else {
-            EffectHandling::Interruptible(0)
-        };
+    const fn begin_step(&mut self, no_seam_is_watched: bool) -> bool {
+        if no_seam_is_watched && self.planned_interruptions.is_empty() {
+            self.effect_handling = EffectHandling::Perform;
+            return true;
+        }
+        std::hint::cold_path();
+        self.effect_handling = EffectHandling::Interruptible(0);
+        false
     }
 }
 
@@ -48,16 +51,17 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let process = &mut self.processes[process_index];
-        process.begin_step(self.seam_watches.is_empty());
+        let is_uninterruptible = process.begin_step(self.seam_watches.is_empty());
         // During the step, the machine is outside the cluster. It returns there only if no effect has stopped the
         // process.
         let Some(mut machine) = process.machine.take() else { return };
         let config = process.spare_config.take().unwrap_or_else(|| Arc::clone(&process.config));
         let id = process.id;
-        let mut host = StepHost { cluster: self, process_index, driver };
+        let mut host =
+            StepHost { cluster: self, process: id, process_index, is_uninterruptible, driver };
         machine.step(&config, input, &mut Context::new(id, &mut host));
+        let is_uninterruptible = host.is_uninterruptible;
         let process = &mut self.processes[process_index];
-        let is_uninterruptible = process.effect_handling == EffectHandling::Perform;
         if process.is_up {
             fill(&mut process.machine, machine);
             fill(&mut process.spare_config, config);
@@ -67,8 +71,9 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    pub(super) fn begin_step(&mut self, process_index: usize) {
-        self.processes[process_index].begin_step(self.seam_watches.is_empty());
+    /// Returns true if no fault may interrupt the step.
+    pub(super) fn begin_step(&mut self, process_index: usize) -> bool {
+        self.processes[process_index].begin_step(self.seam_watches.is_empty())
     }
 
     /// Continues with the effects of an interrupted step. Faults can interrupt the step once more.
@@ -101,7 +106,7 @@ impl<M: Machine> Cluster<M> {
         let process = self.processes[process_index].id;
         match effect {
             Effect::Send { to, message } => {
-                if let Some(envelope) = self.send(process_index, to, &message, driver) {
+                if let Some(envelope) = self.send((process_index, process), to, &message, driver) {
                     self.put_in_flight(envelope, message, driver);
                 }
             }
@@ -118,7 +123,7 @@ impl<M: Machine> Cluster<M> {
             Effect::Write { at, records } => {
                 for (nth, record) in (0..).zip(records.into_vec()) {
                     let at = at.offset(nth);
-                    self.show_written(process_index, at, &record, driver);
+                    driver.see(self, &Event::Written { process, at, record: &record });
                     self.write(process_index, at, record, driver);
                 }
             }
@@ -144,18 +149,6 @@ impl<M: Machine> Cluster<M> {
             Effect::Probe(name) => driver.see(self, &Event::Probe { process, name }),
             Effect::Halt(reason) => self.halt(process_index, reason, driver),
         }
-    }
-
-    #[inline(always)]
-    pub(super) fn show_written(
-        &mut self,
-        process_index: usize,
-        at: DiskPlace,
-        record: &M::Record,
-        driver: &mut impl Driver<M>,
-    ) {
-        let process = self.processes[process_index].id;
-        driver.see_frequent(self, &Event::Written { process, at, record });
     }
 
     #[inline(never)]

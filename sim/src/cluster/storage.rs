@@ -4,10 +4,10 @@
 //! were issued before it, so it stores their number as its sync point. For example, 3 changes were removed from the
 //! list before and 2 wait in it. Then a sync that is issued now covers all changes up to number 5, and no later ones.
 
-use super::disk_content::{ChangeKind, DiskChange, DurableContent, StoredRecord, intact_content};
+use super::disk_content::{ChangeKind, DiskChange, DurableContent, intact_content};
 use super::old_content::OldContent;
 use super::slot_map::SlotMap;
-use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent, StableHash};
+use interregnum_core::{DiskError, DiskSlot, ProcessId, SlotContent, StableHash};
 use litemap::LiteMap;
 use std::collections::VecDeque;
 
@@ -58,11 +58,10 @@ impl<R: Clone> Storage<R> {
         self.unsynced.push_back(change);
     }
 
+    /// Adds a change without an effect, which the caller replaces. So a record is moved directly to its place.
     #[inline(always)]
-    pub(super) fn add_write(&mut self, by: ProcessId, home: DiskPlace, record: R) {
-        // The queue grows first, so that the record is moved directly to its place.
-        let change = self.unsynced.push_back_mut(DiskChange { by, kind: ChangeKind::Ignored });
-        change.kind = ChangeKind::Write(StoredRecord { home, record });
+    pub(super) fn add_empty_change(&mut self, by: ProcessId) -> &mut ChangeKind<R> {
+        &mut self.unsynced.push_back_mut(DiskChange { by, kind: ChangeKind::Ignored }).kind
     }
 
     /// Adds a change that may have failed because of a fault.
@@ -312,11 +311,11 @@ impl<R: Clone> Storage<R> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
+    use super::super::disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect, StoredRecord};
     use super::*;
     use crate::cluster::rng::{RandomSource, SeededRng};
     use crate::scenario::Ratio;
-    use interregnum_core::NodeId;
+    use interregnum_core::{DiskPlace, NodeId};
 
     fn write(slot: u64, record: u8) -> DiskChange<u8> {
         let stored = StoredRecord { home: DiskPlace::local(0, slot), record };

@@ -36,6 +36,7 @@ struct HealedSet {
 
 impl<S: System> Run<'_, S> {
     /// Begins the calm phase.
+    #[cold]
     pub(super) fn begin_calm_phase(&mut self) {
         let now = self.timeline.time();
         self.calm_since = Some(now);

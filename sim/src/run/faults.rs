@@ -43,6 +43,7 @@ pub(super) struct FaultState {
 
 impl<S: System> Run<'_, S> {
     /// Begins a fault whose time has come. If the fault has a `when`, it waits for a process to reach the named seam.
+    #[cold]
     pub(super) fn begin_fault(&mut self, fault_index: u32) {
         if self.calm_since.is_some() {
             return;
@@ -319,6 +320,7 @@ impl<S: System> Run<'_, S> {
 
     /// Ends a fault, and undoes its effects on links, disks, clocks and processes. A fault that still waits for its
     /// seam no longer waits. Processes that another fault stops, too, stay stopped.
+    #[cold]
     pub(super) fn end_fault(&mut self, fault_index: u32) {
         let now = self.timeline.time();
         self.cluster.stop_watching(fault_index);

@@ -255,13 +255,8 @@ impl<'r, S: System> Run<'r, S> {
                 break;
             }
             self.handle_event(event);
-            // A reached seam, a power failure in the middle of a step and a lost quorum concern the whole run. The
-            // cluster only notes them while it handles an event.
-            while let Some(reached) = self.cluster.next_reached_seam() {
-                self.on_reached_seam(reached);
-            }
-            while let Some((fault_index, node)) = self.cluster.next_power_failure() {
-                self.cut_node_power(fault_index, node);
+            if self.cluster.has_news_for_run() {
+                self.handle_news();
             }
             if self.timeline.observers.service.needs_recheck() {
                 let view = self.timeline.view(&self.cluster);
@@ -277,6 +272,18 @@ impl<'r, S: System> Run<'r, S> {
             Some((failure, _)) if failure.is_liveness_failure() => Observed::Stalled,
             Some(_) => Observed::Violated,
         })
+    }
+
+    /// Handles reached seams and power failures in the middle of a step. They concern the whole run, so the cluster
+    /// only notes them while it handles an event.
+    #[cold]
+    fn handle_news(&mut self) {
+        while let Some(reached) = self.cluster.next_reached_seam() {
+            self.on_reached_seam(reached);
+        }
+        while let Some((fault_index, node)) = self.cluster.next_power_failure() {
+            self.cut_node_power(fault_index, node);
+        }
     }
 
     /// Returns an error if the monitor cancels the run.
@@ -371,6 +378,7 @@ impl<'r, S: System> Run<'r, S> {
     }
 
     /// Replaces the seed of all random generators. The planned faults stay, because they were chosen before the run.
+    #[cold]
     fn reseed(&mut self) {
         self.seed = self.later_seed;
         self.client_rng = SeededRng::new(self.seed, RandomSource::Workload);

@@ -25,6 +25,8 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) checks: Vec<Box<dyn Check<M>>>,
     /// For each kind of event, the indices of the checks that want to see it.
     subscribers: [Vec<u8>; EventKind::ALL.len()],
+    /// The kinds of events that need more than the fingerprint and their count.
+    watched_kinds: EventKinds,
     /// The findings of the checks on the present event.
     pub(crate) report: Report,
     /// The first failure, which ends the run.
@@ -58,8 +60,11 @@ pub(crate) struct Observers<'r, M: Machine> {
 impl<'r, M: Machine> Observers<'r, M> {
     pub(crate) fn new(checks: Vec<Box<dyn Check<M>>>, tracer: Option<Tracer<'r, M>>) -> Self {
         let mut subscribers = [const { Vec::new() }; EventKind::ALL.len()];
+        let mut watched_kinds =
+            if tracer.is_some() { EventKinds::of(EventKind::ALL) } else { ALWAYS_WATCHED_KINDS };
         for (check_index, check) in (0..=u8::MAX).zip(&checks) {
             let interest = check.interest();
+            watched_kinds = watched_kinds.union(interest);
             for kind in EventKind::ALL.iter().filter(|kind| interest.contains(**kind)) {
                 subscribers[*kind as usize].push(check_index);
             }
@@ -68,6 +73,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             fingerprint_hasher: FingerprintHasher::new(),
             checks,
             subscribers,
+            watched_kinds,
             report: Report::default(),
             failure: None,
             running_check: None,
@@ -113,6 +119,11 @@ impl<'r, M: Machine> Observers<'r, M> {
         let kind = event.kind();
         event.fold(now, &mut self.fingerprint_hasher);
         self.event_counts[kind as usize] = self.event_counts[kind as usize].wrapping_add(1);
+        if !self.watched_kinds.contains(kind) {
+            return;
+        }
+        // Only this copy needs a place in memory, so an event that nothing watches is never stored.
+        let event = &{ *event };
         if NOTABLE_KINDS.contains(kind) || self.tracer.is_some() {
             self.see_notable(cluster, now, event);
         }
@@ -124,9 +135,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         {
             self.service.begin_stable_period(now);
         }
-        if !self.subscribers[kind as usize].is_empty() {
-            self.run_checks(cluster, now, event, kind);
-        }
+        self.run_checks(cluster, now, event, kind);
     }
 
     /// Shows an event to all checks that want its kind. Does nothing if a property has failed or the system claims
@@ -139,17 +148,18 @@ impl<'r, M: Machine> Observers<'r, M> {
         event: &Event<'_, M>,
         kind: EventKind,
     ) {
-        if self.failure.is_some() || self.claims_ended.is_some() {
+        let subscribers = &self.subscribers[kind as usize];
+        if subscribers.is_empty() || self.failure.is_some() || self.claims_ended.is_some() {
             return;
         }
-        for check_index in &self.subscribers[kind as usize] {
+        for check_index in subscribers {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer_serves_client);
             self.checks[usize::from(*check_index)].observe(event, view, &mut self.report);
         }
         self.running_check = None;
-        if !self.report.is_empty() {
+        if self.report.has_news {
             self.handle_findings(cluster, now);
         }
     }
@@ -163,6 +173,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.report.fail(failure);
         }
         self.collect_report(now);
+        self.report.has_news = false;
     }
 
     /// Shows a call or an answer to the measurement of service, which may fail the run.
@@ -292,6 +303,10 @@ const NOTABLE_KINDS: EventKinds = EventKinds::of(&[
     EventKind::Damaged,
     EventKind::Misread,
 ]);
+
+/// The kinds of events that [`Observers::see`] handles even if no check wants them.
+const ALWAYS_WATCHED_KINDS: EventKinds =
+    NOTABLE_KINDS.union(CALL_KINDS).union(EventKinds::of(&[EventKind::Dropped]));
 
 /// Returns the counts that are not zero.
 fn nonzero_counts(

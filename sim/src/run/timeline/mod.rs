@@ -41,13 +41,13 @@ pub(crate) struct Timeline<'r, M: Machine> {
     pub(crate) link_faults: Vec<LinkFault>,
     pub(crate) disk_faults: Vec<DiskFault>,
     /// For each ordered pair of endpoints, its random generator. Generators are created when they are first used.
-    link_rngs: Vec<Option<Box<SeededRng>>>,
-    endpoint_count: usize,
+    link_rngs: Vec<Option<SeededRng>>,
+    endpoint_count: u32,
     /// For each process, the generator of the random numbers that it asks for with `Context::pick`.
-    pick_rngs: Vec<Option<Box<SeededRng>>>,
+    pick_rngs: Vec<Option<SeededRng>>,
     /// For each process, the generator that chooses when its timers fire.
-    timer_rngs: Vec<Option<Box<SeededRng>>>,
-    disk_rngs: Vec<Option<Box<SeededRng>>>,
+    timer_rngs: Vec<Option<SeededRng>>,
+    disk_rngs: Vec<Option<SeededRng>>,
     /// For each process, an alarm for each of its timers.
     timer_alarms: Vec<Vec<Alarm>>,
     /// Returns the class of a message. Faults can be limited to one class.
@@ -82,7 +82,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             link_faults: Vec::new(),
             disk_faults: Vec::new(),
             link_rngs: vec![None; endpoint_count * endpoint_count],
-            endpoint_count,
+            endpoint_count: u32::try_from(endpoint_count).unwrap_or(u32::MAX),
             pick_rngs: vec![None; process_count],
             timer_rngs: vec![None; process_count],
             disk_rngs: vec![None; cluster.node_count()],
@@ -110,9 +110,9 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// Moves time to the next event and returns it.
     pub(crate) fn next_event(&mut self) -> Option<ScheduledEvent> {
-        let (at, event) = self.queue.pop()?;
-        debug_assert!(at >= self.now, "time runs forward");
-        self.now = at;
+        let event = self.queue.pop()?;
+        debug_assert!(self.queue.now() >= self.now, "time runs forward");
+        self.now = self.queue.now();
         Some(event)
     }
 
@@ -131,6 +131,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// Carries out the action for an alarm whose queue entry has come up. If the alarm is due later, schedules `event`
     /// for that time. Returns true if the alarm goes off now.
+    #[inline]
     fn apply_alarm_action(&mut self, action: AlarmAction, event: ScheduledEvent) -> bool {
         if let AlarmAction::Reschedule(due) = action {
             self.schedule(due, event);
@@ -168,7 +169,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// link do not change the delays on another.
     #[inline(always)]
     fn link_rng(&mut self, from: u32, to: u32) -> &mut SeededRng {
-        let link = from as usize * self.endpoint_count + to as usize;
+        let link = from as usize * self.endpoint_count as usize + to as usize;
         rng_in(&mut self.link_rngs[link], &self.seed, || RandomSource::Link(from, to))
     }
 
@@ -243,20 +244,22 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         // Each message uses two random numbers, so that the start or end of a fault does not change later ones. The
         // first one decides about loss (high half) and duplication (low half). The second one gives the delay. The
         // delay of the duplicate comes from both.
-        let rng = self.link_rng(from.number, to.number);
-        let (chance_bits, delay_bits) = (rng.word(), rng.word());
+        let [chance_bits, delay_bits] = self.link_rng(from.number, to.number).two_words();
         let (loss, duplication, distribution) = (self.loss, self.duplication, &self.message_delay);
         let after = distribution.sample(delay_bits);
-        let outcome = if is_within(chance_bits >> 32, loss) {
+        let is_lost = is_within(chance_bits >> 32, loss);
+        let is_duplicated = is_within(chance_bits & 0xffff_ffff, duplication);
+        if !is_lost && !is_duplicated && self.link_faults.is_empty() {
+            return SendOutcome::Arrives { after, duplicate_after: None };
+        }
+        std::hint::cold_path();
+        let outcome = if is_lost {
             SendOutcome::Lost(DropCause::Loss)
         } else {
-            let duplicate_after = is_within(chance_bits & 0xffff_ffff, duplication)
+            let duplicate_after = is_duplicated
                 .then(|| after + distribution.sample(delay_bits.rotate_left(32) ^ chance_bits));
             SendOutcome::Arrives { after, duplicate_after }
         };
-        if self.link_faults.is_empty() {
-            return outcome;
-        }
         self.apply_link_faults(cluster, (from, to, payload), outcome)
     }
 
@@ -370,19 +373,20 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
 /// Returns the generator in `place`. Creates it if this is its first use.
 #[inline(always)]
 fn rng_in<'a>(
-    place: &'a mut Option<Box<SeededRng>>,
+    place: &'a mut Option<SeededRng>,
     seed: &u64,
     source: impl FnOnce() -> RandomSource,
 ) -> &'a mut SeededRng {
     match place {
         Some(rng) => rng,
-        None => place.insert(boxed_rng(*seed, source())),
+        None => place.insert(new_rng(*seed, source())),
     }
 }
 
+/// Keeps the code that creates a generator out of the callers.
 #[cold]
-fn boxed_rng(seed: u64, source: RandomSource) -> Box<SeededRng> {
-    Box::new(SeededRng::new(seed, source))
+fn new_rng(seed: u64, source: RandomSource) -> SeededRng {
+    SeededRng::new(seed, source)
 }
 
 #[inline]

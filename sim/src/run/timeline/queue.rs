@@ -1,8 +1,9 @@
 //! The event queue. Events are ordered by time, and events of the same time by the order in which they were scheduled.
 //!
-//! This is a calendar queue, which divides time into ticks. Events of the current tick are in a heap. Those of the next
-//! 2,047 ticks are in one unordered list per tick, and later ones in another heap. So an event is compared only with
-//! the few others of its tick. In a single heap, it would be compared with all timers and faults of the run.
+//! This is a calendar queue, which divides time into ticks. The current tick and the next 2,047 each have a sorted list
+//! of their events. So an event is compared only with the few others of its tick. In a single heap, it would be compared
+//! with all timers and faults of the run. A heap takes the events that are beyond the calendar, and those whose place
+//! in a list would take long to find.
 //!
 //! The lists are numbered from 0 to 2,047 and are reused: list 5 has the events of tick 5, later those of tick 2,053,
 //! and so on. There is no conflict, because the calendar never covers more ticks than there are lists.
@@ -65,10 +66,6 @@ impl QueueEntry {
     const fn key(&self) -> u128 {
         (self.at.0 as u128) << 64 | self.sequence as u128
     }
-
-    const fn tick(&self) -> u64 {
-        self.at.0 >> TICK_BITS
-    }
 }
 
 impl PartialEq for QueueEntry {
@@ -100,18 +97,16 @@ const TICK_COUNT: usize = 2048;
 const END_OF_LIST: u32 = u32::MAX;
 /// The number of words with one bit per list. It is 32, because `occupied_words` has one bit per word.
 const WORD_COUNT: usize = TICK_COUNT / 64;
-/// A tick later than that of any event.
-const NO_TICK: u64 = u64::MAX;
+/// The largest number of items that a new event passes on the way to its place in a list.
+const MAX_PASSED_ITEMS: usize = 16;
 
 /// The event queue. Its order is total.
 #[derive(Debug)]
 pub(crate) struct Queue {
     /// The number of events scheduled so far.
     scheduled_count: u64,
-    /// The tick of the latest event that was returned.
-    current_tick: u64,
-    /// The events of the current tick.
-    current_events: BinaryHeap<QueueEntry>,
+    /// The time of the latest event that was returned. The calendar begins with its tick.
+    now: TrueTime,
     /// For each tick on the calendar, the first item of its list.
     list_heads: Box<[u32; TICK_COUNT]>,
     /// One bit for each list, set if the list has events.
@@ -121,10 +116,10 @@ pub(crate) struct Queue {
     /// The items of all lists. Removed ones form a list of free places, which begins at `first_free`.
     list_items: Vec<ListItem>,
     first_free: u32,
-    /// The events beyond the calendar.
-    later_events: BinaryHeap<QueueEntry>,
-    /// The tick of the earliest event in `later_events`, or `NO_TICK` if there is none.
-    first_later_tick: u64,
+    /// The events that are in no list.
+    heap: BinaryHeap<QueueEntry>,
+    /// The time of the earliest event in `heap`, or `NEVER` if there is none.
+    first_heap_time: TrueTime,
 }
 
 /// An item of a list, with the index of the next one.
@@ -138,133 +133,127 @@ impl Queue {
     pub(crate) fn new() -> Self {
         Self {
             scheduled_count: 0,
-            current_tick: 0,
-            current_events: BinaryHeap::new(),
+            now: TrueTime::ZERO,
             list_heads: Box::new([END_OF_LIST; TICK_COUNT]),
             occupied: [0; WORD_COUNT],
             occupied_words: 0,
             list_items: Vec::new(),
             first_free: END_OF_LIST,
-            later_events: BinaryHeap::new(),
-            first_later_tick: NO_TICK,
+            heap: BinaryHeap::new(),
+            first_heap_time: TrueTime::NEVER,
         }
     }
 
+    /// Returns the time of the latest event that `pop` returned.
+    pub(crate) const fn now(&self) -> TrueTime {
+        self.now
+    }
+
+    #[inline(always)]
     pub(crate) fn push(&mut self, at: TrueTime, event: ScheduledEvent) {
         self.scheduled_count = self.scheduled_count.wrapping_add(1);
-        let entry = QueueEntry { at, sequence: self.scheduled_count, event };
-        let is_on_calendar =
-            (1..TICK_COUNT as u64).contains(&entry.tick().wrapping_sub(self.current_tick));
-        if is_on_calendar && (self.first_free as usize) < self.list_items.len() {
-            self.add_to_list(entry);
+        let list = list_of(at);
+        // Most events are the only ones of their tick.
+        if self.is_on_calendar(at)
+            && self.occupied[list / 64] & (1 << (list % 64)) == 0
+            && let Some(item) = self.list_items.get_mut(self.first_free as usize)
+        {
+            self.list_heads[list] = std::mem::replace(&mut self.first_free, item.next);
+            let entry = QueueEntry { at, sequence: self.scheduled_count, event };
+            *item = ListItem { entry, next: END_OF_LIST };
+            self.mark_occupied(list);
         } else {
-            self.push_elsewhere(at, event);
+            self.push_anywhere(at, event);
         }
     }
 
-    /// Adds the latest event if it belongs in a heap, or if the lists have no free item.
-    #[inline(never)]
-    fn push_elsewhere(&mut self, at: TrueTime, event: ScheduledEvent) {
+    /// Adds the latest event to its list or to the heap.
+    #[cold]
+    fn push_anywhere(&mut self, at: TrueTime, event: ScheduledEvent) {
         let entry = QueueEntry { at, sequence: self.scheduled_count, event };
-        match entry.tick().saturating_sub(self.current_tick) {
-            0 => self.current_events.push(entry),
-            ahead if ahead < TICK_COUNT as u64 => {
-                self.first_free = u32::try_from(self.list_items.len()).unwrap_or(END_OF_LIST);
-                self.list_items.push(ListItem { entry, next: END_OF_LIST });
-                self.add_to_list(entry);
-            }
-            _ => {
-                self.first_later_tick = self.first_later_tick.min(entry.tick());
-                self.later_events.push(entry);
+        let list = list_of(at);
+        let Some((previous, next)) = self.neighbours_in_list(at) else {
+            self.first_heap_time = self.first_heap_time.min(at);
+            return self.heap.push(entry);
+        };
+        let item_index = self.add_item(ListItem { entry, next });
+        match self.list_items.get_mut(previous as usize) {
+            Some(previous) => previous.next = item_index,
+            None => self.list_heads[list] = item_index,
+        }
+        self.mark_occupied(list);
+    }
+
+    /// Returns the items between which a new event belongs, with `END_OF_LIST` for either end of the list. Returns
+    /// `None` if the event belongs in the heap.
+    fn neighbours_in_list(&self, at: TrueTime) -> Option<(u32, u32)> {
+        if !self.is_on_calendar(at) {
+            return None;
+        }
+        let (mut previous, mut next) = (END_OF_LIST, self.list_heads[list_of(at)]);
+        for _ in 0..=MAX_PASSED_ITEMS {
+            match self.list_items.get(next as usize) {
+                Some(item) if item.entry.at <= at => (previous, next) = (next, item.next),
+                _ => return Some((previous, next)),
             }
         }
+        None
+    }
+
+    /// Stores an item and returns its index.
+    fn add_item(&mut self, item: ListItem) -> u32 {
+        if let Some(free) = self.list_items.get_mut(self.first_free as usize) {
+            let next_free = std::mem::replace(free, item).next;
+            return std::mem::replace(&mut self.first_free, next_free);
+        }
+        self.list_items.push(item);
+        u32::try_from(self.list_items.len() - 1).unwrap_or(END_OF_LIST)
+    }
+
+    /// Removes the earliest event, and moves time to it.
+    #[inline(always)]
+    pub(crate) fn pop(&mut self) -> Option<ScheduledEvent> {
+        let list = self.next_occupied_list();
+        let item_index = self.list_heads[list];
+        let Some(item) = self.list_items.get_mut(item_index as usize) else {
+            return self.pop_heap();
+        };
+        if item.entry.at >= self.first_heap_time {
+            std::hint::cold_path();
+            if self.heap.peek().is_some_and(|first| first.key() < item.entry.key()) {
+                return self.pop_heap();
+            }
+        }
+        let next = std::mem::replace(&mut item.next, self.first_free);
+        let event = item.entry.event;
+        (self.now, self.first_free, self.list_heads[list]) = (item.entry.at, item_index, next);
+        if next == END_OF_LIST {
+            self.mark_empty(list);
+        }
+        Some(event)
+    }
+
+    #[cold]
+    fn pop_heap(&mut self) -> Option<ScheduledEvent> {
+        let entry = self.heap.pop()?;
+        self.first_heap_time = self.heap.peek().map_or(TrueTime::NEVER, |first| first.at);
+        self.now = entry.at;
+        Some(entry.event)
     }
 
     #[inline(always)]
-    pub(crate) fn pop(&mut self) -> Option<(TrueTime, ScheduledEvent)> {
-        let only_entry = if self.current_events.is_empty() { self.advance() } else { None };
-        let entry = only_entry.or_else(|| self.current_events.pop())?;
-        Some((entry.at, entry.event))
+    const fn is_on_calendar(&self, at: TrueTime) -> bool {
+        tick_of(at).wrapping_sub(tick_of(self.now)) < TICK_COUNT as u64
     }
 
-    /// Puts an entry into the list of its tick. There must be a free item.
     #[inline(always)]
-    fn add_to_list(&mut self, entry: QueueEntry) {
-        let (list, item_index) = (list_of_tick(entry.tick()), self.first_free);
-        let item = &mut self.list_items[item_index as usize];
-        self.first_free = item.next;
-        *item = ListItem { entry, next: self.list_heads[list] };
-        self.list_heads[list] = item_index;
+    const fn mark_occupied(&mut self, list: usize) {
         self.occupied[list / 64] |= 1 << (list % 64);
         self.occupied_words |= 1 << (list / 64);
     }
 
-    /// Moves to the next tick that has events, and puts them into `current_events`. If the first one is known without
-    /// comparing them, returns that one instead of putting it there.
     #[inline(always)]
-    fn advance(&mut self) -> Option<QueueEntry> {
-        let listed_tick = self.next_listed_tick();
-        if listed_tick < self.first_later_tick {
-            self.current_tick = listed_tick;
-            let list = list_of_tick(listed_tick);
-            if let Some(entry) = self.take_single(list) {
-                return Some(entry);
-            }
-            self.take_list(list);
-            return None;
-        }
-        self.advance_to_later(listed_tick)
-    }
-
-    /// Like `advance`, if the next tick with events is beyond the calendar or has events in `later_events`.
-    #[cold]
-    fn advance_to_later(&mut self, listed_tick: u64) -> Option<QueueEntry> {
-        let first = self.later_events.pop()?;
-        let next = first.tick();
-        self.current_tick = next;
-        while let Some(entry) = self.later_events.peek().filter(|entry| entry.tick() == next) {
-            self.current_events.push(*entry);
-            self.later_events.pop();
-        }
-        self.first_later_tick = self.later_events.peek().map_or(NO_TICK, QueueEntry::tick);
-        if listed_tick != next {
-            return Some(first);
-        }
-        self.take_list(list_of_tick(next));
-        self.current_events.push(first);
-        None
-    }
-
-    /// Removes the entry of a list that has only one. This is the most common case, and it avoids the heap.
-    #[inline]
-    fn take_single(&mut self, list: usize) -> Option<QueueEntry> {
-        let item_index = self.list_heads[list];
-        let item =
-            self.list_items.get_mut(item_index as usize).filter(|item| item.next == END_OF_LIST)?;
-        let entry = item.entry;
-        item.next = self.first_free;
-        self.first_free = item_index;
-        self.list_heads[list] = END_OF_LIST;
-        self.mark_empty(list);
-        Some(entry)
-    }
-
-    /// Moves the entries of a list to the heap of the current tick.
-    fn take_list(&mut self, list: usize) {
-        self.mark_empty(list);
-        let mut item_index = std::mem::replace(&mut self.list_heads[list], END_OF_LIST);
-        while let Some(item) = self.list_items.get_mut(item_index as usize) {
-            self.current_events.push(item.entry);
-            let next = item.next;
-            item.next = self.first_free;
-            self.first_free = item_index;
-            item_index = next;
-        }
-    }
-
-    /// Marks a list as empty.
-    #[inline]
-    fn mark_empty(&mut self, list: usize) {
+    const fn mark_empty(&mut self, list: usize) {
         let word = &mut self.occupied[list / 64];
         *word &= !(1 << (list % 64));
         if *word == 0 {
@@ -272,36 +261,49 @@ impl Queue {
         }
     }
 
-    /// Returns the next tick whose list has entries, or `NO_TICK` if there is none.
-    #[inline]
-    fn next_listed_tick(&self) -> u64 {
-        let start = list_of_tick(self.current_tick);
+    /// Returns the list of the earliest tick that has events. If all lists are empty, returns one of them.
+    #[inline(always)]
+    fn next_occupied_list(&self) -> usize {
+        let start = list_of(self.now);
         let bits = self.occupied[start / 64] >> (start % 64);
         if bits != 0 {
-            return self.current_tick + u64::from(bits.trailing_zeros());
+            return (start + bits.trailing_zeros() as usize) % TICK_COUNT;
         }
         // Finds the first marked word after this one. The search wraps around and ends with the word of the current
         // tick.
         let next_word = start / 64 + 1;
         let rotated = self.occupied_words.rotate_right(u32::try_from(next_word).unwrap_or(0));
-        if rotated == 0 {
-            return NO_TICK;
-        }
         let word_index = (next_word + rotated.trailing_zeros() as usize) % WORD_COUNT;
-        let list = word_index * 64 + self.occupied[word_index].trailing_zeros() as usize;
-        self.current_tick + ((list + TICK_COUNT - start) % TICK_COUNT) as u64
+        word_index * 64 + self.occupied[word_index].trailing_zeros() as usize % 64
     }
 }
 
-#[inline]
-fn list_of_tick(tick: u64) -> usize {
-    usize::try_from(tick % TICK_COUNT as u64).unwrap_or(0)
+const fn tick_of(time: TrueTime) -> u64 {
+    time.0 >> TICK_BITS
+}
+
+#[inline(always)]
+fn list_of(time: TrueTime) -> usize {
+    usize::try_from(tick_of(time) % TICK_COUNT as u64).unwrap_or(0)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use proptest::prelude::*;
+    use std::collections::BTreeSet;
+
+    const TICK: u64 = 1 << TICK_BITS;
+    const CALENDAR: u64 = TICK * TICK_COUNT as u64;
+    const EDGE_DELAYS: [u64; 7] =
+        [0, 1, TICK, CALENDAR / 2, CALENDAR - TICK, CALENDAR - 1, CALENDAR];
+
+    /// Returns steps of which either most or half push an event. With half, time moves through the calendar.
+    fn steps(delay: impl Strategy<Value = u64> + Clone) -> impl Strategy<Value = Vec<Option<u64>>> {
+        let with_share =
+            |share| prop::collection::vec(prop::option::weighted(share, delay.clone()), 1..400);
+        prop_oneof![with_share(0.8), with_share(0.5)]
+    }
 
     #[test]
     fn a_pair_keeps_both_numbers() {
@@ -310,30 +312,48 @@ mod tests {
         }
     }
 
+    fn pop_with_time(queue: &mut Queue) -> Option<(TrueTime, ScheduledEvent)> {
+        queue.pop().map(|event| (queue.now(), event))
+    }
+
+    /// Compares the queue with a sorted list. A step pushes an event with this delay, or pops one if it is `None`.
+    fn compare_with_sorted_list(steps: &[Option<u64>]) {
+        let mut queue = Queue::new();
+        let mut list = BTreeSet::new();
+        let final_pops = std::iter::repeat_n(&None, steps.len() + 1);
+        for (id, step) in (0..).zip(steps.iter().chain(final_pops)) {
+            if let Some(delay) = step {
+                let at = TrueTime(queue.now().0 + delay);
+                queue.push(at, ScheduledEvent::Action(id));
+                list.insert((at, id));
+            } else {
+                let expected = list.pop_first().map(|(at, id)| (at, ScheduledEvent::Action(id)));
+                assert_eq!(pop_with_time(&mut queue), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn a_crowded_tick_overflows_into_the_heap() {
+        let mut queue = Queue::new();
+        (0..1000).for_each(|id| queue.push(TrueTime(5), ScheduledEvent::Action(id)));
+        assert_eq!(queue.list_items.len(), MAX_PASSED_ITEMS + 1);
+        assert!(std::iter::from_fn(|| queue.pop()).eq((0..1000).map(ScheduledEvent::Action)));
+    }
+
     proptest! {
-        /// Compares the queue with a sorted list while events are pushed and popped in any order.
         #[test]
         fn the_calendar_is_a_sorted_list(
-            steps in prop::collection::vec((0..4_u8, 0..2_u64 << 30, 0..40_u32), 1..400),
+            steps in steps((0..2_u64 << 30, 0..40_u32).prop_map(|(delay, shift)| delay >> shift)),
         ) {
-            let mut queue = Queue::new();
-            let mut list: Vec<(u64, u32)> = Vec::new();
-            let (mut now, mut next) = (0, 0);
-            for (kind, delay, shift) in steps {
-                if kind == 0 {
-                    let popped = queue.pop();
-                    let expected = list.iter().min().copied();
-                    list.retain(|entry| Some(*entry) != expected);
-                    now = expected.map_or(now, |(at, _)| at);
-                    let expected = expected.map(|(at, id)| (TrueTime(at), ScheduledEvent::Action(id)));
-                    prop_assert_eq!(popped, expected);
-                } else {
-                    let at = now + (delay >> shift);
-                    queue.push(TrueTime(at), ScheduledEvent::Action(next));
-                    list.push((at, next));
-                    next += 1;
-                }
-            }
+            compare_with_sorted_list(&steps);
+        }
+
+        /// Events of the same time are partly in a list and partly in the heap, because their tick is crowded or was
+        /// beyond the calendar.
+        #[test]
+        fn equal_times_keep_the_order_of_scheduling(steps in steps(prop::sample::select(&EDGE_DELAYS))) {
+            compare_with_sorted_list(&steps);
         }
 
         #[test]
@@ -341,8 +361,8 @@ mod tests {
             let mut queue = Queue::new();
             queue.push(TrueTime(at), ScheduledEvent::End);
             queue.push(TrueTime::NEVER, ScheduledEvent::Calm);
-            prop_assert_eq!(queue.pop(), Some((TrueTime(at), ScheduledEvent::End)));
-            prop_assert_eq!(queue.pop(), Some((TrueTime::NEVER, ScheduledEvent::Calm)));
+            prop_assert_eq!(pop_with_time(&mut queue), Some((TrueTime(at), ScheduledEvent::End)));
+            prop_assert_eq!(pop_with_time(&mut queue), Some((TrueTime::NEVER, ScheduledEvent::Calm)));
             prop_assert_eq!(queue.pop(), None);
         }
     }
