@@ -302,3 +302,60 @@ fn a_slow_disk_of_the_candidate_is_searched() {
     let (exit, result) = search(folder.path(), "own-disk.json", &scenario, &[]);
     assert_eq!((exit, &result["verdict"]), (Some(0), &json!("passed")), "{result}");
 }
+
+/// Returns a model that is too large for any limit here. Each of its states has many successors.
+fn wide_model() -> Value {
+    json!({
+        "version": 1, "title": "t", "system": "paxos", "cluster": { "nodes": 7 },
+        "explore": {
+            "bounds": {
+                "timers": 4, "active": 7, "clients": 1, "calls": 1, "crashes": 2, "power_losses": 1, "pauses": 1,
+                "effects": 6
+            }
+        }
+    })
+}
+
+#[test]
+fn a_search_at_its_limit_of_memory_suggests_only_options_that_are_not_set() {
+    let folder = tempfile::tempdir().unwrap();
+    for (more, suggests_deep) in
+        [(&["--memory", "1"][..], true), (&["--memory", "1", "--deep"], false)]
+    {
+        let (exit, result) = search(folder.path(), "wide.json", &wide_model(), more);
+        let reason = result["reason"].as_str().unwrap_or_else(|| panic!("{result}"));
+        assert!(reason.contains("limit of 1 MiB"), "{reason}");
+        assert_eq!((exit, reason.contains("--deep")), (Some(3), suggests_deep), "{reason}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_search_uses_its_memory_and_exceeds_it_by_a_fifth_at_most() {
+    const LIMIT_MIB: u64 = 100;
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("wide.json");
+    fs::write(&path, wide_model().to_string()).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
+    command.arg("explore").arg(path).args([
+        "--quiet",
+        "--jobs",
+        "2",
+        "--memory",
+        &LIMIT_MIB.to_string(),
+    ]);
+    let mut child = command.stdout(std::process::Stdio::null()).spawn().unwrap();
+    // Linux keeps the peak, but only while the process lives.
+    let mut peak_mib = 0;
+    while child.try_wait().unwrap().is_none() {
+        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        peak_mib = peak.map_or(peak_mib, |kib| kib.trim().parse::<u64>().unwrap() >> 10);
+        if peak_mib > 2 * LIMIT_MIB {
+            child.kill().unwrap();
+        }
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    }
+    assert!((LIMIT_MIB / 2..=LIMIT_MIB * 6 / 5).contains(&peak_mib), "{peak_mib} MiB");
+    assert_eq!(child.wait().unwrap().code(), Some(3));
+}

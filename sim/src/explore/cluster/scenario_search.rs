@@ -192,7 +192,7 @@ fn add_decisions(decided: &mut BTreeSet<Fingerprint>, decisions: Fingerprint) {
 fn describe_end(
     end: SearchEnd<SearchFailure>,
     cut_by_depth: u64,
-    memory_bytes: u64,
+    options: &SearchOptions<'_>,
 ) -> Result<(Option<ViolatedProperty>, Option<String>), String> {
     Ok(match end {
         SearchEnd::Exhausted if cut_by_depth > 0 => {
@@ -213,13 +213,16 @@ fn describe_end(
             (None, Some(format!("{property} could not be decided within its budget")))
         }
         SearchEnd::Wrong(SearchFailure::Unfit(why)) => return Err(why),
-        SearchEnd::OutOfMemory => (
-            None,
-            Some(format!(
-                "it reached its limit of {} MiB of memory: raise `--memory`, lower the bounds, or try `--deep`",
-                memory_bytes >> 20
-            )),
-        ),
+        SearchEnd::OutOfMemory => {
+            let limit_mib = options.memory_bytes >> 20;
+            let remedies = if options.deep {
+                " or lower the bounds"
+            } else {
+                ", lower the bounds, or try `--deep`"
+            };
+            let advice = format!("raise `--memory`{remedies}");
+            (None, Some(format!("it reached its limit of {limit_mib} MiB of memory: {advice}")))
+        }
         SearchEnd::Cancelled => (None, Some("it was interrupted".to_owned())),
     })
 }
@@ -245,7 +248,7 @@ fn search_scenario<S: ExplorableSystem>(
         }),
     };
     let complete = result.is_complete();
-    let (violated, ended) = describe_end(result.end, result.cut_by_depth, options.memory_bytes)?;
+    let (violated, ended) = describe_end(result.end, result.cut_by_depth, &options)?;
     Ok(SearchReport {
         ended,
         complete,
