@@ -197,7 +197,7 @@ pub struct Report {
     /// Those of the `excused` properties that have failed since this list was last emptied.
     pub(crate) waived_properties: Vec<&'static str>,
     /// True if anything was reported since a run cleared this flag. A run tests it after nearly every event.
-    pub(crate) has_news: bool,
+    pub(crate) has_findings: bool,
 }
 
 impl Report {
@@ -210,7 +210,7 @@ impl Report {
     /// Reports a failure. The first failure of a judged property counts and ends the run.
     #[cold]
     pub fn fail(&mut self, failure: Failure) {
-        self.has_news = true;
+        self.has_findings = true;
         if self.excused.contains(&failure.property.id) {
             self.waived_properties.push(failure.property.id);
         } else {
@@ -232,7 +232,7 @@ impl Report {
     /// Reports a failure that is allowed while faults change. It counts if enough nodes can serve and nothing has
     /// changed for longer than the system needs to recover.
     pub fn fail_if_stable(&mut self, failure: Failure) {
-        self.has_news = true;
+        self.has_findings = true;
         self.failure_if_stable.get_or_insert(failure);
     }
 
@@ -255,7 +255,7 @@ impl Report {
         kind: HighlightKind,
         description: impl Into<String>,
     ) {
-        self.has_news = true;
+        self.has_findings = true;
         self.highlights.push((node, kind, description.into()));
     }
 

@@ -311,7 +311,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Returns true if a fault has reached its seam or a node has lost power, and the run has not handled that yet.
-    pub(crate) fn has_news_for_run(&self) -> bool {
+    pub(crate) fn has_pending_faults(&self) -> bool {
         self.reached_seams.len() | self.power_failures.len() != 0
     }
 

@@ -69,7 +69,7 @@ impl<T> SlotMap<T> {
     fn insert_anywhere(&mut self, slot: DiskSlot, value: T) {
         let page_number = slot.0 / SLOTS_PER_PAGE;
         self.last_written = self.find_page(page_number).unwrap_or_else(|index| {
-            // A log fills one page after the other, and their numbers of records differ by one at most.
+            // A log fills its pages evenly, so the previous page shows how much room this one needs.
             let previous = index.checked_sub(1).map_or(0, |index| self.pages[index].records.len());
             let records = Vec::with_capacity(INITIAL_CAPACITY.max(previous + 1));
             self.pages.insert(index, Page { number: page_number, records });

@@ -255,8 +255,8 @@ impl<'r, S: System> Run<'r, S> {
                 break;
             }
             self.handle_event(event);
-            if self.cluster.has_news_for_run() {
-                self.handle_news();
+            if self.cluster.has_pending_faults() {
+                self.handle_pending_faults();
             }
             if self.timeline.observers.service.needs_recheck() {
                 let view = self.timeline.view(&self.cluster);
@@ -277,7 +277,7 @@ impl<'r, S: System> Run<'r, S> {
     /// Handles reached seams and power failures in the middle of a step. They concern the whole run, so the cluster
     /// only notes them while it handles an event.
     #[cold]
-    fn handle_news(&mut self) {
+    fn handle_pending_faults(&mut self) {
         while let Some(reached) = self.cluster.next_reached_seam() {
             self.on_reached_seam(reached);
         }

@@ -159,7 +159,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.checks[usize::from(*check_index)].observe(event, view, &mut self.report);
         }
         self.running_check = None;
-        if self.report.has_news {
+        if self.report.has_findings {
             self.handle_findings(cluster, now);
         }
     }
@@ -173,7 +173,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.report.fail(failure);
         }
         self.collect_report(now);
-        self.report.has_news = false;
+        self.report.has_findings = false;
     }
 
     /// Shows a call or an answer to the measurement of service, which may fail the run.
@@ -304,7 +304,8 @@ const NOTABLE_KINDS: EventKinds = EventKinds::of(&[
     EventKind::Misread,
 ]);
 
-/// The kinds of events that [`Observers::see`] handles even if no check wants them.
+/// The kinds of events that [`Observers::see`] handles even if no check wants them. Each of its branches needs its
+/// kinds here, or it runs only with a trace.
 const ALWAYS_WATCHED_KINDS: EventKinds =
     NOTABLE_KINDS.union(CALL_KINDS).union(EventKinds::of(&[EventKind::Dropped]));
 

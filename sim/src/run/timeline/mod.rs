@@ -40,9 +40,9 @@ pub(crate) struct Timeline<'r, M: Machine> {
     sync_duration: DelayDistribution,
     pub(crate) link_faults: Vec<LinkFault>,
     pub(crate) disk_faults: Vec<DiskFault>,
-    /// For each ordered pair of endpoints, its random generator. Generators are created when they are first used.
-    link_rngs: Vec<Option<SeededRng>>,
-    endpoint_count: u32,
+    /// The random generator of each link, by the numbers of its sender and its receiver. A row grows when a link is
+    /// first used. So the rows of clients are short, because they call only processes, which have the lowest numbers.
+    link_rngs: Vec<Vec<Option<SeededRng>>>,
     /// For each process, the generator of the random numbers that it asks for with `Context::pick`.
     pick_rngs: Vec<Option<SeededRng>>,
     /// For each process, the generator that chooses when its timers fire.
@@ -68,7 +68,6 @@ impl<'r, M: Machine> Timeline<'r, M> {
         disks: &Disks,
         observers: Observers<'r, M>,
     ) -> Self {
-        let endpoint_count = cluster.endpoint_count();
         let process_count = cluster.processes().count();
         Self {
             seed,
@@ -81,8 +80,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             sync_duration: DelayDistribution::new(&disks.sync),
             link_faults: Vec::new(),
             disk_faults: Vec::new(),
-            link_rngs: vec![None; endpoint_count * endpoint_count],
-            endpoint_count: u32::try_from(endpoint_count).unwrap_or(u32::MAX),
+            link_rngs: vec![Vec::new(); cluster.endpoint_count()],
             pick_rngs: vec![None; process_count],
             timer_rngs: vec![None; process_count],
             disk_rngs: vec![None; cluster.node_count()],
@@ -111,7 +109,6 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// Moves time to the next event and returns it.
     pub(crate) fn next_event(&mut self) -> Option<ScheduledEvent> {
         let event = self.queue.pop()?;
-        debug_assert!(self.queue.now() >= self.now, "time runs forward");
         self.now = self.queue.now();
         Some(event)
     }
@@ -159,7 +156,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// Replaces all random generators by those of `seed`.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.seed = seed;
-        self.link_rngs.fill(None);
+        self.link_rngs.fill(Vec::new());
         self.pick_rngs.fill(None);
         self.timer_rngs.fill(None);
         self.disk_rngs.fill(None);
@@ -169,8 +166,11 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// link do not change the delays on another.
     #[inline(always)]
     fn link_rng(&mut self, from: u32, to: u32) -> &mut SeededRng {
-        let link = from as usize * self.endpoint_count as usize + to as usize;
-        rng_in(&mut self.link_rngs[link], &self.seed, || RandomSource::Link(from, to))
+        let row = &mut self.link_rngs[from as usize];
+        if row.len() <= to as usize {
+            lengthen_row(row, to as usize + 1);
+        }
+        rng_in(&mut row[to as usize], &self.seed, || RandomSource::Link(from, to))
     }
 
     /// Returns the delays or the loss of a message under all current faults. `outcome` is the result without faults.
@@ -381,6 +381,12 @@ fn rng_in<'a>(
         Some(rng) => rng,
         None => place.insert(new_rng(*seed, source())),
     }
+}
+
+#[cold]
+fn lengthen_row(row: &mut Vec<Option<SeededRng>>, length: usize) {
+    // Most clusters are small, and then a row is allocated only once.
+    row.resize(length.next_multiple_of(16), None);
 }
 
 /// Keeps the code that creates a generator out of the callers.

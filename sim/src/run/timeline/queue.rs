@@ -98,7 +98,7 @@ const END_OF_LIST: u32 = u32::MAX;
 /// The number of words with one bit per list. It is 32, because `occupied_words` has one bit per word.
 const WORD_COUNT: usize = TICK_COUNT / 64;
 /// The largest number of items that a new event passes on the way to its place in a list.
-const MAX_PASSED_ITEMS: usize = 16;
+const MAX_PASSED_ITEMS: usize = 8;
 
 /// The event queue. Its order is total.
 #[derive(Debug)]
@@ -127,6 +127,8 @@ pub(crate) struct Queue {
 struct ListItem {
     entry: QueueEntry,
     next: u32,
+    /// The index of the list's last item. Only the first item keeps it up to date.
+    last: u32,
 }
 
 impl Queue {
@@ -149,8 +151,10 @@ impl Queue {
         self.now
     }
 
+    /// Adds an event. Its time must not be before `now`.
     #[inline(always)]
     pub(crate) fn push(&mut self, at: TrueTime, event: ScheduledEvent) {
+        debug_assert!(at >= self.now, "time runs forward");
         self.scheduled_count = self.scheduled_count.wrapping_add(1);
         let list = list_of(at);
         // Most events are the only ones of their tick.
@@ -158,9 +162,10 @@ impl Queue {
             && self.occupied[list / 64] & (1 << (list % 64)) == 0
             && let Some(item) = self.list_items.get_mut(self.first_free as usize)
         {
-            self.list_heads[list] = std::mem::replace(&mut self.first_free, item.next);
+            let item_index = std::mem::replace(&mut self.first_free, item.next);
+            self.list_heads[list] = item_index;
             let entry = QueueEntry { at, sequence: self.scheduled_count, event };
-            *item = ListItem { entry, next: END_OF_LIST };
+            *item = ListItem { entry, next: END_OF_LIST, last: item_index };
             self.mark_occupied(list);
         } else {
             self.push_anywhere(at, event);
@@ -168,18 +173,22 @@ impl Queue {
     }
 
     /// Adds the latest event to its list or to the heap.
-    #[cold]
+    #[inline(never)]
     fn push_anywhere(&mut self, at: TrueTime, event: ScheduledEvent) {
         let entry = QueueEntry { at, sequence: self.scheduled_count, event };
-        let list = list_of(at);
         let Some((previous, next)) = self.neighbours_in_list(at) else {
             self.first_heap_time = self.first_heap_time.min(at);
             return self.heap.push(entry);
         };
-        let item_index = self.add_item(ListItem { entry, next });
+        let list = list_of(at);
+        let last = self.list_items.get(next as usize).map_or(END_OF_LIST, |next| next.last);
+        let item_index = self.add_item(ListItem { entry, next, last });
         match self.list_items.get_mut(previous as usize) {
             Some(previous) => previous.next = item_index,
             None => self.list_heads[list] = item_index,
+        }
+        if next == END_OF_LIST {
+            self.list_items[self.list_heads[list] as usize].last = item_index;
         }
         self.mark_occupied(list);
     }
@@ -191,6 +200,12 @@ impl Queue {
             return None;
         }
         let (mut previous, mut next) = (END_OF_LIST, self.list_heads[list_of(at)]);
+        // Many events can have the same time, such as the messages of a broadcast that take the longest delay.
+        if let Some(first) = self.list_items.get(next as usize)
+            && self.list_items[first.last as usize].entry.at <= at
+        {
+            return Some((first.last, END_OF_LIST));
+        }
         for _ in 0..=MAX_PASSED_ITEMS {
             match self.list_items.get(next as usize) {
                 Some(item) if item.entry.at <= at => (previous, next) = (next, item.next),
@@ -225,15 +240,16 @@ impl Queue {
             }
         }
         let next = std::mem::replace(&mut item.next, self.first_free);
-        let event = item.entry.event;
+        let (event, last) = (item.entry.event, item.last);
         (self.now, self.first_free, self.list_heads[list]) = (item.entry.at, item_index, next);
-        if next == END_OF_LIST {
-            self.mark_empty(list);
+        match self.list_items.get_mut(next as usize) {
+            Some(new_first) => new_first.last = last,
+            None => self.mark_empty(list),
         }
         Some(event)
     }
 
-    #[cold]
+    #[inline(never)]
     fn pop_heap(&mut self) -> Option<ScheduledEvent> {
         let entry = self.heap.pop()?;
         self.first_heap_time = self.heap.peek().map_or(TrueTime::NEVER, |first| first.at);
@@ -334,11 +350,14 @@ mod tests {
     }
 
     #[test]
-    fn a_crowded_tick_overflows_into_the_heap() {
+    fn events_of_one_time_are_appended_but_long_walks_end_in_the_heap() {
         let mut queue = Queue::new();
         (0..1000).for_each(|id| queue.push(TrueTime(5), ScheduledEvent::Action(id)));
-        assert_eq!(queue.list_items.len(), MAX_PASSED_ITEMS + 1);
-        assert!(std::iter::from_fn(|| queue.pop()).eq((0..1000).map(ScheduledEvent::Action)));
+        queue.push(TrueTime(6), ScheduledEvent::Action(2000));
+        assert!(queue.heap.is_empty());
+        (1000..2000).for_each(|id| queue.push(TrueTime(5), ScheduledEvent::Action(id)));
+        assert_eq!(queue.heap.len(), 1000);
+        assert!(std::iter::from_fn(|| queue.pop()).eq((0..=2000).map(ScheduledEvent::Action)));
     }
 
     proptest! {
