@@ -95,6 +95,8 @@ const TICK_BITS: u32 = 15;
 const TICK_COUNT: usize = 2048;
 /// Marks the end of a list.
 const END_OF_LIST: u32 = u32::MAX;
+/// Marks a list that was too long for a walk. Further events of its tick go to the heap without one.
+const CLOSED: u32 = u32::MAX;
 /// The number of words with one bit per list. It is 32, because `occupied_words` has one bit per word.
 const WORD_COUNT: usize = TICK_COUNT / 64;
 /// The largest number of items that a new event passes on the way to its place in a list.
@@ -127,7 +129,8 @@ pub(crate) struct Queue {
 struct ListItem {
     entry: QueueEntry,
     next: u32,
-    /// The index of the list's last item. Only the first item keeps it up to date.
+    /// The index of the list's last item. Only the first item keeps it up to date. `CLOSED` if the list takes no more
+    /// events.
     last: u32,
 }
 
@@ -194,24 +197,30 @@ impl Queue {
     }
 
     /// Returns the items between which a new event belongs, with `END_OF_LIST` for either end of the list. Returns
-    /// `None` if the event belongs in the heap.
-    fn neighbours_in_list(&self, at: TrueTime) -> Option<(u32, u32)> {
+    /// `None` if the event belongs in the heap. Closes a list that is too long.
+    fn neighbours_in_list(&mut self, at: TrueTime) -> Option<(u32, u32)> {
         if !self.is_on_calendar(at) {
             return None;
         }
-        let (mut previous, mut next) = (END_OF_LIST, self.list_heads[list_of(at)]);
+        let first_index = self.list_heads[list_of(at)];
+        let Some(first) = self.list_items.get(first_index as usize) else {
+            return Some((END_OF_LIST, END_OF_LIST));
+        };
+        if first.last == CLOSED {
+            return None;
+        }
         // Many events can have the same time, such as the messages of a broadcast that take the longest delay.
-        if let Some(first) = self.list_items.get(next as usize)
-            && self.list_items[first.last as usize].entry.at <= at
-        {
+        if self.list_items[first.last as usize].entry.at <= at {
             return Some((first.last, END_OF_LIST));
         }
+        let (mut previous, mut next) = (END_OF_LIST, first_index);
         for _ in 0..=MAX_PASSED_ITEMS {
             match self.list_items.get(next as usize) {
                 Some(item) if item.entry.at <= at => (previous, next) = (next, item.next),
                 _ => return Some((previous, next)),
             }
         }
+        self.list_items[first_index as usize].last = CLOSED;
         None
     }
 
