@@ -4,9 +4,9 @@
 //! others. There are no floats: ratios are in parts per million, and distributions come from a table of integers.
 
 use crate::scenario::Ratio;
-use chacha20::ChaCha8Rng;
-use chacha20::rand_core::{Rng, SeedableRng};
 use interregnum_core::{NodeId, Span};
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::num::NonZeroU64;
 
 /// A source of randomness. Each has its own stream.
@@ -94,7 +94,7 @@ pub struct SeededRng {
 }
 
 /// Words that were made in advance, because the library's method for one word is too large to be inlined.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Batch {
     words: [[u8; 8]; WORDS_PER_BATCH],
     generator: ChaCha8Rng,
@@ -102,16 +102,6 @@ struct Batch {
 
 /// The library makes this many words at once.
 const WORDS_PER_BATCH: usize = 32;
-
-/// The library does not clone its generators, because copies would repeat secret numbers. These here are no secret.
-impl Clone for Batch {
-    fn clone(&self) -> Self {
-        let mut generator = ChaCha8Rng::from_seed(self.generator.get_seed());
-        generator.set_stream(self.generator.get_stream());
-        generator.set_word_pos(self.generator.get_word_pos());
-        Self { words: self.words, generator }
-    }
-}
 
 impl SeededRng {
     /// Creates the generator for `source` under `seed`.
