@@ -410,7 +410,8 @@ where
     S::Process: Machine,
 {
     fn warnings(&self) -> Vec<Mistake> {
-        let mut warnings = warnings::clock_errors(&*self.system, &self.setup());
+        let mut warnings = self.system.unworkable_settings(&self.setup());
+        warnings.extend(warnings::clock_errors(&*self.system, &self.setup()));
         warnings.extend(warnings::ineffective_faults(&self.scenario, || self.reads_wall_clock()));
         warnings
     }

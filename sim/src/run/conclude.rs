@@ -29,7 +29,9 @@ impl<S: System> Run<'_, S> {
             describe: &|affected| self.describe(affected),
         };
         let violation = failure.map(|(failure, at)| {
-            let (faults, broken) = (report.faults_near(at), self.broken_clock(&report, &failure));
+            let faults = report.faults_near(at);
+            let broken =
+                self.broken_clock(&report, &failure).or_else(|| self.unworkable_settings(&failure));
             let id = failure.property.id;
             let shows_planted = self.setup.mutant.is_some_and(|mutant| mutant.is_caught_by(id));
             let event_count = self.timeline.observers.delivered_count();
@@ -158,6 +160,13 @@ impl<S: System> Run<'_, S> {
         }
         let bound = tolerance(self.system, self.setup).clock_rate_ppm;
         report.broken_clock(failure.property.id, bound)
+    }
+
+    /// Describes the settings that cannot work under the scenario's conditions, if the run made no progress.
+    fn unworkable_settings(&self, failure: &Failure) -> Option<String> {
+        let settings = self.system.unworkable_settings(self.setup);
+        let sentences: Vec<_> = settings.iter().map(ToString::to_string).collect();
+        (failure.is_liveness_failure() && !sentences.is_empty()).then(|| sentences.join("; "))
     }
 
     /// Describes the settings that a node never read, because the node did not start after they took effect.

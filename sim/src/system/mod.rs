@@ -89,6 +89,14 @@ pub trait System: Send + Sync + 'static {
     /// Returns the faults that the system claims to survive.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance;
 
+    /// Returns the settings with which the system cannot make progress on the scenario's network and disks, such as a
+    /// lease that is shorter than the messages that renew it. Each has the JSON path of the setting. The scenario still
+    /// runs, and `scenario check` warns. If a liveness property then fails, the failure names these settings.
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        let _ = setup;
+        Vec::new()
+    }
+
     /// Returns the sets of nodes that the calm phase may heal. Each set must be able to serve without the other nodes.
     /// For most protocols, these are the majorities of the nodes that have not lost their data.
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets;
