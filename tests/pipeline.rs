@@ -18,13 +18,6 @@ fn text(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).unwrap()
 }
 
-/// Returns true if this program is installed.
-fn is_installed(program: &str) -> bool {
-    let mut version_command = Command::new(program);
-    version_command.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
-    version_command.status().is_ok()
-}
-
 const SHORT: &str = r#"{ "version": 1, "title": "t", "system": "paxos", "duration": "1s" }"#;
 
 #[test]
@@ -78,16 +71,30 @@ fn completions_contain_every_subcommand() {
         for name in COMMANDS.iter().chain(&["junit", "schema"]) {
             assert!(script.contains(name), "{shell}: {name}");
         }
-        if ["bash", "zsh"].contains(&shell) && is_installed(shell) {
-            let mut child = Command::new(shell).arg("-n").stdin(Stdio::piped()).spawn().unwrap();
-            child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
-            assert!(child.wait().unwrap().success(), "{shell}");
-        }
     }
 }
 
+/// Lets the shell check the syntax of its completion script.
+fn check_completions(shell: &str) {
+    let script = interregnum(Path::new("."), &["completions", shell], "").stdout;
+    let mut child = Command::new(shell).arg("-n").stdin(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(&script).unwrap();
+    assert!(child.wait().unwrap().success(), "{shell}");
+}
+
 #[test]
-fn every_subcommand_has_a_valid_manual_page() {
+fn bash_accepts_its_completions() {
+    check_completions("bash");
+}
+
+#[test]
+#[ignore = "needs zsh"]
+fn zsh_accepts_its_completions() {
+    check_completions("zsh");
+}
+
+#[test]
+fn every_subcommand_has_a_manual_page() {
     let folder = tempfile::tempdir().unwrap();
     let main = text(interregnum(folder.path(), &["man"], "").stdout);
     let output = interregnum(folder.path(), &["man", "--out", "pages"], "");
@@ -102,10 +109,14 @@ fn every_subcommand_has_a_valid_manual_page() {
     }
     assert!(pages.join("interregnum-scenario-check.1").exists());
     assert!(!pages.join("interregnum-help.1").exists());
-    if !is_installed("groff") {
-        return;
-    }
-    for page in fs::read_dir(&pages).unwrap() {
+}
+
+#[test]
+#[ignore = "needs groff"]
+fn the_manual_pages_are_valid() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(interregnum(folder.path(), &["man", "--out", "."], "").status.success());
+    for page in fs::read_dir(&folder).unwrap() {
         let page = page.unwrap().path();
         let lint = Command::new("groff").args(["-man", "-Tutf8", "-ww", "-z"]).arg(&page).output();
         let lint = lint.unwrap();

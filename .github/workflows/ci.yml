@@ -30,7 +30,8 @@ jobs:
             target
           key: check-${{ runner.os }}-${{ hashFiles('rust-toolchain.toml', '**/Cargo.lock') }}
           restore-keys: check-${{ runner.os }}-
-      - run: .ci/run
+      # The tests of `regent` create cgroups and namespaces.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
 
   # One seed, one run: on every kind of machine the same.
   fingerprints:

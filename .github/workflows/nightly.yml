@@ -20,7 +20,7 @@ jobs:
         with:
           # `.ci/released` compiles programs of the first release.
           fetch-depth: 0
-      - run: .ci/nightly
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly
 
   # What takes longer than a change may wait for: a hundred thousand seeds of everything at once.
   swarm:

@@ -251,22 +251,26 @@ fn a_folder_belongs_to_one_node_and_cannot_be_copied() {
     assert_eq!(Caller::new(address, IDENTITY.cluster, &keys).call::<u64>(2), 42);
 }
 
+#[cfg(unix)]
 #[test]
-fn key_files_are_private_and_keys_can_be_changed() {
+fn a_key_that_others_can_read_is_refused() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("key");
+    Keys::create(&path).unwrap();
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o640)).unwrap();
+    let error = Keys::read(&path).unwrap_err().to_string();
+    assert!(error.contains("others can read this key (mode 640)"), "{error}");
+}
+
+#[test]
+fn keys_can_be_changed() {
     let folder = tempfile::tempdir().unwrap();
     let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
     let keys = Keys::create(&old).unwrap();
     assert_eq!(Keys::read(&old).unwrap(), keys);
     assert!(Keys::create(&old).is_err(), "an existing key is not replaced");
     Keys::create(&new).unwrap();
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::PermissionsExt as _;
-        std::fs::set_permissions(&old, std::fs::Permissions::from_mode(0o640)).unwrap();
-        let error = Keys::read(&old).unwrap_err().to_string();
-        assert!(error.contains("others can read this key (mode 640)"), "{error}");
-        std::fs::set_permissions(&old, std::fs::Permissions::from_mode(0o600)).unwrap();
-    }
     // During a change of keys, the node accepts both.
     let text = [&new, &old].map(|path| std::fs::read_to_string(path).unwrap()).concat();
     std::fs::write(&old, text).unwrap();

@@ -1,6 +1,6 @@
 //! The options, exit codes and signals of `regent lead`.
 
-use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, not_run, signal, text};
+use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, signal, text};
 use nix::sys::signal::Signal::{SIGHUP, SIGSTOP, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
@@ -60,7 +60,10 @@ fn try_and_timeout_give_up_only_while_the_role_is_taken() {
 fn signals_reach_the_program_and_end_a_waiting_lead() {
     let cluster = Cluster::start("2s");
     let script = "trap 'echo got HUP' HUP; trap 'echo got USR1' USR1; trap 'exit 3' TERM; echo ready; while :; do sleep 0.05; done";
-    let mut leader = cluster.spawn(0, &["lead", ROLE, "--", "sh", "-c", script], "leader.log");
+    // Under `nohup`, this test and all its children would ignore SIGHUP.
+    let mut command = cluster.command_of(0, Path::new("env"));
+    command.args(["--default-signal=HUP", REGENT, "lead", ROLE, "--", "sh", "-c", script]);
+    let mut leader = Process::spawn(&mut command, &cluster.path("leader.log"));
     cluster.await_text("leader.log", "ready");
     let mut waiting = cluster.spawn(1, &["lead", ROLE, "--", "true"], "waiting.log");
     cluster.await_text("waiting.log", "waiting, because node a has the role");
@@ -70,15 +73,8 @@ fn signals_reach_the_program_and_end_a_waiting_lead() {
     cluster.await_waiting(0);
     leader.signal(SIGUSR1);
     cluster.await_text("leader.log", "got USR1");
-    // Under `nohup`, this test and all its children ignore SIGHUP.
-    let status = fs::read_to_string("/proc/self/status").unwrap();
-    if !status
-        .lines()
-        .any(|line| line.starts_with("SigIgn:") && line.ends_with(['1', '3', '5', '7']))
-    {
-        leader.signal(SIGHUP);
-        cluster.await_text("leader.log", "got HUP");
-    }
+    leader.signal(SIGHUP);
+    cluster.await_text("leader.log", "got HUP");
     leader.signal(SIGTERM);
     assert_eq!(leader.exit_code(), Some(3));
 }
@@ -107,14 +103,11 @@ fn a_program_gets_its_grace_before_the_next_one_starts() {
 }
 
 #[test]
+#[ignore = "needs root and cgroup v2"]
 fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    if !getuid().is_root() {
-        return not_run("only root can act as another user");
-    }
-    if !cluster.has_cgroups() {
-        return;
-    }
+    assert!(getuid().is_root(), "only root can act as another user");
+    cluster.require_cgroups();
     cluster.edit_settings(0, "term = ", "group = \"daemon\"\nterm = ");
     cluster.serve_all(&[]);
     let socket = fs::metadata(cluster.path("a/a.sock")).unwrap();
@@ -150,17 +143,17 @@ fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
     );
 }
 
+/// Fails at once if `unshare` does not work with these options.
+fn require_container(options: &[&str]) {
+    let output = Command::new("unshare").args(options).arg("true").output().unwrap();
+    assert!(output.status.success(), "no namespace for processes can be created: {output:?}");
+}
+
 #[test]
+#[ignore = "needs namespaces"]
 fn the_first_process_of_a_container_needs_no_cgroup() {
     let container = ["--pid", "--fork", "--kill-child", "--mount-proc"];
-    if !Command::new("unshare")
-        .args(container)
-        .arg("true")
-        .output()
-        .is_ok_and(|output| output.status.success())
-    {
-        return not_run("no namespace for processes can be created");
-    }
+    require_container(&container);
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
     let start = |node| {
@@ -186,18 +179,12 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_container_ends_if_its_program_cannot_be_killed() {
     // Without the capability to kill, root cannot signal the processes of other users.
     let container =
         ["--pid", "--fork", "--kill-child", "--mount-proc", "setpriv", "--bounding-set", "-kill"];
-    if !Command::new("unshare")
-        .args(container)
-        .arg("true")
-        .output()
-        .is_ok_and(|output| output.status.success())
-    {
-        return not_run("no namespace for processes can be created");
-    }
+    require_container(&container);
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
     let mut command = cluster.command_of(0, Path::new("unshare"));

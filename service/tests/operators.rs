@@ -12,11 +12,10 @@ fn has_reason(status: &Value, reason: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn the_status_says_why_no_program_leads() {
     let mut cluster = Cluster::start("3s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     cluster.await_status(0, "an unwanted role", |status| {
         has_reason(status, "no program wants the role")
     });
@@ -56,11 +55,10 @@ fn the_status_says_why_no_program_leads() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_watcher_sees_each_move_with_its_reason() {
     let mut cluster = Cluster::start("3s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     let _watcher = cluster.spawn(2, &["watch", ROLE, "--format", "json"], "changes");
     cluster.await_text("changes", "no program wants the role");
     cluster.fail(1, &["move", ROLE, "b"], 1, "no program leads `job`");
@@ -98,11 +96,10 @@ fn a_watcher_sees_each_move_with_its_reason() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_drained_node_stays_drained_after_a_restart() {
     let mut cluster = Cluster::start("2s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     let report = cluster.succeed(2, &["drain", "a"]);
     assert!(

@@ -1,21 +1,18 @@
 //! A recorded failover, judged by the properties of `leadership`.
 
-use crate::support::{Cluster, REGENT, ROLE, not_run, text};
+use crate::support::{Cluster, REGENT, ROLE, text};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_real_failover_is_judged_and_shown_on_a_page() {
     let judge = Path::new(REGENT).with_file_name("interregnum");
-    if !judge.exists() {
-        return not_run("the command `interregnum` is not built");
-    }
+    assert!(judge.exists(), "the command `interregnum` is missing; test with --workspace");
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
     let others = ["backup", "report"]

@@ -10,18 +10,19 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 /// Lets `strike` hit node `a` while its program runs, and requires that the next program finds nothing left of it.
-fn fails_over(strike: impl FnOnce(&mut Cluster, Start)) -> Option<Cluster> {
+fn fails_over(strike: impl FnOnce(&mut Cluster, Start)) -> Cluster {
     fails_over_with_term("2s", strike)
 }
 
-fn fails_over_with_term(term: &str, strike: impl FnOnce(&mut Cluster, Start)) -> Option<Cluster> {
-    let mut cluster = Some(Cluster::start(term)).filter(Cluster::has_cgroups)?;
+fn fails_over_with_term(term: &str, strike: impl FnOnce(&mut Cluster, Start)) -> Cluster {
+    let mut cluster = Cluster::start(term);
+    cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     strike(&mut cluster, first);
     cluster.await_start_after(first.epoch);
     assert!(!is_running(first.main) && !is_running(first.daemon));
     cluster.assert_one_at_a_time();
-    Some(cluster)
+    cluster
 }
 
 fn guard_of_a(cluster: &Cluster) -> i32 {
@@ -29,6 +30,7 @@ fn guard_of_a(cluster: &Cluster) -> i32 {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn the_service_kills_the_program_of_a_killed_lead() {
     let strike = |cluster: &mut Cluster, first: Start| {
         // A stopped guard would be woken up when its parent ends.
@@ -40,9 +42,8 @@ fn the_service_kills_the_program_of_a_killed_lead() {
         cluster.await_start_after(first.epoch);
         assert!(killed_at.elapsed() < Duration::from_secs(10));
     };
-    if let Some(cluster) = fails_over_with_term("20s", strike) {
-        cluster.await_text("a.log", "the program on node a stopped: its `regent lead` was killed");
-    }
+    let cluster = fails_over_with_term("20s", strike);
+    cluster.await_text("a.log", "the program on node a stopped: its `regent lead` was killed");
 }
 
 /// This shows that the tests can see two programs at once.
@@ -61,11 +62,13 @@ fn without_a_cgroup_the_daemon_of_a_killed_lead_lives_on() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn the_guard_kills_the_program_if_lead_and_service_are_killed() {
     fails_over(|cluster, _| (cluster.services[0], cluster.leads[0]) = (None, None));
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
     let strike = |cluster: &mut Cluster, _| {
         cluster.services[0]
@@ -73,18 +76,15 @@ fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
             .chain(&cluster.leads[0])
             .for_each(|process| process.signal(SIGSTOP));
     };
-    if let Some(cluster) = fails_over(strike) {
-        cluster.services[0]
-            .iter()
-            .chain(&cluster.leads[0])
-            .for_each(|process| process.signal(SIGCONT));
-        cluster.await_text("lead-a.log", "stopped, because its term was not renewed in time");
-        cluster.await_waiting(2);
-        cluster.assert_one_at_a_time();
-    }
+    let cluster = fails_over(strike);
+    cluster.services[0].iter().chain(&cluster.leads[0]).for_each(|process| process.signal(SIGCONT));
+    cluster.await_text("lead-a.log", "stopped, because its term was not renewed in time");
+    cluster.await_waiting(2);
+    cluster.assert_one_at_a_time();
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
@@ -94,6 +94,7 @@ fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
 
 /// The session is too young to be taken over, so it expires one term after its last renewal, not after the restart.
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_restarted_service_kills_at_the_old_deadline() {
     fails_over_with_term("4s", |cluster, _| {
         cluster.services[0] = None;
@@ -105,11 +106,10 @@ fn a_restarted_service_kills_at_the_old_deadline() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_service_whose_log_is_not_read_still_kills() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     let (_unread, mut full) = UnixStream::pair().unwrap();
     full.set_nonblocking(true).unwrap();
     while full.write(&[0; 64]).is_ok() {}
@@ -126,6 +126,7 @@ fn a_service_whose_log_is_not_read_still_kills() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn lead_kills_the_program_if_service_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
@@ -134,19 +135,18 @@ fn lead_kills_the_program_if_service_and_guard_are_stopped() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn children_are_killed_when_the_main_process_ends() {
-    if let Some(mut cluster) = fails_over(|_, first| signal(first.main, SIGKILL)) {
-        assert_eq!(cluster.leads[0].as_mut().unwrap().exit_code(), Some(137));
-    }
+    let mut cluster = fails_over(|_, first| signal(first.main, SIGKILL));
+    assert_eq!(cluster.leads[0].as_mut().unwrap().exit_code(), Some(137));
 }
 
 /// With its longer term, node `a` keeps its program for longer than the others would wait by their own setting.
 #[test]
+#[ignore = "needs cgroup v2"]
 fn nodes_wait_for_the_term_of_the_silent_node() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     cluster.edit_settings(0, "term = \"2s\"", "term = \"4s\"");
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
@@ -164,11 +164,10 @@ fn nodes_wait_for_the_term_of_the_silent_node() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_program_outlives_a_restart_of_its_service() {
     let mut cluster = Cluster::start("4s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     // Only a session with thirty renewals is taken over.
     thread::sleep(Duration::from_secs(7));
@@ -187,11 +186,10 @@ fn a_program_outlives_a_restart_of_its_service() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
     let mut cluster = Cluster::start("2s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     cluster.lead_everywhere();
     cluster.kill_computer(2);
     fs::remove_dir_all(cluster.path("c/c")).unwrap();
@@ -211,11 +209,10 @@ fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn a_new_generation_waits_for_the_term_that_the_old_one_really_had() {
     let mut cluster = Cluster::start("8s");
-    if !cluster.has_cgroups() {
-        return;
-    }
+    cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     cluster.services = [None, None, None];
     cluster.edit_settings(0, "term = \"8s\"", "term = \"1s\"");

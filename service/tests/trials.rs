@@ -121,6 +121,7 @@ impl Trials {
 }
 
 #[test]
+#[ignore = "needs cgroup v2"]
 fn two_programs_never_run_at_once() {
     let number =
         |name, default| env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
@@ -128,9 +129,7 @@ fn two_programs_never_run_at_once() {
     let mut threads = Vec::new();
     for index in 0..MAX_CLUSTERS {
         let mut cluster = Cluster::found(Path::new(REGENT), &["--term", &format!("{TERM_MS}ms")]);
-        if !cluster.has_cgroups() {
-            return;
-        }
+        cluster.require_cgroups();
         cluster.add_links();
         let rng = ProcessRng::new(seed * MAX_CLUSTERS + index);
         let trials = Trials { cluster, rng, stopped: Vec::new(), strikes: [0; 3] };

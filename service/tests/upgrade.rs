@@ -1,17 +1,27 @@
-//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the previous release; without it, this one stands in.
+//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the previous release.
 
 use crate::support::{Cluster, REGENT, ROLE, is_running};
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::Duration;
 use std::{env, thread};
 
 #[test]
+#[ignore = "needs REGENT_PREVIOUS"]
 fn a_program_runs_on_while_all_services_are_upgraded() {
-    let previous = env::var_os("REGENT_PREVIOUS").map_or(REGENT.into(), PathBuf::from);
-    let mut cluster = Cluster::found(&previous, &["--term", "4s"]);
-    if !cluster.has_cgroups() {
-        return;
-    }
+    let previous = env::var_os("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
+    replace_all_services(Path::new(&previous));
+}
+
+#[test]
+#[ignore = "needs cgroup v2"]
+fn a_program_runs_on_while_all_services_are_restarted() {
+    replace_all_services(Path::new(REGENT));
+}
+
+/// Starts a cluster with the command `previous`, and replaces its services one by one with those of this version.
+fn replace_all_services(previous: &Path) {
+    let mut cluster = Cluster::found(previous, &["--term", "4s"]);
+    cluster.require_cgroups();
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
     // Only a session with thirty renewals is taken over.

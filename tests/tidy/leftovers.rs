@@ -10,6 +10,9 @@ const UNFINISHED: [&str; 4] =
 /// The reason of tests that only run at night.
 const NIGHTLY: &str = concat!("#[ign", "ore = \"takes a minute, so it runs every night\"]");
 
+/// The beginning of the reason of tests that need something that a computer may lack.
+const NEEDS: &str = concat!("#[ign", "ore = \"needs ");
+
 /// Paths and words from the development environment, in lower case.
 const ENVIRONMENT_WORDS: [&str; 6] = [
     concat!("../", "shared"),
@@ -29,11 +32,13 @@ const MAY_POINT_OUTSIDE: [&str; 1] = [".ci/run"];
 #[test]
 fn no_work_is_unfinished() {
     let problems = search(|_, line| {
-        // `.ci/nightly` runs the tests that are too slow for every change.
-        let is_mark = |mark: &&str| has_word(line, mark) && !line.contains(NIGHTLY);
+        let is_mark = |mark: &&str| has_word(line, mark) && !has_known_reason(line);
         UNFINISHED.into_iter().find(is_mark)
     });
-    assert_none("Finish it, or remove it and mention that in the documentation:", &problems);
+    assert_none(
+        "Finish it, or remove it and mention that in the documentation. If a test needs something, name that in `.ci/`:",
+        &problems,
+    );
 }
 
 #[test]
@@ -44,6 +49,14 @@ fn nothing_refers_to_the_development_environment() {
         (!MAY_POINT_OUTSIDE.contains(&path) || !found_word.contains('/')).then_some(found_word)
     });
     assert_none("Write for readers of the project, not about its development:", &problems);
+}
+
+/// Returns true if the line ignores a test for a reason that the pipelines know, so that they can run it.
+fn has_known_reason(line: &str) -> bool {
+    let need = line.split_once(NEEDS).and_then(|(_, rest)| rest.split('"').next());
+    let is_known =
+        |need| files().iter().any(|file| file.is_under(".ci") && has_word(&file.text, need));
+    line.contains(NIGHTLY) || need.is_some_and(is_known)
 }
 
 /// Returns a message for each line in which `check` finds a problem.

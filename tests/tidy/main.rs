@@ -5,6 +5,7 @@
 //! the file, the line and the advice.
 
 mod dependencies;
+mod early_returns;
 mod leftovers;
 mod lints;
 mod protocol_names;

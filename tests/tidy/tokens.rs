@@ -63,7 +63,7 @@ pub(crate) fn functions(tokens: &TokenStream) -> Vec<Function> {
 }
 
 /// Returns the body of the function with this signature, if it has one.
-fn body(rest: &[TokenTree]) -> Option<&Group> {
+pub(crate) fn body(rest: &[TokenTree]) -> Option<&Group> {
     rest.iter()
         .take_while(|token| !is_punct(token, ';'))
         .find_map(|token| group(token, Delimiter::Brace))

@@ -108,10 +108,17 @@ fn all_files(root: &Path) -> Vec<String> {
 const IGNORED_NAMES: [&str; 3] = [".git", "interregnum-out", "target"];
 
 #[test]
-fn the_file_search_without_git_finds_all_tracked_files() {
-    let root = root();
-    let all_files = all_files(&root);
-    for path in tracked_files(&root).into_iter().flatten().filter(|path| root.join(path).exists()) {
-        assert!(all_files.contains(&path), "{path} is tracked, but the walk misses it");
+fn the_file_search_without_git_finds_all_files_but_build_output() {
+    let root = tempfile::tempdir().unwrap();
+    for path in [".ci/run", "core/src/lib.rs", "core/target/debug/made", ".git/HEAD"] {
+        let path = root.path().join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, "").unwrap();
+    }
+    let mut found = all_files(root.path());
+    found.sort();
+    assert_eq!(found, [".ci/run", "core/src/lib.rs"]);
+    for File { path, .. } in files() {
+        assert!(!path.split('/').any(|name| IGNORED_NAMES.contains(&name)), "{path} is missed");
     }
 }

@@ -8,7 +8,6 @@ pub(crate) use process::{Process, is_running, signal};
 use links::Links;
 use serde_json::Value;
 use std::fs;
-use std::io::Write as _;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -38,13 +37,6 @@ pub(crate) struct Start {
     pub(crate) epoch: u64,
     pub(crate) main: i32,
     pub(crate) daemon: i32,
-}
-
-/// Says that a test was not run. The test runner hides `println!` of tests that pass.
-pub(crate) fn not_run(reason: &str) {
-    let name = thread::current().name().unwrap_or_default().to_owned();
-    let line = format!("{name}: not run, because {reason}\n");
-    std::io::stderr().write_all(line.as_bytes()).unwrap();
 }
 
 pub(crate) fn text(bytes: &[u8]) -> String {
@@ -155,12 +147,10 @@ impl Cluster {
         cluster
     }
 
-    /// Returns true if programs get cgroups. Otherwise it says that the test was not run.
-    pub(crate) fn has_cgroups(&self) -> bool {
-        if self.cgroup.is_none() {
-            not_run("no cgroup v2 can be created");
-        }
-        self.cgroup.is_some()
+    /// Fails at once if programs get no cgroups.
+    #[track_caller]
+    pub(crate) fn require_cgroups(&self) {
+        assert!(self.cgroup.is_some(), "no cgroup v2 can be created");
     }
 
     /// Routes the connections between nodes through links that can be cut. No service may run.

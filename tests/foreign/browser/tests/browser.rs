@@ -1,9 +1,7 @@
 //! What people see: reports, opened from the disk in a browser without a window.
 //!
-//! Where there is no Chromium these tests say that they were not run, and pass; with
-//! `INTERREGNUM_BROWSER=required` its absence is a failure. `INTERREGNUM_CHROMIUM` names it if it is not on the
-//! path. `INTERREGNUM_REPORT=FILE` has another report looked at, such as that on all scenarios, and
-//! `INTERREGNUM_PICTURE=FILE` makes the picture of `README.md` anew.
+//! `INTERREGNUM_CHROMIUM` names the browser if it is not on the path. `INTERREGNUM_REPORT=FILE` tests another report,
+//! such as that on all scenarios, and `INTERREGNUM_PICTURE=FILE` names the file for the picture of `docs/reports.md`.
 
 mod page;
 
@@ -43,8 +41,9 @@ fn report() -> (TempDir, PathBuf) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_report_asks_for_nothing_and_is_seen_in_every_light() {
-    let Some(chromium) = Chromium::start() else { return };
+    let chromium = Chromium::start();
     let (_folder, file) = report();
     let mut backgrounds = Vec::new();
     for (scheme, scripts) in
@@ -73,8 +72,9 @@ fn a_report_asks_for_nothing_and_is_seen_in_every_light() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn those_who_do_not_see_are_told() {
-    let Some(chromium) = Chromium::start() else { return };
+    let chromium = Chromium::start();
     let (_folder, file) = report();
     let page = chromium.open(&file, "", View::default());
     for (what, count) in [
@@ -105,8 +105,9 @@ fn beside(chromium: &Chromium, file: &Path) -> (String, String) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_switch_and_the_addresses_of_events_work_with_and_without_scripts() {
-    let Some(chromium) = Chromium::start() else { return };
+    let chromium = Chromium::start();
     let (_folder, file) = report();
     let (recording, id) = beside(&chromium, &file);
     let shown = &format!(
@@ -154,8 +155,9 @@ fn the_switch_and_the_addresses_of_events_work_with_and_without_scripts() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_command_line_can_be_copied() {
-    let Some(chromium) = Chromium::start() else { return };
+    let chromium = Chromium::start();
     let (_folder, file) = report();
     let page = chromium.open(&file, "", View::default());
     page.text(
@@ -173,8 +175,9 @@ fn the_command_line_can_be_copied() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn hostile_words_stay_words() {
-    let Some(chromium) = Chromium::start() else { return };
+    let chromium = Chromium::start();
     let folder = tempfile::tempdir().unwrap();
     let below = folder.path().join(HOSTILE_NAME);
     fs::create_dir(&below).unwrap();
@@ -210,11 +213,12 @@ fn hostile_words_stay_words() {
     }
 }
 
-/// The picture in `README.md`.
+/// The picture in `docs/reports.md`.
 #[test]
+#[ignore = "needs INTERREGNUM_PICTURE"]
 fn a_picture_is_taken() {
-    let Some(file) = std::env::var_os("INTERREGNUM_PICTURE") else { return };
-    let chromium = Chromium::start().expect("a browser");
+    let file = std::env::var_os("INTERREGNUM_PICTURE").expect("INTERREGNUM_PICTURE is not set");
+    let chromium = Chromium::start();
     let (_folder, report) = report();
     let page = chromium.open(&report, "", View { width: 1140, height: 960, ..View::default() });
     page.text("document.querySelector('.spacetime').scrollIntoView(); scrollBy(0, -4)");

@@ -20,11 +20,10 @@ fn those_made_by_hand_are_judged_rightly() {
 }
 
 #[test]
+#[ignore = "needs INTERREGNUM_HISTORIES"]
 fn those_recorded_elsewhere_are_judged_rightly() {
-    let Some(folder) = std::env::var_os("INTERREGNUM_HISTORIES") else {
-        println!("external corpus not run: INTERREGNUM_HISTORIES is not set");
-        return;
-    };
+    let folder =
+        std::env::var_os("INTERREGNUM_HISTORIES").expect("INTERREGNUM_HISTORIES is not set");
     let began = Instant::now();
     let files = judge_folder(Path::new(&folder));
     println!(

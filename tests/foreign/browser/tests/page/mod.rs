@@ -42,16 +42,8 @@ impl Default for View {
 }
 
 impl Chromium {
-    /// Nothing, and a word on it, if there is no browser here and none is required.
-    pub(crate) fn start() -> Option<Self> {
-        let Some(path) = executable() else {
-            assert!(
-                std::env::var("INTERREGNUM_BROWSER").as_deref() != Ok("required"),
-                "there is no Chromium on the path, and INTERREGNUM_BROWSER requires one"
-            );
-            eprintln!("NOT RUN: there is no Chromium here; name it in INTERREGNUM_CHROMIUM");
-            return None;
-        };
+    pub(crate) fn start() -> Self {
+        let path = executable().expect("there is no Chromium; name it in INTERREGNUM_CHROMIUM");
         let options = LaunchOptions {
             path: Some(path),
             // Who runs tests as root, as in a container, has no use for it.
@@ -60,7 +52,7 @@ impl Chromium {
             args: vec![OsStr::new("--hide-scrollbars")],
             ..LaunchOptions::default()
         };
-        Some(Self(Browser::new(options).expect("Chromium starts")))
+        Self(Browser::new(options).expect("Chromium starts"))
     }
 
     /// Opens a file at a place within it.
