@@ -71,9 +71,8 @@ pub(crate) fn find_scenario_files(
                     has_error = true;
                 } else {
                     let (path, count) = (path.display(), built_in.len());
-                    let path = io.stderr_style().printable(&path.to_string());
-                    io.print_note(&format!(
-                        "{path}: no such folder here, so this means {count} built-in scenarios\n"
+                    io.print_note_line(&format!(
+                        "{path}: no such folder here, so this means {count} built-in scenarios"
                     ));
                 }
                 files.extend(built_in);
@@ -139,16 +138,14 @@ fn print_skipped(skipped: &[PathBuf], io: &mut Io) {
     if skipped.is_empty() {
         return;
     }
-    let style = io.stderr_style();
     let names = skipped.iter().take(MAX_SKIPPED_NAMES);
-    let mut names: Vec<_> =
-        names.map(|path| style.printable(&path.display().to_string())).collect();
+    let mut names: Vec<_> = names.map(|path| path.display().to_string()).collect();
     if skipped.len() > MAX_SKIPPED_NAMES {
         names.push(format!("{} more", skipped.len() - MAX_SKIPPED_NAMES));
     }
     let names = names.join(", ");
-    io.print_note(&format!(
-        "no scenario, because the field `system` is missing; skipped: {names}\n"
+    io.print_note_line(&format!(
+        "no scenario, because the field `system` is missing; skipped: {names}"
     ));
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn publish(
             )
         }),
     };
-    io.print(annotations);
+    io.print_verbatim(annotations);
     if file.is_some() && written.is_ok() {
         // With an empty log, the command would seem to have done nothing.
         io.flush();

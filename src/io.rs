@@ -3,7 +3,6 @@
 use crate::args::Color;
 use crate::exit::Exit;
 use crate::files::plain_io_error;
-use interregnum_reports::printable;
 use interregnum_reports::terminal::{self, TerminalStyle};
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::path::Path;
@@ -112,24 +111,34 @@ impl Io {
         self.stdout_state != StdoutState::Open
     }
 
-    /// Writes to standard output.
+    /// Writes whole lines to standard output.
     pub(crate) fn print(&mut self, text: &str) {
+        self.print_verbatim(&without_runner_commands(text));
+    }
+
+    /// Writes to standard output, even lines that GitHub's runner takes for commands.
+    pub(crate) fn print_verbatim(&mut self, text: &str) {
         // `stdout_state` remembers a failure. Reports in files are still written.
         let _ = self.write_all(text.as_bytes());
     }
 
     /// Writes to standard error. Failures are ignored.
     pub(crate) fn print_note(&mut self, text: &str) {
+        let text = without_runner_commands(text).replace("##[", "##·[");
         let _ = self.stderr.write_all(text.as_bytes());
         let _ = self.stderr.flush();
+    }
+
+    /// Writes one line to standard error. It may contain file names and other text of users.
+    pub(crate) fn print_note_line(&mut self, line: &str) {
+        self.print_note(&format!("{}\n", self.stderr_style.printable(line)));
     }
 
     /// Prints the path of a report.
     pub(crate) fn print_report_path(&mut self, page: &Path) {
         // If both streams are the same terminal, earlier results must appear first.
         self.flush();
-        let page = self.stderr_style.printable(&page.display().to_string());
-        self.print_note(&format!("report: {page}\n"));
+        self.print_note_line(&format!("report: {}", page.display()));
     }
 
     /// Prints a failure and the command line that repeats it while other runs go on, so that it is known even if the
@@ -139,14 +148,19 @@ impl Io {
         self.print_note(&terminal::short_failure(self.stderr_style, run_name, reason, replay));
     }
 
-    /// Prints an error message on standard error.
-    pub(crate) fn print_error(&mut self, text: &str) {
+    /// Prints an error message of one line on standard error.
+    pub(crate) fn print_error(&mut self, line: &str) {
+        self.print_error_lines(&[line]);
+    }
+
+    /// Prints an error message on standard error. A line break within a line, as in a file name, is replaced.
+    pub(crate) fn print_error_lines(&mut self, lines: &[impl AsRef<str>]) {
         // If both streams are the same terminal, earlier results must appear first.
         self.flush();
         let label = if self.stderr_style.color { "\u{1b}[1;31merror:\u{1b}[0m" } else { "error:" };
-        // File names in the message may contain control characters.
-        let text: String = text.chars().map(|c| if c == '\n' { c } else { printable(c) }).collect();
-        self.print_note(&format!("{label} {text}\n"));
+        let lines: Vec<_> =
+            lines.iter().map(|line| self.stderr_style.printable(line.as_ref())).collect();
+        self.print_note(&format!("{label} {}\n", lines.join("\n")));
     }
 
     /// Prints that a file could not be written. The command goes on; [`Io::exit_code`] returns the exit code for it.
@@ -174,7 +188,7 @@ impl Io {
     pub(crate) fn print_parser_output(&mut self, error: &clap::Error) -> Exit {
         let text = error.render();
         if error.use_stderr() {
-            self.print_note(&text.to_string());
+            text.to_string().lines().for_each(|line| self.print_note_line(line));
             Exit::Usage
         } else {
             self.print(&text.to_string());
@@ -227,6 +241,16 @@ impl std::fmt::Debug for Io {
             .field("stdout_state", &self.stdout_state)
             .finish()
     }
+}
+
+/// Breaks up `::` at the beginning of lines, where GitHub's runner takes it for a command. A file name or a title may
+/// begin so, and a table may wrap any text there.
+fn without_runner_commands(text: &str) -> String {
+    let guard = |line: &str| match line.trim_start().starts_with("::") {
+        true => line.replacen("::", ":·:", 1),
+        false => line.to_owned(),
+    };
+    text.split_inclusive('\n').map(guard).collect()
 }
 
 /// Returns the width of the terminal, limited to 60 to 120 columns for legibility.

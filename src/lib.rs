@@ -180,7 +180,11 @@ where
 {
     let args: Vec<OsString> = args.into_iter().map(Into::into).collect();
     let mut matches = parser(program).try_get_matches_from(&args).map_err(|error| {
-        with_nearest_subcommand(parser(program), &args, without_file_tip(error))
+        with_nearest_subcommand(
+            parser(program),
+            &args,
+            with_printable_values(without_file_tip(error)),
+        )
     })?;
     Args::from_arg_matches_mut(&mut matches)
 }
@@ -193,6 +197,19 @@ fn parser(program: &Program) -> clap::Command {
         .version(program.version.clone())
         .after_help(args::examples(&program.command))
         .after_long_help(format!("{}\n\n{}", args::examples(&program.command), args::EXIT_CODES))
+}
+
+/// Replaces line breaks and other control characters in the arguments that an error quotes.
+fn with_printable_values(mut error: clap::Error) -> clap::Error {
+    use clap::error::{ContextKind, ContextValue};
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand]
+    {
+        if let Some(ContextValue::String(text)) = error.get(kind) {
+            let text = text.chars().map(interregnum_reports::printable).collect();
+            error.insert(kind, ContextValue::String(text));
+        }
+    }
+    error
 }
 
 /// Removes the parser's suggestion to pass an unknown option as the name of a file.

@@ -4,6 +4,7 @@ use crate::Program;
 use crate::exit::Exit;
 use crate::io::Io;
 use crate::parser;
+use crate::replay::shell_quoted;
 use crate::report_files::{create_folder, write_files};
 use clap::Command;
 use clap_complete::{Shell, generate};
@@ -15,7 +16,7 @@ use std::path::Path;
 pub(crate) fn print_completions(program: &Program, shell: Shell, io: &mut Io) -> Exit {
     let mut text = Vec::new();
     generate(shell, &mut parser(program), &program.name, &mut text);
-    io.print(&String::from_utf8_lossy(&text));
+    io.print_verbatim(&String::from_utf8_lossy(&text));
     io.exit_code()
 }
 
@@ -32,11 +33,10 @@ pub(crate) fn print_manual(program: &Program, out: Option<&Path>, io: &mut Io) -
     let written = create_folder(folder).and_then(|()| write_files(folder, &pages));
     match written {
         Ok(()) => {
-            let (count, folder) =
-                (pages.len(), io.stderr_style().printable(&folder.display().to_string()));
-            io.print_note(&format!(
-                "wrote {count} pages into {folder}; to read one: man -l {folder}/{}.1\n",
-                program.name
+            let (count, page) = (pages.len(), folder.join(format!("{}.1", program.name)));
+            let (folder, page) = (folder.display(), shell_quoted(&page));
+            io.print_note_line(&format!(
+                "wrote {count} pages into {folder}; to read one: man -l {page}"
             ));
             io.exit_code()
         }

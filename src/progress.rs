@@ -172,7 +172,7 @@ impl SearchProgress {
         Self {
             bar,
             prints_lines,
-            name: name.to_owned(),
+            name: io.stderr_style().printable(name),
             started: now,
             last_printed: Mutex::new(now),
         }

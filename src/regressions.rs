@@ -65,7 +65,7 @@ impl RegressionStore {
         let shrunk = match shrink_run(system, scenario, failed, progress) {
             Ok(shrunk) => shrunk,
             Err(reason) => {
-                io.print_note(&format!("{name_prefix}, seed {seed}: not reduced: {reason}\n"));
+                io.print_note_line(&format!("{name_prefix}, seed {seed}: not reduced: {reason}"));
                 return None;
             }
         };
@@ -83,10 +83,10 @@ impl RegressionStore {
                 self.stored_files.push(entry);
                 let (remaining, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
                 let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
-                let shown_path = io.stderr_style().printable(&path.display().to_string());
+                let shown_path = path.display();
                 let caveat = if shrunk.gave_up { ", perhaps not the fewest" } else { "" };
-                io.print_note(&format!(
-                    "{shown_path}: {nodes} nodes, {remaining} of {planned} faults, after {runs} runs{caveat}\n"
+                io.print_note_line(&format!(
+                    "{shown_path}: {nodes} nodes, {remaining} of {planned} faults, after {runs} runs{caveat}"
                 ));
                 Some(shrink_summary(&path, &shrunk))
             }

@@ -8,6 +8,7 @@ use crate::progress::RunProgress;
 use crate::trace_printer::TracePrinter;
 use crate::{Program, SIMULATOR_SEPARATOR};
 use interregnum_core::Fingerprint;
+pub(crate) use interregnum_reports::shell_quoted;
 use interregnum_reports::{
     RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
 };
@@ -29,14 +30,6 @@ const HASH_DIGITS: usize = 16;
 
 /// The option for a replay of the sound twin.
 pub(crate) const SOUND_OPTION: &str = " --sound";
-
-/// Quotes a path for the shell.
-pub(crate) fn shell_quoted(path: &Path) -> String {
-    let path = path.display().to_string();
-    // A name that begins with a dash would be taken for an option.
-    let path = if path.starts_with('-') { format!("./{path}") } else { path };
-    shlex::try_quote(&path).map_or_else(|_| path.clone(), |quoted| quoted.into_owned())
-}
 
 /// Returns the command line that repeats a run. It names everything that the run depends on.
 pub(crate) fn replay_command(
@@ -71,7 +64,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Exit 
         }
     }
     if let Some(reason) = reason_to_refuse(program, args, &loaded) {
-        io.print_error(&reason);
+        io.print_error_lines(&reason);
         return Exit::Usage;
     }
     let monitor = ReplayMonitor {
@@ -171,13 +164,13 @@ fn reason_to_refuse(
     program: &Program,
     args: &ReplayArgs,
     loaded: &LoadedScenario,
-) -> Option<String> {
+) -> Option<Vec<String>> {
     if let Some(run_version) = args.of.as_ref().filter(|version| **version != program.version) {
-        return Some(format!(
-            "{}, so this would be another run\n\
-             build that version, or omit --of and --fingerprint to see the result of this one",
-            describe_change(program, run_version)
-        ));
+        return Some(vec![
+            format!("{}, so this would be another run", describe_change(program, run_version)),
+            "build that version, or omit --of and --fingerprint to see the result of this one"
+                .to_owned(),
+        ]);
     }
     let nodes = loaded.scenario.cluster.nodes;
     if let Some(node) = args.nodes.iter().find(|node| **node >= nodes) {
@@ -185,17 +178,21 @@ fn reason_to_refuse(
             1 => "only node 0".to_owned(),
             _ => format!("nodes 0 to {}", nodes - 1),
         };
-        return Some(format!("there is no node {node}; {} has {existing}", args.path.display()));
+        return Some(vec![format!(
+            "there is no node {node}; {} has {existing}",
+            args.path.display()
+        )]);
     }
     let hash = loaded.hash.to_string();
     let expected_hash =
         args.scenario.as_ref().filter(|digits| !hash.starts_with(digits.as_str()))?;
-    Some(format!(
-        "{} has changed since that run: its hash was {expected_hash}, now it is {}\n\
-         restore the file, or omit --scenario and --fingerprint to run it as it is now",
-        args.path.display(),
-        &hash[..expected_hash.len()]
-    ))
+    let (path, hash) = (args.path.display(), &hash[..expected_hash.len()]);
+    Some(vec![
+        format!(
+            "{path} has changed since that run: its hash was {expected_hash}, now it is {hash}"
+        ),
+        "restore the file, or omit --scenario and --fingerprint to run it as it is now".to_owned(),
+    ])
 }
 
 /// Says whether the systems or the simulator differ from `run_version`.
@@ -264,20 +261,21 @@ fn report_difference(
     let message =
         format!("this is not the same run: its fingerprint is {fingerprint}, expected {expected}");
     if program.has_exact_version() {
-        io.print_error(&format!(
-            "internal error: {message}\n\
-             each seed has its own fingerprint: if {seed:#x} is not the seed of the original run, \
-             this is no error"
-        ));
+        io.print_error_lines(&[
+            format!("internal error: {message}"),
+            format!(
+                "each seed has its own fingerprint: if {seed:#x} is not the seed of the original run, this is no error"
+            ),
+        ]);
         return Exit::Internal;
     }
     let version =
         program.version.split_once(SIMULATOR_SEPARATOR).map_or(&*program.version, |(own, _)| own);
-    io.print_error(&format!(
-        "{message}\n\
-         the code has changed since that run although {} is still version {version}, or {seed:#x} is not its seed",
+    let cause = format!(
+        "the code has changed since that run although {} is still version {version}, or {seed:#x} is not its seed",
         program.name
-    ));
+    );
+    io.print_error_lines(&[message, cause]);
     Exit::Usage
 }
 

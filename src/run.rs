@@ -191,7 +191,7 @@ impl RunSession<'_> {
         let stored =
             self.regressions.take().map_or(Vec::new(), |regressions| regressions.stored_files);
         let page = self.output.end(&results, &stored);
-        self.print_overview(results.verdict());
+        self.print_overview(scenarios, results.verdict());
         if let Some(page) = page.filter(|_| !self.args.quiet) {
             self.output.io.print_report_path(&page);
         }
@@ -349,7 +349,11 @@ impl RunSession<'_> {
     }
 
     /// Prints the totals of several scenarios, and a command line for each failure.
-    fn print_overview(&mut self, verdict: Option<Verdict>) {
+    fn print_overview(
+        &mut self,
+        scenarios: &[(PathBuf, LoadedScenario)],
+        verdict: Option<Verdict>,
+    ) {
         let style = self.output.io.style();
         let has_many = self.summaries.len() > 1;
         if has_many && !(self.args.quiet && verdict == Some(Verdict::Passed)) {
@@ -379,7 +383,7 @@ impl RunSession<'_> {
             // The result of a single scenario ends with its command line.
             self.output.print_text(&lines);
             if !self.args.quiet && verdict == Some(Verdict::Passed) {
-                self.print_next_steps();
+                self.print_next_steps(scenarios);
             }
         }
     }
@@ -397,10 +401,10 @@ impl RunSession<'_> {
     }
 
     /// Prints what to try after several scenarios have passed.
-    fn print_next_steps(&mut self) {
-        let sound = self.summaries.iter().find(|summary| !summary.expects_planted_bug());
-        let Some(example) = sound.or(self.summaries.first()) else { return };
-        let (command, file) = (&self.program.command, shell_quoted(Path::new(&example.case.path)));
+    fn print_next_steps(&mut self, scenarios: &[(PathBuf, LoadedScenario)]) {
+        let sound = self.summaries.iter().position(|summary| !summary.expects_planted_bug());
+        let Some((example, _)) = scenarios.get(sound.unwrap_or(0)) else { return };
+        let (command, file) = (&self.program.command, shell_quoted(example));
         let seed = self.args.seed.map_or_else(String::new, |seed| format!(" --seed {seed:#x}"));
         let mut text = format!("\nOne scenario in full:           {command} run {file}{seed}\n");
         if self.seeds.is_none_or(|seeds| seeds.count == 1) {
@@ -431,7 +435,7 @@ impl RunSession<'_> {
             exit = exit.or_worse(Exit::INTERRUPTED);
         }
         if let Some((message, replay)) = internal_error {
-            self.output.io.print_error(&format!("{message}\n{replay}"));
+            self.output.io.print_error_lines(&[message, replay]);
             exit = exit.or_worse(Exit::Internal);
         }
         exit

@@ -278,10 +278,12 @@ const LEGEND: &str = "Served: the share of time without an outage. Outage: a tim
 /// Formats the comparison for the terminal.
 #[must_use]
 pub fn comparison_text(style: TerminalStyle, compared: &ComparisonResults) -> String {
-    let (columns, rows) = compared.columns_and_cells();
+    let (columns, mut rows) = compared.columns_and_cells();
+    rows.iter_mut().flatten().for_each(|cell| *cell = style.printable(cell));
     let columns: Vec<_> = columns.iter().map(String::as_str).collect();
     let table = table(style, &columns, &rows);
-    format!("{table}\n  {}\n  {}\n", compared.describe_faults(), compared.legend())
+    let faults = style.printable(&compared.describe_faults());
+    format!("{table}\n  {faults}\n  {}\n", compared.legend())
 }
 
 /// Returns the comparison as JSON.

@@ -135,7 +135,7 @@ fn row_cells(style: TerminalStyle, searched: &SearchedScenario) -> Vec<String> {
         (None, false) => "no".to_owned(),
     };
     vec![
-        file_name(&searched.path).to_owned(),
+        style.printable(file_name(&searched.path)),
         style.verdict_color(*verdict, format!("{sign} {verdict}")),
         complete,
         format_number(report.states),
@@ -166,7 +166,7 @@ fn describe_exercised(counts: &[ExerciseCount]) -> String {
 /// Describes the bounds, the states that they excluded, and the failure.
 fn write_details(style: TerminalStyle, searched: &SearchedScenario, text: &mut String) {
     let SearchedScenario { found: report, reason, again: command, .. } = searched;
-    let _ = writeln!(text, "  {}", style.bold(&searched.path));
+    let _ = writeln!(text, "  {}", style.bold(style.printable(&searched.path)));
     let bounds = serde_json::to_string(&report.bounds).unwrap_or_default();
     let _ = writeln!(text, "    searched within these bounds: {bounds}");
     if !report.cuts.is_empty() {
@@ -181,14 +181,14 @@ fn write_details(style: TerminalStyle, searched: &SearchedScenario, text: &mut S
         let _ = writeln!(text, "    {}", describe_exercised(&report.exercised));
     }
     if let Some(reason) = reason {
-        let _ = writeln!(text, "    {reason}");
+        let _ = writeln!(text, "    {}", style.printable(reason));
     }
     if let Some(ViolatedProperty { invariant, what, evidence }) = &report.violated {
         let choices = format_count(report.trace.len() as u64, "choice");
-        let _ = writeln!(text, "    {invariant} fails after {choices}: {what}");
+        let _ = writeln!(text, "    {invariant} fails after {choices}: {}", style.printable(what));
         for event in evidence {
             let node = event.node.map(|node| format!("n{node}")).unwrap_or_default();
-            let _ = writeln!(text, "      {node}  {}", event.what);
+            let _ = writeln!(text, "      {node}  {}", style.printable(&event.what));
         }
     }
     if searched.verdict != Verdict::Passed || report.violated.is_some() {

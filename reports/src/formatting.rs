@@ -3,6 +3,7 @@
 use interregnum_core::Span;
 use interregnum_sim::check::{Finding, HighlightKind, RoleLane};
 use interregnum_sim::run::outcome::Observed;
+use std::path::Path;
 
 /// Formats a number with thousands separators: `12,345`.
 #[must_use]
@@ -61,6 +62,35 @@ pub fn printable(c: char) -> char {
         '·'
     } else {
         c
+    }
+}
+
+/// Quotes a path as an argument for bash or zsh. The result is one line of printable characters, whatever the bytes of
+/// the path are.
+#[must_use]
+pub fn shell_quoted(path: &Path) -> String {
+    let bytes = path.as_os_str().as_encoded_bytes();
+    // A name that begins with a dash would be taken for an option.
+    let folder: &[u8] = if bytes.starts_with(b"-") { b"./" } else { b"" };
+    quoted_bytes(&[folder, bytes].concat())
+}
+
+/// Quotes bytes for the shell, if they have unusual characters.
+pub(crate) fn quoted_bytes(bytes: &[u8]) -> String {
+    let is_usual = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
+    // GitHub's runner takes `##[` for the beginning of a command.
+    let is_harmless = |text: &str| text.chars().all(|c| printable(c) == c) && !text.contains("##[");
+    let escaped = |byte: &u8| match char::from(*byte) {
+        c if c.is_ascii() && is_usual(c) => c.to_string(),
+        _ => format!("\\{byte:03o}"),
+    };
+    match str::from_utf8(bytes) {
+        Ok(text) if text.chars().all(is_usual) => text.to_owned(),
+        Ok(text) if is_harmless(text) && !text.contains('\'') => format!("'{text}'"),
+        Ok(text) if is_harmless(text) && !text.contains(['"', '$', '`', '\\', '!']) => {
+            format!("\"{text}\"")
+        }
+        _ => format!("$'{}'", bytes.iter().map(escaped).collect::<String>()),
     }
 }
 

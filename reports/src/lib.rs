@@ -42,7 +42,7 @@ mod test_data;
 mod trace_names;
 pub mod vocabulary;
 
-pub use formatting::{format_count, format_number, format_time, printable};
+pub use formatting::{format_count, format_number, format_time, printable, shell_quoted};
 pub use kept_run::{KeptRun, ShrunkScenario};
 pub use run_record::{RunRecord, ScenarioInfo};
 pub use summary::{CaveatSum, FaultSum, PropertySum, RunLine, ScenarioSummary};

@@ -1,11 +1,11 @@
 //! Explains in one line why a scenario or a planted bug did not pass, and names the smallest scenario that shows it.
 
 use crate::audit::{AuditedBug, SoundTwin};
-use crate::formatting::{format_count, format_number};
+use crate::formatting::{format_count, format_number, quoted_bytes, shell_quoted};
 use crate::{KeptRun, ScenarioSummary, ShrunkScenario};
 use interregnum_sim::campaign::audit::CatchResult;
 use interregnum_sim::run::verdict::Verdict;
-use std::borrow::Cow;
+use std::path::Path;
 
 /// Returns the first reason of the scenario's worst run, and the number of runs with the same verdict.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> String {
@@ -94,15 +94,11 @@ pub(crate) fn shrunk_size(shrunk: &ShrunkScenario) -> String {
 /// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.
 pub(crate) fn shrunk_command(run: &KeptRun, shrunk: &ShrunkScenario) -> String {
     let program = run.replay.split_once(" replay ").map_or("interregnum", |(program, _)| program);
-    format!("{program} run {}", shell_quoted(&shrunk.file))
-}
-
-/// Quotes a path for the shell, if it has unusual characters.
-fn shell_quoted(path: &str) -> Cow<'_, str> {
-    let is_usual = |c: char| c.is_alphanumeric() || "/._-+".contains(c);
-    if path.chars().all(is_usual) && !path.starts_with('-') {
-        return path.into();
-    }
-    let folder = if path.starts_with('-') { "./" } else { "" };
-    format!("'{folder}{}'", path.replace('\'', "'\\''")).into()
+    // The stored path has this mark in place of bytes that are not UTF-8. Only a pattern can still match them.
+    let parts = shrunk.file.split(char::REPLACEMENT_CHARACTER).enumerate();
+    let quote = |(index, part): (usize, &str)| match index {
+        0 => shell_quoted(Path::new(part)),
+        _ => quoted_bytes(part.as_bytes()),
+    };
+    format!("{program} run {}", parts.map(quote).collect::<Vec<_>>().join("*"))
 }

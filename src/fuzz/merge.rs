@@ -55,19 +55,21 @@ fn merge_parts(
     }
     let mut parts = Vec::new();
     for path in paths {
-        parts.extend(read_part(path, io)?.map(|part| (path.display().to_string(), part)));
+        parts.extend(read_part(path, io)?.map(|part| (path.clone(), part)));
     }
     if parts.is_empty() {
         return Err("there is nothing to report: no journal can be read".to_owned());
     }
     for path in remove_other_campaigns(&mut parts) {
-        io.print_note(&format!(
-            "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of parts differ\n"
+        let path = path.display();
+        io.print_note_line(&format!(
+            "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of parts differ"
         ));
     }
-    let (mut campaign, duplicates) = merge_campaign(parts.clone())?;
+    let named = parts.iter().map(|(path, part)| (path.display().to_string(), part.clone()));
+    let (mut campaign, duplicates) = merge_campaign(named.collect())?;
     for path in duplicates {
-        io.print_note(&format!("{path}: left out, because another folder has the same part\n"));
+        io.print_note_line(&format!("{path}: left out, because another folder has the same part"));
     }
     let lock = folder::claim(out)?;
     if is_separate_report {
@@ -82,11 +84,11 @@ fn merge_parts(
 
 /// Keeps the campaign with the most parts, and returns the paths of the others. The folder of a machine that never
 /// started still has a part of an earlier campaign. Of two campaigns with equally many parts, the later one is kept.
-fn remove_other_campaigns(parts: &mut Vec<(String, CampaignResults)>) -> Vec<String> {
+fn remove_other_campaigns(parts: &mut Vec<(PathBuf, CampaignResults)>) -> Vec<PathBuf> {
     let identity =
         |part: &CampaignResults| (part.campaign, part.shards.first().map(|shard| shard.of));
-    let written_at = |path: &str| {
-        let journal = fs::metadata(Path::new(path).join(journal::FILE_NAME));
+    let written_at = |path: &Path| {
+        let journal = fs::metadata(path.join(journal::FILE_NAME));
         journal.and_then(|journal| journal.modified()).ok()
     };
     let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
@@ -106,15 +108,15 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<CampaignResults>, String
     let journal = journal.display();
     match (&state, damage) {
         (Some(_), None) => {}
-        (Some(_), Some(damage)) => io.print_note(&format!(
-            "{journal}: the journal is damaged: {damage}; its last intact line is used\n"
+        (Some(_), Some(damage)) => io.print_note_line(&format!(
+            "{journal}: the journal is damaged: {damage}; its last intact line is used"
         )),
-        (None, Some(damage)) => io.print_note(&format!(
-            "{journal}: the journal is damaged: {damage}; this part is left out\n"
+        (None, Some(damage)) => io.print_note_line(&format!(
+            "{journal}: the journal is damaged: {damage}; this part is left out"
         )),
         (None, None) if folder::is_claimed(path) => {
-            io.print_note(&format!(
-                "{journal}: this campaign has made no runs; the part is left out\n"
+            io.print_note_line(&format!(
+                "{journal}: this campaign has made no runs; the part is left out"
             ));
         }
         (None, None) => {
@@ -128,7 +130,7 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<CampaignResults>, String
 /// folders.
 fn list_further_findings(
     campaign: &mut CampaignResults,
-    parts: &[(String, CampaignResults)],
+    parts: &[(PathBuf, CampaignResults)],
     out: &Path,
 ) -> Result<(), String> {
     let mut list = FurtherFindings::open(out, campaign.campaign)?;
@@ -143,7 +145,7 @@ fn list_further_findings(
     for (path, part) in parts {
         part.findings.iter().map(FurtherFinding::from).for_each(&mut add);
         if let Some(file) = &part.further_file {
-            let path = Path::new(path).join(file);
+            let path = path.join(file);
             further_findings::read_findings(&path, &mut add)
                 .map_err(|error| read_error(&path, &error))?;
         }
@@ -156,7 +158,7 @@ fn list_further_findings(
 /// has it.
 fn copy_finding(
     finding: &FoundBug,
-    parts: &[(String, CampaignResults)],
+    parts: &[(PathBuf, CampaignResults)],
     out: &Path,
 ) -> Result<(), String> {
     let target = out.join(FINDINGS_FOLDER).join(&finding.id);
@@ -164,7 +166,7 @@ fn copy_finding(
         let part = parts.iter().find(|(_, part)| {
             part.findings.iter().any(|other| other.id == finding.id && matches(other))
         });
-        part.map(|(path, _)| Path::new(path).join(FINDINGS_FOLDER).join(&finding.id))
+        part.map(|(path, _)| path.join(FINDINGS_FOLDER).join(&finding.id))
     };
     if let Some(from) =
         folder_of(&|other| other.seed == finding.seed && other.scenario == finding.scenario)

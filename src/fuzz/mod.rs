@@ -115,8 +115,8 @@ impl<'s> CampaignPlan<'s> {
             return Err(Exit::Nothing);
         }
         if left_out > 0 && !args.quiet {
-            io.print_note(&format!(
-                "{left_out} of {total} scenarios left out: they expect a failure or have a history\n"
+            io.print_note_line(&format!(
+                "{left_out} of {total} scenarios left out: they expect a failure or have a history"
             ));
         }
         let pool = start_threads(args.jobs).map_err(|error| {
@@ -125,7 +125,7 @@ impl<'s> CampaignPlan<'s> {
         })?;
         let ShardChoice { shard, variable } = args.shard.unwrap_or_default();
         if let Some(variable) = variable.filter(|_| !args.quiet) {
-            io.print_note(&format!("part {shard}, chosen by {variable}\n"));
+            io.print_note_line(&format!("part {shard}, chosen by {variable}"));
         }
         // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
         let seed_from_number =
@@ -143,7 +143,13 @@ impl<'s> CampaignPlan<'s> {
         let mut earlier = self.load_journal(io)?;
         let finding_paths = match &earlier {
             Some(earlier) => {
-                earlier.known_findings().map(|summary| PathBuf::from(&summary.case.path)).collect()
+                // The journal has paths as text, which loses bytes that are not UTF-8.
+                let folder = out.display().to_string();
+                let to_path = |text: &str| match Path::new(text).strip_prefix(&folder) {
+                    Ok(below) => out.join(below),
+                    Err(_) => PathBuf::from(text),
+                };
+                earlier.known_findings().map(|summary| to_path(&summary.case.path)).collect()
             }
             None => findings::known_scenarios(out)?,
         };
@@ -153,8 +159,8 @@ impl<'s> CampaignPlan<'s> {
                 self.scenarios.push(loaded);
             } else {
                 let path = path.display();
-                io.print_note(&format!(
-                    "{path}: this earlier finding can no longer be read and is left out\n"
+                io.print_note_line(&format!(
+                    "{path}: this earlier finding can no longer be read and is left out"
                 ));
                 earlier
                     .iter_mut()
@@ -177,9 +183,9 @@ impl<'s> CampaignPlan<'s> {
         let runs = stored.as_ref().map_or(0, |stored| stored.runs);
         if runs > 0 && !(*resume || *quiet) {
             let (out, runs) = (out.display(), format_number(runs));
-            io.print_note(&format!(
+            io.print_note_line(&format!(
                 "{out}: starting a new campaign instead of the one with {runs} runs; its findings are kept and tried \
-                 first. To continue it instead, use --resume.\n"
+                 first. To continue it instead, use --resume."
             ));
         }
         let to_resume = stored.filter(|_| *resume);
@@ -201,8 +207,8 @@ impl<'s> CampaignPlan<'s> {
                 }
             };
             let journal = out.join(journal::FILE_NAME);
-            io.print_note(&format!(
-                "{}: the journal is damaged: {damage}; {next}\n",
+            io.print_note_line(&format!(
+                "{}: the journal is damaged: {damage}; {next}",
                 journal.display()
             ));
         }

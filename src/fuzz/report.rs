@@ -54,7 +54,7 @@ pub(super) fn report_results(
         exit = exit.or_worse(Exit::INTERRUPTED);
     }
     if let Some(error) = &results.error {
-        io.print_error(error);
+        io.print_error_lines(&error.lines().collect::<Vec<_>>());
         exit = exit.or_worse(Exit::Internal);
     }
     exit.or_worse(io.exit_code())

@@ -206,7 +206,7 @@ impl<'s> CampaignSession<'s> {
     fn add_internal_error(&mut self, scenario: usize, failure: &SimulatorFailure) {
         let (path, loaded) = (&self.plan.paths[scenario], &self.plan.scenarios[scenario]);
         let replay = replay_command(self.plan.program, path, loaded, failure.seed, None);
-        let path = path.display();
+        let path = self.io.stderr_style().printable(&path.display().to_string());
         self.state.error = Some(format!("internal error in {path}: {failure}\n{replay}"));
     }
 

@@ -90,10 +90,11 @@ impl TerminalStyle {
         }
     }
 
-    /// Replaces characters that could control the terminal.
+    /// Replaces characters that could control the terminal, and breaks up `##[`, which begins a command for GitHub's
+    /// runner anywhere in a line.
     #[must_use]
     pub fn printable(self, text: &str) -> String {
-        text.chars().map(printable).collect()
+        text.chars().map(printable).collect::<String>().replace("##[", "##·[")
     }
 }
 
