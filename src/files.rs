@@ -31,6 +31,9 @@ const EXPECTED_PATH: &str =
 /// The hint after a folder that cannot be read.
 const UNREADABLE_FOLDER: &str = "name the files themselves, or make the whole folder readable";
 
+/// The beginnings of the names of files and folders whose programs allow a comma at the end of a list.
+const LENIENT_NAMES: [&str; 4] = ["tsconfig", "jsconfig", ".vscode", ".devcontainer"];
+
 /// The most names in the note about skipped files.
 const MAX_SKIPPED_NAMES: usize = 3;
 
@@ -110,26 +113,47 @@ struct ScenarioFields {
     version: Option<Value>,
 }
 
-/// Returns true if a file is clearly no scenario, such as `package.json`: it has no field that scenarios have, and no number as
-/// `version`. Text that is no valid JSON may be a scenario with a mistake, unless it has none of the names.
+impl ScenarioFields {
+    /// Returns true if there is no field that scenarios have, and no number as `version`.
+    fn are_absent(&self) -> bool {
+        let fields = [self.title, self.system, self.cluster, self.faults, self.chaos];
+        fields.iter().all(Option::is_none) && !self.version.as_ref().is_some_and(Value::is_number)
+    }
+}
+
+/// Returns true if a file is JSON and clearly no scenario, such as `package.json`. Any other file may be a scenario with
+/// a mistake, which loading it will show.
 fn is_of_other_program(path: &Path) -> bool {
     // Opening a pipe without a writer would block for ever.
-    let Some(file) = path.is_file().then(|| File::open(path).ok()).flatten() else { return false };
-    match serde_json::from_reader(io::BufReader::new(file)) {
-        Ok(ScenarioFields {
-            title: None,
-            system: None,
-            cluster: None,
-            faults: None,
-            chaos: None,
-            version,
-        }) => !version.is_some_and(|version| version.is_number()),
-        Ok(_) => false,
-        Err(_) => read_up_to_limit(path).is_ok_and(|bytes| {
-            let Ok(text) = str::from_utf8(&bytes) else { return false };
-            let has_neither = !text.contains("\"system\"") && !text.contains("\"version\"");
-            has_neither && !text.trim().is_empty()
-        }),
+    let open = || path.is_file().then(|| File::open(path).ok()).flatten().map(io::BufReader::new);
+    if let Some(Ok(fields)) = open().map(serde_json::from_reader::<_, ScenarioFields>) {
+        return fields.are_absent();
+    }
+    let Ok(bytes) = read_up_to_limit(path) else { return false };
+    let text = without_extensions(path, &String::from_utf8_lossy(&bytes));
+    if let Ok(fields) = serde_json::from_str::<ScenarioFields>(&text) {
+        return fields.are_absent();
+    }
+    // A list, for example. The text is only the beginning of a large file.
+    let is_json = serde_json::from_str::<IgnoredAny>(&text).is_ok()
+        || open().is_some_and(|file| serde_json::from_reader::<_, IgnoredAny>(file).is_ok());
+    is_json && !text.contains("\"system\"") && !text.contains("\"version\"")
+}
+
+/// Removes what editors and compilers allow beyond JSON: a byte order mark, comments and commas at the end of a list.
+/// Such commas stay in a file without comments, as a mistake, unless its path is known for them.
+fn without_extensions(path: &Path, text: &str) -> String {
+    let text = text.trim_start_matches('\u{feff}');
+    let mut stripped = text.to_owned();
+    let is_stripped = json_strip_comments::strip(&mut stripped).is_ok();
+    let has_comments = stripped.matches('/').count() < text.matches('/').count();
+    let is_known = |part: &OsStr| {
+        LENIENT_NAMES.iter().any(|name| part.as_encoded_bytes().starts_with(name.as_bytes()))
+    };
+    if is_stripped && (has_comments || path.iter().any(is_known)) {
+        stripped
+    } else {
+        text.to_owned()
     }
 }
 

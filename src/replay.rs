@@ -67,11 +67,16 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Exit 
         io.print_error_lines(&reason);
         return Exit::Usage;
     }
+    let Some(seed) = args.seed.or(loaded.scenario.seed.map(|seed| seed.0)) else {
+        let path = args.path.display();
+        io.print_error(&format!("{path}: the file has no `seed`; name the run with --seed N"));
+        return Exit::Usage;
+    };
     let monitor = ReplayMonitor {
         progress: RunProgress::new(io, 1, true),
         is_output_unusable: AtomicBool::new(false),
     };
-    match trace_run(args, &loaded, &monitor, io) {
+    match trace_run(args, &loaded, seed, &monitor, io) {
         Ok(Ok(outcome)) => {
             let outcome = check_repeatable(args, &loaded, outcome, &monitor);
             print_result(program, args, &loaded, &outcome, io)
@@ -99,11 +104,12 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Exit 
 fn trace_run(
     args: &ReplayArgs,
     loaded: &LoadedScenario,
+    seed: u64,
     monitor: &ReplayMonitor,
     io: &mut Io,
 ) -> TraceResult {
     let mut printer = TracePrinter::new(args, io, &monitor.is_output_unusable);
-    let run = || loaded.prepared.trace_until(args.seed, &mut printer, monitor);
+    let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
     let result = catch_unwind(AssertUnwindSafe(run));
     printer.end(result.as_ref().ok().and_then(|run| run.as_ref().ok()));
     result
@@ -120,7 +126,7 @@ fn check_repeatable(
     if args.fingerprint.is_none_or(|expected| expected == outcome.fingerprint) {
         return outcome;
     }
-    match run_checked(&*loaded.prepared, args.seed, true, monitor) {
+    match run_checked(&*loaded.prepared, outcome.seed, true, monitor) {
         Ok(Some(checked)) if is_unrepeatable(&checked) => checked,
         _ => outcome,
     }

@@ -188,6 +188,8 @@ pub(crate) fn parse_role(name: &str) -> Result<RoleName, String> {
 
 pub(crate) fn parse_time(text: &str) -> Result<Span, String> {
     let expected = || format!("found `{text}`, expected a time such as 500ms, 10s or 2m");
-    let duration = humantime::parse_duration(text).map_err(|_| expected())?;
+    // The micro sign and the Greek letter look the same.
+    let ascii = text.replace(['\u{b5}', '\u{3bc}'], "u");
+    let duration = humantime::parse_duration(&ascii).map_err(|_| expected())?;
     u64::try_from(duration.as_nanos()).map(Span::nanos).map_err(|_| expected())
 }

@@ -17,12 +17,10 @@ fn exit_codes_and_output_are_those_of_the_program() {
     cluster.fail(0, &["lead", ROLE, "--", "sh", "-c", "kill -40 $$"], 168, "leads in epoch");
     cluster.fail(0, &["lead", ROLE, "--", "./missing"], 127, "./missing: No such file");
     cluster.fail(0, &["lead", ROLE, "--", "./key"], 126, "./key: Permission denied");
-    cluster.fail(
-        0,
-        &["lead", ROLE, "--grace", "1001ms", "--", "true"],
-        2,
-        "at most half the term, 1s",
-    );
+    for grace in ["1001ms", "1000001\u{b5}s", "1000001\u{3bc}s"] {
+        let lead = ["lead", ROLE, "--grace", grace, "--", "true"];
+        cluster.fail(0, &lead, 2, "at most half the term, 1s");
+    }
     cluster.fail(
         0,
         &["lead", &"x".repeat(33), "--", "true"],

@@ -30,6 +30,19 @@ Exit codes:
   4   nothing ran
   70  internal error, for example a replay that differs from its run";
 
+const REPORT_EXIT_CODES: &str = "\
+Exit codes for the results of `run` and `audit`:
+  0   the documents were written, even if a run in them failed
+  2   bad usage or bad input
+
+For a campaign, the exit code is its verdict, as with `fuzz`:
+  0   passed
+  1   failed
+  2   bad usage or bad input
+  3   inconclusive, or a part is missing or was interrupted
+  4   nothing ran
+  70  internal error";
+
 const EXAMPLES: [&str; 10] = [
     "run scenario.json",
     "run scenario.json --seeds 0..1000 --out report",
@@ -101,7 +114,7 @@ pub(crate) enum Command {
     #[command(after_long_help = EXIT_CODES)]
     Audit(AuditArgs),
     /// Write the documents of a report again from its JSON file, or merge the parts of a campaign. Makes no runs.
-    #[command(after_long_help = EXIT_CODES)]
+    #[command(after_long_help = REPORT_EXIT_CODES)]
     Report(ReportArgs),
     /// Check, list and write scenario files.
     #[command(subcommand)]
@@ -292,9 +305,9 @@ pub(crate) struct ReplayArgs {
     /// The scenario file, or the id of a planted bug.
     #[arg(value_name = "FILE")]
     pub(crate) path: PathBuf,
-    /// The seed: decimal, 0x and hex digits, or a commit hash of 40 hex digits.
+    /// The seed: decimal, 0x and hex digits, or a commit hash of 40 hex digits. Default: the seed in the file.
     #[arg(long, value_parser = parse_seed, value_name = "N")]
-    pub(crate) seed: u64,
+    pub(crate) seed: Option<u64>,
     /// The fingerprint of the original run. If the replay has another one, that is an internal error.
     #[arg(long, value_name = "HEX")]
     pub(crate) fingerprint: Option<Fingerprint>,

@@ -90,7 +90,8 @@ impl FromStr for Duration {
         let (number, unit) = split_unit(text);
         let unit = match unit {
             "ns" => Span::nanos(1),
-            "us" | "µs" => Span::micros(1),
+            // The micro sign and the Greek letter look the same.
+            "us" | "\u{b5}s" | "\u{3bc}s" => Span::micros(1),
             "ms" => Span::millis(1),
             "s" => Span::secs(1),
             "m" | "min" => Span::secs(60),
@@ -203,7 +204,7 @@ impl_text_format!(
     Duration,
     "Duration",
     EXPECTED_DURATION,
-    r"^\s*[0-9]+(\.[0-9]+)?\s*(ns|us|µs|ms|s|m|min|h|d)$"
+    "^\\s*[0-9]+(\\.[0-9]+)?\\s*(ns|us|\u{b5}s|\u{3bc}s|ms|s|m|min|h|d)$"
 );
 impl_text_format!(Ratio, "Ratio", EXPECTED_RATIO, r"^\s*[0-9]+(\.[0-9]+)?\s*(%|ppm)$");
 impl_text_format!(Seed, "Seed", EXPECTED_SEED, r"^([0-9]+|0x[0-9a-fA-F]{1,16})$");
@@ -226,6 +227,9 @@ mod tests {
         let long = "a duration of at most 100 years";
         assert_eq!(span(&format!("{}d", "9".repeat(40))), Err(long));
         assert_eq!((span("99999999999d"), span("36601d")), (Err(long), Err(long)));
+        for micros in ["250us", "250\u{b5}s", "250\u{3bc}s"] {
+            assert_eq!(span(micros), Ok(Span::micros(250)), "{micros}");
+        }
         assert_eq!(span("1.5 min"), Ok(Span::secs(90)));
         assert_eq!("0.5%".parse(), Ok(Ratio::ppm(5_000)));
         assert_eq!("100%".parse(), Ok(Ratio::ONE));
