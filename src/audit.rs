@@ -342,7 +342,7 @@ impl AuditSession<'_> {
         }
         let stored = regressions.map_or(Vec::new(), |regressions| regressions.stored_files);
         let page =
-            args.out.as_deref().map(|folder| write_report(folder, audit, &document, &stored));
+            args.out.as_deref().map(|folder| write_report(folder, audit, &document, &stored, io));
         let write_error = match page.transpose() {
             Ok(page) => {
                 page.filter(|_| !args.quiet).iter().for_each(|page| io.print_report_path(page));
@@ -372,11 +372,14 @@ fn write_report(
     audit: &AuditResults,
     document: &str,
     stored: &[FileEntry],
+    io: &mut Io,
 ) -> Result<PathBuf, String> {
     let with_path = |error| write_error(folder, &error);
     let results = write_temporary_file(folder, document).map_err(with_path)?;
     let documents = documents::of_audit(audit).map_err(with_path)?;
-    report_folder::replace_report(folder, Some((results, "audit.json")), &documents, stored)
+    let results = Some((results, "audit.json"));
+    let written = report_folder::replace_report(folder, results, &documents, stored, io)?;
+    Ok(report_folder::main_page(folder, &written))
 }
 
 /// Returns the failed run to store: the sound twin's if it failed, else the planted bug's.

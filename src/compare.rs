@@ -7,7 +7,8 @@ use crate::files;
 use crate::io::Io;
 use crate::progress::{catch_interrupts, is_interrupted};
 use crate::replay::shell_quoted;
-use crate::report_files::{create_folder, write_files};
+use crate::report_files::create_folder;
+use crate::report_folder::{FileEntry, add_files, main_page};
 use crate::run::start_threads;
 use crate::setting_values::SettingValues;
 use interregnum_reports::compare::{
@@ -180,19 +181,21 @@ fn run_all(seeds: Seeds, comparison: &Comparison<'_>) -> Result<Vec<Measurements
     Ok(sums)
 }
 
-/// Describes the failed runs, each with the command line that repeats it.
+/// Describes the failed runs, each with the command line that repeats it. `written` begins with their scenarios.
 fn describe_failures(
     program: &Program,
     args: &CompareArgs,
     compared: &ComparisonResults,
+    written: &[FileEntry],
     style: TerminalStyle,
 ) -> String {
     let mut text = String::new();
-    for FailureReport { row, seed, why, file } in compared.failures() {
+    for (index, FailureReport { row, seed, why, .. }) in compared.failures().into_iter().enumerate()
+    {
         text +=
             &format!("\n{}, seed {seed:#x}: {}\n", style.printable(&row), style.printable(&why));
-        if let Some(out) = &args.out {
-            text += &format!("{} run {}\n", program.command, shell_quoted(&out.join(file.path)));
+        if let (Some(out), Some(file)) = (&args.out, written.get(index)) {
+            text += &format!("{} run {}\n", program.command, shell_quoted(&out.join(&file.path)));
         }
     }
     if !text.is_empty() && args.out.is_none() {
@@ -208,9 +211,13 @@ fn print_results(
     compared: &ComparisonResults,
     io: &mut Io,
 ) -> Exit {
+    let mut written = Vec::new();
     if let Some(out) = &args.out {
-        match write_files(out, &comparison_files(compared)) {
-            Ok(()) => io.print_report_path(&out.join("index.html")),
+        match add_files(out, &comparison_files(compared), io) {
+            Ok(entries) => {
+                io.print_report_path(&main_page(out, &entries));
+                written = entries;
+            }
             Err(error) => io.print_write_error(&error),
         }
     }
@@ -218,7 +225,7 @@ fn print_results(
         Format::Human => {
             let style = io.style();
             io.print(&comparison_text(style, compared));
-            io.print(&describe_failures(program, args, compared, style));
+            io.print(&describe_failures(program, args, compared, &written, style));
         }
         Format::Json => io.print(&format!("{:#}\n", comparison_json(compared))),
     }

@@ -5,7 +5,7 @@ use crate::built_in::{self, SCENARIO_FOLDER};
 use crate::exit::Exit;
 use crate::fuzz::FINDING_FILE;
 use crate::io::Io;
-use crate::report_folder::RESULT_FILES;
+use crate::report_folder::{NEW_MARK, RESULT_FILES};
 use interregnum_reports::diagnostic::{format_problems, format_warnings};
 use interregnum_sim::registry::{self, LoadedScenario, MAX_FILE_BYTES};
 use interregnum_sim::scenario::LocatedMistake;
@@ -211,9 +211,8 @@ fn add_scenario_files(
 /// Returns true if a file is a report that `--out` has written. Reports may lie beside the scenarios and must not be
 /// run.
 pub(crate) fn is_report(path: &Path) -> bool {
-    let names = RESULT_FILES.into_iter().chain([FINDING_FILE]).map(OsStr::new);
-    let is_named =
-        path.file_name().is_some_and(|name| names.into_iter().any(|other| other == name));
+    let name = path.file_name().unwrap_or_default().to_string_lossy().replace(NEW_MARK, "");
+    let is_named = name == FINDING_FILE || RESULT_FILES.contains(&name.as_str());
     is_named && path.is_file() && has_report_header(path).unwrap_or(false)
 }
 

@@ -3,8 +3,7 @@
 
 use crate::io::Io;
 use crate::progress::RunProgress;
-use crate::report_files::write_files;
-use crate::report_folder::{FileEntry, REGRESSIONS, claim_folder};
+use crate::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
 use interregnum_reports::ShrunkScenario;
 use interregnum_reports::documents;
 use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run};
@@ -76,11 +75,10 @@ impl RegressionStore {
             path: format!("{REGRESSIONS}/{name}-{seed}-{hash}.json"),
             text,
         };
-        let path = self.folder.join(&file.path);
-        let entry = FileEntry::of(&file);
-        match write_files(&self.folder, &[file]) {
-            Ok(()) => {
-                self.stored_files.push(entry);
+        match add_files(&self.folder, &[file], io) {
+            Ok(entries) => {
+                let path = self.folder.join(&entries.first()?.path);
+                self.stored_files.extend(entries);
                 let (remaining, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
                 let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
                 let shown_path = path.display();

@@ -7,7 +7,7 @@ use crate::files::{is_report, plain_io_error};
 use crate::fuzz::{is_campaign, merge};
 use crate::io::Io;
 use crate::report_files::{create_folder, write_error};
-use crate::report_folder::{self, RESULT_FILES};
+use crate::report_folder::{self, FileEntry, RESULT_FILES};
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::format_count;
 use interregnum_reports::stored::{self, StoredResults};
@@ -32,7 +32,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Exit 
         io.print_error("only parts of one campaign can be merged; name one report at a time");
         return Exit::Usage;
     };
-    match write_documents(path, args.out.as_deref(), io.style()) {
+    match write_documents(path, args.out.as_deref(), io) {
         Ok(written) => {
             io.print(&written);
             io.exit_code()
@@ -45,11 +45,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Exit 
 }
 
 /// Writes the documents. Returns their paths, one for each line.
-fn write_documents(
-    path: &Path,
-    out: Option<&Path>,
-    style: TerminalStyle,
-) -> Result<String, String> {
+fn write_documents(path: &Path, out: Option<&Path>, io: &mut Io) -> Result<String, String> {
     let path = find_results(path)?;
     let stored = read_results(&path)?;
     let files = match &stored {
@@ -69,12 +65,12 @@ fn write_documents(
     if !folder.as_os_str().is_empty() {
         create_folder(folder)?;
     }
-    report_folder::replace_report(folder, None, &files, &[])?;
-    Ok(list_documents(folder, &files, style))
+    let written = report_folder::replace_report(folder, None, &files, &[], io)?;
+    Ok(list_documents(folder, &written, io.style()))
 }
 
 /// Lists the documents on all runs, the page last. Before them stand the subfolders with the number of their files.
-fn list_documents(folder: &Path, files: &[ReportFile], style: TerminalStyle) -> String {
+fn list_documents(folder: &Path, files: &[FileEntry], style: TerminalStyle) -> String {
     let mut file_counts = BTreeMap::<&str, u64>::new();
     let mut documents = Vec::new();
     for file in files {

@@ -4,29 +4,29 @@ use crate::files::{plain_io_error, temporary_file};
 use interregnum_reports::documents::ReportFile;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use tempfile::NamedTempFile;
 
 /// Writes these files below `folder` and replaces earlier ones. All are written under temporary names first. An error
 /// message names the file.
 pub(crate) fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
-    for (file, path) in write_temporary_files(folder, files)? {
-        persist(file, &path)?;
+    for (file, name) in write_temporary_files(folder, files)? {
+        persist(file, &folder.join(name))?;
     }
     Ok(())
 }
 
-/// Writes these files under temporary names. Returns them with their final paths.
-pub(crate) fn write_temporary_files(
+/// Writes these files under temporary names. Returns them with their final paths below `folder`.
+pub(crate) fn write_temporary_files<'f>(
     folder: &Path,
-    files: &[ReportFile],
-) -> Result<Vec<(NamedTempFile, PathBuf)>, String> {
-    let write = |ReportFile { path, text }: &ReportFile| {
-        let path = folder.join(path);
+    files: &'f [ReportFile],
+) -> Result<Vec<(NamedTempFile, &'f str)>, String> {
+    let write = |ReportFile { path: name, text }: &'f ReportFile| {
+        let path = folder.join(name);
         let parent = path.parent().unwrap_or(folder);
         let file =
             write_temporary_file(parent, text).map_err(|error| write_error(&path, &error))?;
-        Ok((file, path))
+        Ok((file, name.as_str()))
     };
     files.iter().map(write).collect()
 }

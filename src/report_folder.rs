@@ -2,21 +2,23 @@
 //!
 //! A list in the folder names the files that the command wrote, with a hash of each. The next report removes those that
 //! it does not write again, so that no page lies beside results of another command. Other files, and files that were
-//! changed since, are left alone.
+//! changed since, are left alone: if the report needs the name of one, it writes `summary.new.md` beside `summary.md`.
 
 use crate::files::is_report;
 use crate::fuzz::is_campaign;
+use crate::io::Io;
 use crate::report_files::{
     create_folder, persist, write_error, write_files, write_temporary_files,
 };
-use interregnum_core::Fingerprint;
+use interregnum_core::{Fingerprint, FingerprintHasher};
 use interregnum_reports::documents::ReportFile;
 use std::fs::{self, TryLockError};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 /// The name of the list.
-const LIST_FILE: &str = ".interregnum-files";
+pub(crate) const LIST_FILE: &str = ".interregnum-files";
 
 /// The file names of results.
 pub(crate) const RESULT_FILES: [&str; 3] = ["results.json", "audit.json", "fuzz.json"];
@@ -31,41 +33,32 @@ const SUBFOLDERS: [&str; 3] = ["runs", "traces", REGRESSIONS];
 /// The subfolder for shrunk scenarios of failed runs.
 pub(crate) const REGRESSIONS: &str = "regressions";
 
+/// The mark before the extension of a file that was written beside a changed one.
+pub(crate) const NEW_MARK: &str = ".new";
+
+/// The most bytes of a file that are held in memory for its hash. Stored hashes depend on this number.
+const HASHED_BYTES: u64 = 16 << 20;
+
 /// A file that the command wrote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FileEntry {
     /// The path below the folder.
-    path: String,
-    /// The hash of the content. Results have none, because they may be large; their first bytes identify them.
+    pub(crate) path: String,
+    /// The hash of the content. Results of earlier versions have none; their first bytes identify them.
     hash: Option<Fingerprint>,
 }
 
 impl FileEntry {
-    pub(crate) fn of(file: &ReportFile) -> Self {
-        Self { path: file.path.clone(), hash: Some(Fingerprint::of(file.text.as_str())) }
-    }
-
     /// Returns an entry for a file that must not be removed. Without a hash, it never counts as unchanged.
     pub(crate) fn permanent(path: String) -> Self {
         Self { path, hash: None }
     }
 
-    fn results(name: &str) -> Self {
-        Self { path: name.to_owned(), hash: None }
-    }
-
-    /// Reads a line of the list. Returns nothing if the command does not write such files.
+    /// Reads a line of the list.
     fn parse(line: &str) -> Option<Self> {
         let (hash, path) = line.split_once(' ')?;
-        let is_written_by_command = match path.split_once('/') {
-            None => DOCUMENT_FILES.contains(&path) || RESULT_FILES.contains(&path),
-            Some((folder, name)) => {
-                let is_plain = !name.contains(['/', '\\']) && !["", ".", ".."].contains(&name);
-                SUBFOLDERS.contains(&folder) && is_plain
-            }
-        };
         let hash = if hash == "-" { None } else { Some(hash.parse().ok()?) };
-        is_written_by_command.then(|| Self { path: path.to_owned(), hash })
+        Some(Self { path: path.to_owned(), hash })
     }
 
     fn to_line(&self) -> String {
@@ -73,26 +66,122 @@ impl FileEntry {
         format!("{hash} {}\n", self.path)
     }
 
+    /// Returns the path that the file would have if no changed file had been in its way.
+    fn usual_path(&self) -> String {
+        self.path.replace(NEW_MARK, "")
+    }
+
+    /// Returns true if reports have such files. The list itself may name any path.
+    fn is_removable(&self) -> bool {
+        match self.path.split_once('/') {
+            None => {
+                DOCUMENT_FILES.iter().chain(&RESULT_FILES).any(|name| *name == self.usual_path())
+            }
+            Some((folder, name)) => {
+                let is_plain = !name.contains(['/', '\\']) && !["", ".", ".."].contains(&name);
+                SUBFOLDERS.contains(&folder) && is_plain
+            }
+        }
+    }
+
     /// Returns true for results and scenarios, from which the documents are made.
     fn is_input_of_documents(&self) -> bool {
-        RESULT_FILES.contains(&self.path.as_str()) || self.path.starts_with(REGRESSIONS)
+        RESULT_FILES.contains(&self.usual_path().as_str()) || self.path.starts_with(REGRESSIONS)
     }
 
     /// Returns true if the file exists and still has the content that the command wrote.
     fn is_unchanged(&self, folder: &Path) -> bool {
         let path = folder.join(&self.path);
-        let has_kind = |path: &Path, kind: fn(&fs::FileType) -> bool| {
-            path.symlink_metadata().is_ok_and(|data| kind(&data.file_type()))
-        };
-        let subfolder = path.parent().filter(|parent| *parent != folder);
-        if !has_kind(&path, fs::FileType::is_file)
-            || subfolder.is_some_and(|path| !has_kind(path, fs::FileType::is_dir))
-        {
-            return false;
-        }
-        let Some(hash) = self.hash else { return is_report(&path) };
-        fs::read_to_string(path).is_ok_and(|text| Fingerprint::of(text.as_str()) == hash)
+        path.symlink_metadata().is_ok_and(|data| data.is_file())
+            && match self.hash {
+                Some(hash) => hash_of(&path).is_ok_and(|found| found == hash),
+                None => is_report(&path),
+            }
     }
+}
+
+/// Returns the hash of a file's content.
+fn hash_of(path: &Path) -> io::Result<Fingerprint> {
+    let (file, mut hasher) = (fs::File::open(path)?, FingerprintHasher::default());
+    let mut piece = Vec::new();
+    while (&file).take(HASHED_BYTES).read_to_end(&mut piece)? > 0 {
+        hasher.add_bytes(&piece);
+        piece.clear();
+    }
+    Ok(hasher.fingerprint())
+}
+
+/// The treatment of an existing file that the list does not name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unlisted {
+    Keep,
+    /// For the folders of findings, in which earlier versions wrote no list.
+    Replace,
+}
+
+/// Gives a complete file the path `name` below `folder`, and adds it to the list. If a file with changes is there, the
+/// new one gets another name.
+pub(crate) fn place_file(
+    folder: &Path,
+    file: NamedTempFile,
+    name: &str,
+    unlisted: Unlisted,
+) -> Result<FileEntry, String> {
+    let with_path = |error| write_error(&folder.join(name), &error);
+    let hash = Some(hash_of(file.path()).map_err(with_path)?);
+    let (mut entry, list) = (FileEntry { path: name.to_owned(), hash }, read_list(folder));
+    let must_stay = |new: &FileEntry| {
+        let mut listed = list.iter().filter(|old| old.path == new.path).peekable();
+        // A power failure may have left an empty file.
+        folder.join(&new.path).symlink_metadata().is_ok_and(|data| !data.is_dir() && data.len() > 0)
+            && (unlisted == Unlisted::Keep || listed.peek().is_some())
+            && !listed.chain([new]).any(|entry| entry.is_unchanged(folder))
+    };
+    while must_stay(&entry) {
+        entry.path.insert_str(entry.path.rfind('.').unwrap_or(entry.path.len()), NEW_MARK);
+    }
+    // The earlier line stays. So if the command is killed here, neither content is taken for a change.
+    if !list.contains(&entry) {
+        let list = fs::File::options().create(true).append(true).open(folder.join(LIST_FILE));
+        list.and_then(|mut list| list.write_all(entry.to_line().as_bytes())).map_err(with_path)?;
+    }
+    persist(file, &folder.join(&entry.path))?;
+    Ok(entry)
+}
+
+/// Like [`place_file`], and says so if a file was in the way.
+fn place_with_note(
+    folder: &Path,
+    file: NamedTempFile,
+    name: &str,
+    io: &mut Io,
+) -> Result<FileEntry, String> {
+    let entry = place_file(folder, file, name, Unlisted::Keep)?;
+    if entry.path != name {
+        io.flush();
+        io.print_note_line(&format!(
+            "{}: kept, because it was changed or does not come from a report; the new file is {}",
+            folder.join(name).display(),
+            folder.join(&entry.path).display()
+        ));
+    }
+    Ok(entry)
+}
+
+/// Adds files to the report in `folder`. Returns their entries, in the same order.
+pub(crate) fn add_files(
+    folder: &Path,
+    files: &[ReportFile],
+    io: &mut Io,
+) -> Result<Vec<FileEntry>, String> {
+    let files = write_temporary_files(folder, files)?.into_iter();
+    files.map(|(file, name)| place_with_note(folder, file, name, io)).collect()
+}
+
+/// Returns the path of the main page among these files.
+pub(crate) fn main_page(folder: &Path, entries: &[FileEntry]) -> PathBuf {
+    let page = entries.iter().find(|entry| entry.usual_path() == MAIN_PAGE);
+    folder.join(page.map_or(MAIN_PAGE, |page| &page.path))
 }
 
 /// Claims `folder` for one command until the returned lock is dropped. Refuses a folder with a page or results from
@@ -133,43 +222,37 @@ pub(crate) type ResultsFile = (NamedTempFile, &'static str);
 
 /// Replaces the report in `folder` by these documents. `stored` lists files that the command has already written there.
 /// Without results, the existing ones stay. The old page is removed first and the new one is written last, so a page
-/// never lies beside results of another command, even if writing fails. Returns the path of the page.
+/// never lies beside results of another command, even if writing fails. Returns the entries of the documents.
 pub(crate) fn replace_report(
     folder: &Path,
     results: Option<ResultsFile>,
     documents: &[ReportFile],
     stored: &[FileEntry],
-) -> Result<PathBuf, String> {
+    io: &mut Io,
+) -> Result<Vec<FileEntry>, String> {
     let old_entries = read_list(folder);
     // If only the documents cannot be written, the results are still stored, and the error is returned at the end.
-    let (temporary_files, mut new_entries, failure) = match write_temporary_files(folder, documents)
-    {
-        Ok(temporary_files) => {
-            (temporary_files, documents.iter().map(FileEntry::of).collect(), None)
-        }
+    let (documents, failure) = match write_temporary_files(folder, documents) {
+        Ok(documents) => (documents, None),
         Err(error) if results.is_none() => return Err(error),
-        Err(error) => (Vec::new(), Vec::new(), Some(error)),
+        Err(error) => (Vec::new(), Some(error)),
     };
-    new_entries.extend_from_slice(stored);
-    match &results {
-        Some((_, name)) => new_entries.push(FileEntry::results(name)),
-        None => new_entries
-            .extend(old_entries.iter().filter(|entry| entry.is_input_of_documents()).cloned()),
+    let mut entries = stored.to_vec();
+    if results.is_none() {
+        entries.extend(old_entries.iter().filter(|entry| entry.is_input_of_documents()).cloned());
     }
-    let is_written = |entry: &FileEntry| new_entries.iter().any(|other| other.path == entry.path);
-    remove_unchanged(
-        folder,
-        old_entries.iter().filter(|entry| !is_written(entry) || entry.path == MAIN_PAGE),
-    )?;
-    let list = new_entries.iter().map(FileEntry::to_line).collect();
-    write_files(folder, &[ReportFile { path: LIST_FILE.to_owned(), text: list }])?;
+    let names = documents.iter().chain(&results).map(|(_, name)| *name);
+    let names: Vec<_> = names.chain(entries.iter().map(|entry| entry.path.as_str())).collect();
+    let is_obsolete = |old: &&FileEntry| old.path == MAIN_PAGE || !names.contains(&&*old.path);
+    remove_unchanged(folder, old_entries.iter().filter(is_obsolete))?;
     if let Some((file, name)) = results {
-        persist(file, &folder.join(name))?;
+        entries.push(place_with_note(folder, file, name, io)?);
     }
-    for (file, path) in temporary_files {
-        persist(file, &path)?;
-    }
-    failure.map_or_else(|| Ok(folder.join(MAIN_PAGE)), Err)
+    let place = |(file, name)| place_with_note(folder, file, name, io);
+    let documents = documents.into_iter().map(place).collect::<Result<Vec<_>, _>>()?;
+    let list = entries.iter().chain(&documents).map(FileEntry::to_line).collect();
+    write_files(folder, &[ReportFile { path: LIST_FILE.to_owned(), text: list }])?;
+    failure.map_or(Ok(documents), Err)
 }
 
 /// Removes the report in `folder`, except files that were changed since.
@@ -182,9 +265,12 @@ fn remove_unchanged<'e>(
     folder: &Path,
     entries: impl Iterator<Item = &'e FileEntry>,
 ) -> Result<(), String> {
-    for entry in entries.filter(|entry| entry.is_unchanged(folder)) {
+    for entry in entries.filter(|entry| entry.is_removable() && entry.is_unchanged(folder)) {
         let path = folder.join(&entry.path);
-        fs::remove_file(&path).map_err(|error| write_error(&path, &error))?;
+        // A linked subfolder leads out of the report.
+        if !path.parent().is_some_and(|parent| parent != folder && parent.is_symlink()) {
+            fs::remove_file(&path).map_err(|error| write_error(&path, &error))?;
+        }
     }
     SUBFOLDERS.iter().for_each(|name| drop(fs::remove_dir(folder.join(name))));
     Ok(())

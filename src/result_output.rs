@@ -39,6 +39,7 @@ impl ReportFolder {
         command_results: &CommandResults<'_>,
         version: &str,
         stored: &[FileEntry],
+        io: &mut Io,
     ) -> Result<PathBuf, String> {
         const FILE_NAME: &str = "results.json";
         let path = self.folder.join(FILE_NAME);
@@ -46,7 +47,9 @@ impl ReportFolder {
         let results = self.results.end(command_results).map_err(with_path)?.into_inner();
         let results = results.map_err(|error| with_path(error.into_error()))?;
         let documents = documents::of_run(command_results, version).map_err(with_path)?;
-        report_folder::replace_report(&self.folder, Some((results, FILE_NAME)), &documents, stored)
+        let results = Some((results, FILE_NAME));
+        let written = report_folder::replace_report(&self.folder, results, &documents, stored, io)?;
+        Ok(report_folder::main_page(&self.folder, &written))
     }
 }
 
@@ -141,7 +144,7 @@ impl<'io> ResultOutput<'io> {
                 }
             }
         }
-        match self.folder.take()?.end(command_results, &self.version, stored) {
+        match self.folder.take()?.end(command_results, &self.version, stored, self.io) {
             Ok(page) => Some(page),
             Err(error) => {
                 self.output_error.get_or_insert(error);

@@ -23,7 +23,8 @@ fn write_scenarios(folder: &Path) {
     }
 }
 
-/// Returns the files of a campaign, except its journal. The duration is removed from the results.
+/// Returns the files of a campaign, except its journal and the lists with hashes of earlier contents. The duration is
+/// removed from the results.
 fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
     let (mut pending_folders, mut files) = (vec![folder.to_owned()], BTreeMap::new());
     while let Some(subfolder) = pending_folders.pop() {
@@ -44,6 +45,7 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
         }
     }
     assert!(files.remove("journal").is_some());
+    files.retain(|name, _| !name.ends_with(".interregnum-files"));
     files
 }
 

@@ -19,7 +19,7 @@ fn interregnum(args: &[&str]) -> (Exit, String, String) {
 const FILE_LIST: &str = ".interregnum-files";
 
 /// Returns all files below a folder, by path.
-fn read_files(folder: &Path) -> BTreeMap<String, String> {
+pub(crate) fn read_files(folder: &Path) -> BTreeMap<String, String> {
     let (mut pending_folders, mut files) = (vec![folder.to_owned()], BTreeMap::new());
     while let Some(subfolder) = pending_folders.pop() {
         for entry in fs::read_dir(&subfolder).unwrap() {
@@ -226,18 +226,6 @@ fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
         assert_eq!(exit, Exit::Usage, "{text}{error}");
         assert!(text.contains(expected_text) && error.contains("error: "), "{text}{error}");
         fs::remove_dir_all(&out).unwrap();
-    }
-}
-
-#[test]
-fn file_names_cannot_send_control_characters_to_the_terminal() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().join("evil\u{1b}[31m").display().to_string();
-    let scenario = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
-    let (_, text, note) = interregnum(&["run", &scenario, "--out", &out]);
-    let (_, list, _) = interregnum(&["report", &out]);
-    for said in [text, note, list] {
-        assert!(!said.contains('\u{1b}') && !said.is_empty(), "{said:?}");
     }
 }
 

@@ -5,7 +5,8 @@ use super::CampaignPlan;
 use super::status::TimeLimit;
 use crate::progress::is_interrupted;
 use crate::regressions::shrink_summary;
-use crate::report_files::{write_error, write_files};
+use crate::report_files::{persist, write_error, write_temporary_files};
+use crate::report_folder::{Unlisted, place_file};
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
 use interregnum_reports::{KeptRun, ScenarioInfo};
@@ -18,6 +19,7 @@ use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+use tempfile::NamedTempFile;
 
 /// The folder with one subfolder for each finding.
 pub(super) const FINDINGS_FOLDER: &str = "findings";
@@ -176,4 +178,23 @@ fn write_finding(plan: &CampaignPlan<'_>, finding_file: &FindingFile) -> Result<
     // `finding.json` is written last. It shows that the other files are complete.
     documents.rotate_left(1);
     write_files(&finding_folder(plan, &finding_file.found), &documents)
+}
+
+/// Writes files into the folder of a finding.
+fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
+    let mut files = write_temporary_files(folder, files)?.into_iter();
+    files.try_for_each(|(file, name)| place_finding_file(folder, file, name))
+}
+
+/// Gives a complete file its name in the folder of a finding. Changed files are kept, except for `finding.json`: it is
+/// part of the campaign's state, and must be replaced if it is damaged.
+pub(super) fn place_finding_file(
+    folder: &Path,
+    file: NamedTempFile,
+    name: &str,
+) -> Result<(), String> {
+    if name == FINDING_FILE {
+        return persist(file, &folder.join(name));
+    }
+    place_file(folder, file, name, Unlisted::Replace).map(drop)
 }

@@ -1,7 +1,7 @@
 //! Merges the parts of a campaign that ran on several machines. It reads only their journals, so killed parts can be
 //! merged, too.
 
-use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE};
+use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file};
 use super::folder;
 use super::further_findings::{self, FurtherFindings};
 use super::journal::{self, Journal, JournalContent};
@@ -9,9 +9,10 @@ use super::report::{ReportOptions, report_results};
 use crate::Program;
 use crate::args::ResultFormat;
 use crate::exit::Exit;
-use crate::files::plain_io_error;
+use crate::files::{plain_io_error, temporary_file};
 use crate::io::Io;
 use crate::report_files::write_error;
+use crate::report_folder::LIST_FILE;
 use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -171,37 +172,42 @@ fn copy_finding(
     if let Some(from) =
         folder_of(&|other| other.seed == finding.seed && other.scenario == finding.scenario)
     {
-        copy_folder(&from, &target)?;
+        copy_folder(&from, &target, Path::new(""))?;
     }
     if let Some(from) =
         folder_of(&|other| other.smallest == finding.smallest).map(|from| from.join(SMALLEST_FILE))
         && from.is_file()
     {
-        copy_file(&from, &target.join(SMALLEST_FILE))?;
+        copy_file(&from, &target, Path::new(SMALLEST_FILE))?;
     }
     Ok(())
 }
 
-fn copy_folder(from: &Path, to: &Path) -> Result<(), String> {
+/// Copies the folder `from` to the path `below` in the folder of a finding.
+fn copy_folder(from: &Path, finding: &Path, below: &Path) -> Result<(), String> {
     let with_path = |error| read_error(from, &error);
     let entries = fs::read_dir(from).map_err(with_path)?;
-    fs::create_dir_all(to).map_err(|error| write_error(to, &error))?;
+    let to = finding.join(below);
+    fs::create_dir_all(&to).map_err(|error| write_error(&to, &error))?;
     for entry in entries {
         let entry = entry.map_err(with_path)?;
-        let to = to.join(entry.file_name());
+        let name = below.join(entry.file_name());
         if entry.file_type().map_err(with_path)?.is_dir() {
-            copy_folder(&entry.path(), &to)?;
-        } else {
-            copy_file(&entry.path(), &to)?;
+            copy_folder(&entry.path(), finding, &name)?;
+        } else if entry.file_name() != LIST_FILE {
+            copy_file(&entry.path(), finding, &name)?;
         }
     }
     Ok(())
 }
 
-/// Copies a file. Unlike `fs::copy`, this shows which of the two files caused an error.
-fn copy_file(from: &Path, to: &Path) -> Result<(), String> {
+/// Copies a file to the path `name` in the folder of a finding.
+fn copy_file(from: &Path, finding: &Path, name: &Path) -> Result<(), String> {
     let bytes = fs::read(from).map_err(|error| read_error(from, &error))?;
-    fs::write(to, bytes).map_err(|error| write_error(to, &error))
+    let with_path = |error| write_error(&finding.join(name), &error);
+    let file = temporary_file(finding).map_err(with_path)?;
+    fs::write(&file, bytes).map_err(with_path)?;
+    place_finding_file(finding, file, &name.to_string_lossy())
 }
 
 /// Returns the error message for a file or folder of a part that could not be read.
@@ -228,14 +234,15 @@ mod tests {
         let expected = format!("{}: ", part.join(journal::FILE_NAME).display());
         assert!(error.starts_with(&expected) && !error.contains("--out"), "{error}");
         let missing = part.join("missing");
-        for error in [copy_folder(&missing, &out), copy_file(&missing, &out)] {
+        let name = Path::new("file");
+        for error in [copy_folder(&missing, &out, name), copy_file(&missing, &out, name)] {
             let error = error.unwrap_err();
             let expected = format!("{}: no such file or folder; make", missing.display());
             assert!(error.starts_with(&expected), "{error}");
         }
         assert!(!out.exists());
         fs::write(&missing, "now it exists").unwrap();
-        let error = copy_file(&missing, &out.join("file")).unwrap_err();
+        let error = copy_file(&missing, &out, name).unwrap_err();
         assert!(error.contains("out/file: ") && error.contains("--out"), "{error}");
     }
 }

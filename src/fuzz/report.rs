@@ -33,7 +33,7 @@ pub(super) fn report_results(
         io.print_error(&error);
         exit = exit.or_worse(Exit::Usage);
     }
-    match write_report(program, &results, options.out) {
+    match write_report(program, &results, options.out, io) {
         Ok(page) if options.quiet => drop(page),
         Ok(page) => io.print_report_path(&page),
         // If the disk is full, the report may fail, too. That is not bad usage.
@@ -103,10 +103,13 @@ fn write_report(
     program: &Program,
     results: &CampaignResults,
     out: &Path,
+    io: &mut Io,
 ) -> Result<PathBuf, String> {
     let with_path = |error| write_error(out, &error);
     let results_file =
         write_temporary_file(out, &results.document().unwrap_or_default()).map_err(with_path)?;
     let documents = documents::of_fuzz(results, &program.version).map_err(with_path)?;
-    report_folder::replace_report(out, Some((results_file, "fuzz.json")), &documents, &[])
+    let results_file = Some((results_file, "fuzz.json"));
+    let written = report_folder::replace_report(out, results_file, &documents, &[], io)?;
+    Ok(report_folder::main_page(out, &written))
 }

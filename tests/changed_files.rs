@@ -1,0 +1,81 @@
+//! Tests that each command keeps the files of a report that were changed after it wrote them.
+
+use crate::report::read_files;
+use crate::{support, toy_system};
+use interregnum::{Exit, Program, builtin};
+use std::fs;
+
+/// The files that commands need for themselves.
+const STATE_FILES: [&str; 4] =
+    [".interregnum-files", ".interregnum-lock", "journal", "finding.json"];
+
+fn scenario(name: &str) -> String {
+    format!("{}/tests/transcripts/run.in/{name}.json", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn interregnum(args: &[&str]) -> (Exit, String, String) {
+    support::run(&Program::new(builtin().with(Box::new(toy_system::Toy))), args)
+}
+
+/// Lets a command write a report, changes all its files, and repeats the command twice.
+fn check_kept(args: &[&str]) {
+    let folder = tempfile::tempdir().unwrap();
+    let args = [args, &["--out", folder.path().to_str().unwrap()]].concat();
+    let (first_exit, ..) = interregnum(&args);
+    let mut changed = read_files(folder.path());
+    changed.retain(|name, _| !STATE_FILES.iter().any(|state| name.contains(state)));
+    assert!(changed.contains_key("index.html"), "{args:?}");
+    for (name, text) in &mut changed {
+        text.push('\n');
+        fs::write(folder.path().join(name), text).unwrap();
+    }
+    for _ in 0..2 {
+        let (exit, _, notes) = interregnum(&args);
+        assert_eq!(exit, first_exit, "{args:?}: {notes}");
+        assert!(notes.contains("index.html: kept, because it was changed"), "{notes}");
+        assert!(notes.ends_with("index.new.html\n"), "{notes}");
+        let files = read_files(folder.path());
+        for (name, text) in &changed {
+            assert!(files.get(name) == Some(text), "{args:?} has not kept {name}");
+        }
+        assert!(files.contains_key("index.new.html"), "{args:?}");
+        assert!(!files.keys().any(|name| name.contains(".new.new")), "{:?}", files.keys());
+    }
+}
+
+#[test]
+fn run_and_audit_keep_changed_files() {
+    check_kept(&["run", &scenario("found")]);
+    check_kept(&["audit", "--mutant", "toy/two-leaders"]);
+}
+
+#[test]
+fn compare_keeps_changed_files() {
+    check_kept(&["compare", &scenario("deposed"), &scenario("found"), "--seeds", "0..2"]);
+}
+
+#[test]
+fn fuzz_and_report_keep_changed_files() {
+    let fuzz = ["fuzz", &scenario("found"), "--seeds", "4"];
+    check_kept(&fuzz);
+    for args in [&fuzz[..], &["run", &scenario("found")]] {
+        let folder = tempfile::tempdir().unwrap();
+        let source = folder.path().to_str().unwrap();
+        interregnum(&[args, &["--out", source]].concat());
+        check_kept(&["report", source]);
+    }
+}
+
+#[test]
+fn a_deleted_file_gets_its_usual_name_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = ["run", &scenario("deposed"), "--out", folder.path().to_str().unwrap()];
+    interregnum(&run);
+    let (first, summary) = (read_files(folder.path()), folder.path().join("summary.md"));
+    fs::write(&summary, "mine").unwrap();
+    interregnum(&run);
+    assert_eq!(read_files(folder.path())["summary.new.md"], first["summary.md"]);
+    fs::remove_file(summary).unwrap();
+    interregnum(&run);
+    assert_eq!(read_files(folder.path()), first);
+}
