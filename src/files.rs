@@ -198,7 +198,7 @@ fn add_scenario_files(
     }
     for entry in fs::read_dir(folder).map_err(with_path)? {
         let path = entry.map_err(with_path)?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
         if path.is_dir() {
             add_scenario_files(&path, depth + 1, files)?;
         } else if name.ends_with(".json") && !name.ends_with(".schema.json") && !is_report(&path) {

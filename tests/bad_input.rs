@@ -78,6 +78,53 @@ fn file_names_cannot_send_control_characters_to_the_terminal() {
     assert_eq!((exit, text.as_str()), (Some(0), "evil·[31m·.json: ok\n"));
 }
 
+#[test]
+fn a_file_in_a_folder_is_skipped_only_if_it_is_json_of_another_program() {
+    let check = |name: &str, text: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("good.json"), ENDLESS_SCENARIO).unwrap();
+        fs::write(folder.path().join(name), text).unwrap();
+        let (exit, _, error) = run(folder.path(), &["scenario", "check", "."]);
+        (exit, error)
+    };
+    for (text, position) in [
+        ("this is no JSON", "1:"),
+        ("{\n  version: 1, system: 'paxos' }", "2:3"),
+        ("{ “version”: 1, “system”: “paxos” }", "1:3"),
+        ("{ \"title\": \"cut", "1:"),
+        ("{\n  \"name\": 1,\n}", ""),
+        ("[1, 2", "1:"),
+        ("# a note", "1:1"),
+        ("// a note\n{ \"title\": \"t\" }", "1:1"),
+    ] {
+        let (exit, error) = check("mine.json", text);
+        assert!(exit == Some(2) && error.contains(&format!("mine.json:{position}")), "{error}");
+    }
+    for (name, text) in [
+        ("package.json", "\u{feff}{ \"version\": \"1.0.0\" }"),
+        ("tsconfig.json", r#"{ "compilerOptions": { "module": "system", }, }"#),
+        ("other.json", "{ /* a note */ \"list\": [1, 2,] } // the end"),
+        ("LIST.JSON", "[1, 2]"),
+    ] {
+        let (exit, error) = check(name, text);
+        assert!(exit == Some(0) && error.ends_with(&format!("skipped: ./{name}\n")), "{error}");
+    }
+}
+
+#[test]
+fn a_replay_takes_its_seed_from_the_option_or_the_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let short = ENDLESS_SCENARIO.replace("30000h", "1s");
+    let seeded = short.replacen('{', r#"{ "seed": "0x2a","#, 1);
+    fs::write(folder.path().join("seeded.json"), seeded).unwrap();
+    fs::write(folder.path().join("short.json"), short).unwrap();
+    let replay = |args: &[&str]| run(folder.path(), &[&["replay", "--quiet"], args].concat());
+    assert!(replay(&["seeded.json"]).1.contains("seed 0x2a"));
+    assert!(replay(&["seeded.json", "--seed", "7"]).1.contains("seed 0x7"));
+    let error = "error: short.json: the file has no `seed`; name the run with --seed N\n";
+    assert_eq!(replay(&["short.json"]), (Some(2), String::new(), error.to_owned()));
+}
+
 /// A scenario named `results.json` is still run.
 #[test]
 fn reports_beside_scenarios_are_not_run() {
