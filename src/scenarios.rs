@@ -284,22 +284,26 @@ fn write_scenario(program: &Program, path: &Path, text: &str, io: &mut Io) -> Ex
     Exit::Usage
 }
 
-/// Returns the text of a first scenario, which can be run without changes.
+/// Returns the text of a first scenario, which can be run without changes. The partition names both groups, so
+/// that shared disks form a third one: cutting only idle nodes off from their disks would have no effect.
 fn first_scenario_text(command: &str, system: &dyn AnySystem, schema: &str) -> String {
-    let role = system.target_words().first().copied();
-    let target = role.map_or_else(|| "{ \"random\": 1 }".to_owned(), |role| format!("\"{role}\""));
+    // No node may have the role at that moment, so a random one is hit in any case.
+    let target = match system.target_words().first() {
+        Some(role) => format!(r#"["{role}", {{ "random": 1 }}]"#),
+        None => r#"{ "random": 1 }"#.to_owned(),
+    };
     let id = system.id();
     format!(
         r#"{{{schema}
   "version": 1,
   "title": "A first scenario",
-  "why": "Say here what it would mean if this failed. As it is, one node crashes and starts again, then two nodes are cut off for a while, on a network that loses one message in a hundred. The remaining nodes must serve, and all nodes must agree afterwards. `{command} scenario faults` lists what else can go wrong; `at_least` under `expect` names counts without which a run proves nothing.",
+  "why": "Say here what it would mean if this failed. As it is, two nodes are cut off from the others for a while, then up to two crash and start again, on a network that loses one message in a hundred. All nodes must agree, and serve again afterwards. `{command} scenario faults` lists what else can go wrong; `at_least` under `expect` names counts without which a run proves nothing.",
   "system": "{id}",
   "cluster": {{ "nodes": 5 }},
   "network": {{ "delay": {{ "min": "1ms", "mean": "4ms" }}, "loss": "1%" }},
   "faults": [
-    {{ "at": "5s", "for": "3s", "crash": {{ "target": {target} }} }},
-    {{ "at": "12s", "for": "4s", "partition": {{ "isolate": {{ "random": 2 }} }} }}
+    {{ "at": "5s", "for": "4s", "partition": {{ "groups": [{{ "random": 2 }}, "all"] }} }},
+    {{ "at": "13s", "for": "3s", "crash": {{ "target": {target} }} }}
   ],
   "expect": {{ "observed": "held" }}
 }}

@@ -2,6 +2,7 @@
 
 mod audit;
 mod bad_input;
+mod changed_files;
 mod command;
 mod custom_systems;
 mod documents;
@@ -9,7 +10,9 @@ mod examples;
 mod expectations;
 mod explore;
 mod exports;
+mod file_names;
 mod findings;
+mod first_scenario;
 mod fuzz;
 mod installed;
 mod interrupted;
