@@ -14,11 +14,11 @@ env:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
         with:
-          # `.ci/released` compiles programs of the first release.
+          # `.ci/released` and `.ci/public-items` read earlier releases.
           fetch-depth: 0
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly
 
