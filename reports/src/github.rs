@@ -169,7 +169,8 @@ fn scenario_row(summary: &ScenarioSummary, has_caught_bugs: bool) -> String {
     let verdict = scenario_badge(summary);
     let mut counts = vec![summary.runs, summary.passed - summary.caught()];
     counts.extend(has_caught_bugs.then(|| summary.caught()));
-    counts.extend([summary.failed, summary.undecided()]);
+    let [failed, inconclusive, silent] = summary.not_passed_counts();
+    counts.extend([failed, inconclusive.saturating_add(silent)]);
     let counts = counts.into_iter().map(format_number).collect::<Vec<_>>().join(" | ");
     format!("| {verdict} | {title}<br>{path} | {system} | {counts} |\n")
 }

@@ -60,6 +60,9 @@ pub struct ScenarioSummary {
     pub findings: BTreeSet<String>,
     /// The counts on which the verdict is based.
     tally: VerdictTally,
+    /// True if the runs had real processes, so that their times are real.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    live: bool,
 }
 
 /// The number of runs with a certain caveat.
@@ -135,15 +138,42 @@ impl ScenarioSummary {
             lines: Vec::new(),
             findings: BTreeSet::new(),
             tally: VerdictTally::new(scenario),
+            live: false,
         }
     }
 
-    /// Returns the verdict on all runs, or None without runs. If requested seeds were not run, the verdict is at best
-    /// inconclusive.
+    /// Marks the runs as those of real processes.
+    #[must_use]
+    pub fn of_real_processes(self) -> Self {
+        Self { live: true, ..self }
+    }
+
+    /// Returns the name of the time that the runs took.
+    pub(crate) const fn kind_of_time(&self) -> &'static str {
+        if self.live { "real time" } else { "virtual time" }
+    }
+
+    /// Returns the verdict on all runs, or None without runs. If requested seeds were not run, the verdict is
+    /// inconclusive unless a run failed.
     #[must_use]
     pub fn verdict(&self) -> Option<Verdict> {
-        let verdict = (self.runs > 0).then(|| self.tally.verdict())?;
-        Some(if self.is_complete() { verdict } else { verdict.max(Verdict::Inconclusive) })
+        let is_decided = self.is_complete() || self.failed > 0;
+        (self.runs > 0)
+            .then(|| if is_decided { self.tally.verdict() } else { Verdict::Inconclusive })
+    }
+
+    /// Returns true if the scenario failed only because no seed showed the failure that it expects.
+    fn lacks_expected_failure(&self) -> bool {
+        self.failed == 0 && self.verdict() == Some(Verdict::Failed)
+    }
+
+    /// Returns the numbers of runs that reports show as failed, as inconclusive, and as without the expected failure.
+    /// If no seed showed that failure, every run has failed.
+    pub(crate) fn not_passed_counts(&self) -> [u64; 3] {
+        if self.lacks_expected_failure() {
+            return [self.undecided(), 0, 0];
+        }
+        [self.failed, self.inconclusive, self.silent]
     }
 
     /// Returns true if every requested seed was run.
@@ -215,6 +245,10 @@ impl ScenarioSummary {
             self.lines.push(RunLine { seed, verdict, observed, virtual_ns, events });
         }
         self.keep_run(record);
+        if self.lacks_expected_failure() {
+            self.kept.iter_mut().for_each(|run| run.judgement.verdict = Verdict::Failed);
+            self.lines.iter_mut().for_each(|line| line.verdict = Verdict::Failed);
+        }
     }
 
     /// Adds a run of a campaign, which keeps only sums. A few inconclusive runs do not affect the verdict, but if all
@@ -250,7 +284,8 @@ impl ScenarioSummary {
             sum.add(FaultSum { offered, fired, bit });
         }
         add_counts(&mut self.counts, &outcome.counts);
-        for caveat in &outcome.caveats {
+        // The reasons of the verdict name the faults without an effect.
+        for caveat in outcome.caveats.iter().filter(|caveat| caveat.idle_fault().is_none()) {
             let empty = CaveatSum { runs: 0, first_ns: caveat.at_ns };
             let sum = self.caveats.entry(caveat.what.clone()).or_insert(empty);
             sum.runs += 1;

@@ -229,9 +229,14 @@ fn a_fault_that_cannot_have_an_effect_is_reported_before_and_after_the_run() {
     assert_eq!(
         judged.reasons,
         [
-            format!("fault 0: clock_step {nodes} this system reads no wall clock"),
-            format!("fault 1: duplication {nodes} calls and answers are never duplicated"),
-            "fault 2: crash had no effect: no process that it could hit reached `start`".to_owned(),
+            format!(
+                "fault 0: clock_step {nodes} no process of its target read the wall clock during the fault"
+            ),
+            format!(
+                "fault 1: duplication {nodes} only messages between nodes are duplicated, and none matched"
+            ),
+            "fault 2: crash had no effect: `start` was not reached while the fault waited"
+                .to_owned(),
         ]
     );
 }

@@ -2,6 +2,7 @@
 
 mod defects;
 mod misbehaviour;
+mod old_syncs;
 mod processes;
 mod ready_made_checks;
 mod redirects;

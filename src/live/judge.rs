@@ -94,6 +94,9 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let hit = outcome.scripted.iter().filter(|listed| !listed.whom.is_empty());
     let hit: BTreeSet<_> = hit.map(|listed| listed.fault).collect();
     outcome.idle_faults.retain(|fault| !hit.contains(fault));
+    outcome
+        .caveats
+        .retain(|caveat| caveat.idle_fault().is_none_or(|(fault, _)| !hit.contains(&fault)));
     outcome.faults.clear();
     // Without clients of a workload, a call that waits is no outage: a standby may wait for its turn for ever.
     if client_calls.as_ref().is_some_and(|calls| calls.is_complete && calls.calls.is_empty()) {
@@ -110,7 +113,8 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let replay = format!("{} judge {}", program.command, shell_quoted(&args.folder));
     let record =
         RunRecord { case: &case, outcome: &outcome, judgement: &judgement, replay: &replay };
-    let mut summary = ScenarioSummary::new(case.clone(), &scenario, Seeds::one(seed));
+    let mut summary =
+        ScenarioSummary::new(case.clone(), &scenario, Seeds::one(seed)).of_real_processes();
     summary.add_run(&record);
     for run in summary.runs_to_record() {
         run.recording = record_without_neighbour(&recorded_run, &run.outcome, &progress);

@@ -15,3 +15,5 @@ mod paxos_lease;
 mod recovery;
 #[path = "register/main.rs"]
 mod register;
+
+mod common;

@@ -100,6 +100,11 @@ impl System for ProtocolSystem {
         view.processes().filter(leads).collect()
     }
 
+    /// Returns the names that the protocol passes to `Context::probe`, so that a scenario can limit their counts.
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(Vec::new())
+    }
+
     fn mutants(&self) -> &'static [PlantedBug] {
         MUTANTS
     }

@@ -8,6 +8,7 @@ mod dependencies;
 mod early_returns;
 mod leftovers;
 mod lints;
+mod probes;
 mod protocol_names;
 mod ratchet;
 mod scenarios;

@@ -66,6 +66,14 @@ use crate::{
 use core::marker::PhantomData;
 use litemap::LiteMap;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &[
+    "disk-paxos/asked-again",
+    "disk-paxos/gave-way",
+    "disk-paxos/learned",
+    "disk-paxos/recovered",
+];
+
 /// A processor. It uses no local disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskPaxos<V, R> {

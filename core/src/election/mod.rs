@@ -51,6 +51,9 @@ use crate::{
 use alloc::boxed::Box;
 use core::fmt;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &["election/foreign-message"];
+
 /// The process that is the resource by default, on node 0.
 pub const RESOURCE: ProcessId = ProcessId { node: crate::NodeId(0), part: NodePart(1) };
 

@@ -104,6 +104,34 @@ use crate::{
 use alloc::boxed::Box;
 use core::marker::PhantomData;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &[
+    "paxos/abdicated-unheard",
+    "paxos/accept-out-of-reach",
+    "paxos/ballot-overtaken",
+    "paxos/ballot-refused",
+    "paxos/caught-up-by-entries",
+    "paxos/faulty-slot",
+    "paxos/faulty-slot-healed",
+    "paxos/foreign-message",
+    "paxos/gave-up-for-its-disk",
+    "paxos/gave-up-waiting",
+    "paxos/grant-withholds-own-ballot",
+    "paxos/grant-withholds-promise",
+    "paxos/grants-no-more",
+    "paxos/late-accept-contradicts-chosen",
+    "paxos/leader-behind-log-start",
+    "paxos/leader-fetches-snapshot",
+    "paxos/lease-read-through-log",
+    "paxos/one-bad-copy",
+    "paxos/quarantined",
+    "paxos/recovered-undecided-slot",
+    "paxos/repeated-request-answered",
+    "paxos/slot-left-open",
+    "paxos/snapshot-installed",
+    "paxos/stale-snapshot-ignored",
+];
+
 /// One node of the consensus service.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Paxos<A: App, R: Rules> {

@@ -87,6 +87,17 @@ use crate::{
 };
 use core::marker::PhantomData;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &[
+    "paxos-lease/accepted-too-late",
+    "paxos-lease/attempt-abandoned",
+    "paxos-lease/expiry-too-early",
+    "paxos-lease/foreign-message",
+    "paxos-lease/other-terms",
+    "paxos-lease/promised-too-late",
+    "paxos-lease/taken",
+];
+
 /// One node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PaxosLease<R: Rules> {

@@ -105,6 +105,9 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &["recovery/log-is-busy", "recovery/waits-for-nodes"];
+
 /// The replicated log, which contains the table of epochs.
 pub type Log = Paxos<Epochs, paxos::CorrectRules>;
 

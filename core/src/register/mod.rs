@@ -62,6 +62,9 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &["register/foreign-message"];
+
 /// The identifier for calls of a layer above. Clients never use it.
 const UPPER_CALL: CallId = CallId(u64::MAX);
 

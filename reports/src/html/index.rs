@@ -79,6 +79,16 @@ fn header(
     let total = |count: fn(&ScenarioSummary) -> u64| {
         results.summaries.iter().map(count).fold(0, u64::saturating_add)
     };
+    let counts = [
+        (total(|s| s.passed - s.caught()), "passed"),
+        (total(ScenarioSummary::caught), "caught a planted bug"),
+        (total(|s| s.not_passed_counts()[0]), "failed"),
+        (total(|s| s.not_passed_counts()[1]), "inconclusive"),
+        (total(|s| s.not_passed_counts()[2]), "without the expected failure"),
+    ];
+    let counts = counts.into_iter().filter(|(count, label)| *count > 0 || *label == "failed");
+    let counts: Vec<_> =
+        counts.map(|(count, label)| format!("{} {label}", format_number(count))).collect();
     html! {
         header {
             p.soft { "Interregnum " (version) }
@@ -86,18 +96,9 @@ fn header(
             p {
                 (format_count(total(|s| s.runs), "run")) " of "
                 (format_count(results.summaries.len() as u64, "scenario")) ": "
-                (format_number(total(|s| s.passed - s.caught()))) " passed, "
-                @if total(ScenarioSummary::caught) > 0 {
-                    (format_number(total(ScenarioSummary::caught))) " caught a planted bug, "
-                }
-                (format_number(total(|s| s.failed))) " failed, "
-                (format_number(total(|s| s.inconclusive))) " inconclusive"
-                @if total(|s| s.silent) > 0 {
-                    ", " (format_number(total(|s| s.silent))) " without the expected failure"
-                }
-                "; "
+                (counts.join(", ")) "; "
                 (format_count(total(|s| s.events), "event")) " in " (format_time(total(|s| s.virtual_ns)))
-                " of virtual time."
+                " of " (results.summaries.first().map_or("virtual time", ScenarioSummary::kind_of_time)) "."
             }
             @if results.interrupted { p.badge.inconclusive { "? Interrupted: not every seed was run." } }
             @if let Some(error) = results.error { p.badge.failed { "✘ " (error) } }
@@ -119,7 +120,7 @@ fn scenarios_table(
 ) -> Markup {
     let explained: BTreeSet<usize> = explained.iter().map(|(index, _)| *index).collect();
     // Runs without the expected failure are in none of the other columns.
-    let has_silent_runs = summaries.iter().any(|summary| summary.silent > 0);
+    let has_silent_runs = summaries.iter().any(|summary| summary.not_passed_counts()[2] > 0);
     let has_caught_bugs = summaries.iter().any(|summary| summary.caught() > 0);
     html! {
         @if explained.len() < summaries.len() {
@@ -147,8 +148,9 @@ fn scenarios_table(
                 td.n { (format_number(summary.runs)) }
                 td.n { (format_number(summary.passed - summary.caught())) }
                 @if has_caught_bugs { td.n { (format_number(summary.caught())) } }
-                td.n { (format_number(summary.failed)) } td.n { (format_number(summary.inconclusive)) }
-                @if has_silent_runs { td.n { (format_number(summary.silent)) } }
+                @let [failed, inconclusive, silent] = summary.not_passed_counts();
+                td.n { (format_number(failed)) } td.n { (format_number(inconclusive)) }
+                @if has_silent_runs { td.n { (format_number(silent)) } }
             } } }
         } }
     }
@@ -181,6 +183,8 @@ mod tests {
         assert!(page(&[planted_bug(&[Observed::Violated])]).contains(": caught</title>"));
         let heading = |summary| page(&[summary]).split("<h1>").nth(1).unwrap().to_owned();
         assert!(heading(planted_bug(&[Observed::Violated])).contains("✔ caught</span> · "));
+        let missed = heading(planted_bug(&[Observed::Held]));
+        assert!(missed.contains(": 1 failed; ") && !missed.contains("? inconclusive"), "{missed}");
         assert!(heading(sound).contains("✔ passed</span> · "));
     }
 }

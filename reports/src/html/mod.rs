@@ -127,7 +127,7 @@ fn footer(results_file: &str) -> Markup {
                 "Planned: the fault was listed in the scenario file or chosen at random. "
                 "Began: the fault found a target. "
                 "Had effect: the fault changed the run, for example by losing a message or stopping a running process. "
-                "Times are virtual. The same results as JSON: " a href=(results_file) { (results_file) } "."
+                "The same results as JSON: " a href=(results_file) { (results_file) } "."
             }
         }
     }

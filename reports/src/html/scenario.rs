@@ -34,7 +34,7 @@ pub(super) fn section(
                 dt { "Ran" }
                 dd {
                     (summary.describe_seeds()) ", " (format_count(summary.events, "event")) ", "
-                    (format_time(summary.virtual_ns)) " of virtual time"
+                    (format_time(summary.virtual_ns)) " of " (summary.kind_of_time())
                 }
                 @if summary.runs > 1 { dt { "Result" } dd { (result_text(summary)) } }
                 @if !summary.findings.is_empty() {
@@ -61,15 +61,16 @@ fn result_text(summary: &ScenarioSummary) -> String {
         .iter()
         .map(|(observed, count)| format!("{observed} in {}", format_number(*count)))
         .collect();
-    let silent = match summary.silent {
+    let [failed, inconclusive, silent] = summary.not_passed_counts();
+    let silent = match silent {
         0 => String::new(),
         silent => format!(", {} without the expected failure", format_number(silent)),
     };
     format!(
         "{} passed, {} failed, {} inconclusive{silent} ({})",
         format_number(summary.passed),
-        format_number(summary.failed),
-        format_number(summary.inconclusive),
+        format_number(failed),
+        format_number(inconclusive),
         observed.join(", ")
     )
 }

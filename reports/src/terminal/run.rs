@@ -87,7 +87,7 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     };
     let mut details = vec![system, summary.describe_nodes(), summary.describe_seeds()];
     details.push(format_count(summary.events, "event"));
-    details.push(format!("{} of virtual time", format_time(summary.virtual_ns)));
+    details.push(format!("{} of {}", format_time(summary.virtual_ns), summary.kind_of_time()));
     let _ = writeln!(text, "  {}", style.dim(details.join(" · ")));
     if let Some(service) = describe_service(summary) {
         let _ = writeln!(text, "  {service}");
@@ -182,7 +182,11 @@ fn write_listed_faults(style: TerminalStyle, summary: &ScenarioSummary, text: &m
     let faults = &run.outcome.scripted;
     let row = |fault: &ListedFault| {
         let at = fault.at_ns.map_or("–".to_owned(), format_time);
-        let target = if fault.whom.is_empty() { "no target" } else { &fault.whom };
+        let target = match &*fault.whom {
+            "" if run.outcome.ended_before(fault.fault) => "due after the end of the run",
+            "" => "did not begin",
+            targets => targets,
+        };
         let records: Vec<_> = fault
             .records
             .iter()
@@ -312,13 +316,14 @@ fn write_wrapped_list<'n>(
 }
 
 fn write_result_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let mut verdict_counts = Vec::new();
+    let (mut verdict_counts, [failed, inconclusive, silent]) =
+        (Vec::new(), summary.not_passed_counts());
     for (count, label) in [
         (summary.passed - summary.caught(), "passed"),
         (summary.caught(), "caught"),
-        (summary.failed, "failed"),
-        (summary.inconclusive, "inconclusive"),
-        (summary.silent, "without the expected failure"),
+        (failed, "failed"),
+        (inconclusive, "inconclusive"),
+        (silent, "without the expected failure"),
     ] {
         if count > 0 {
             verdict_counts.push(format!("{} {label}", format_number(count)));
@@ -388,6 +393,7 @@ mod tests {
         assert_eq!(short, "✔ caught  planted.json  2 runs\n");
         let missed = summary(TerminalStyle::PLAIN, &planted_bug(&[Observed::Held]));
         assert!(missed.starts_with("✘ failed  planted\n"), "{missed}");
+        assert!(!missed.contains("inconclusive"), "a run has one verdict: {missed}");
     }
 
     #[test]

@@ -230,15 +230,14 @@ impl PlantedRuns {
 
     fn judge(&self, bug: &PreparedBug, interrupted: bool) -> CatchResult {
         // If a run fails although the bug had no effect, the bug was not caught.
-        let had_no_effect = self.deviations == Some(0);
         match &self.failed {
-            Some(_) if had_no_effect => CatchResult::NeverDeviated,
+            Some(failed) if failed.counts.get(DEVIATIONS) == Some(&0) => CatchResult::NeverDeviated,
             Some(failed) if is_expected(bug, failed) => CatchResult::Caught,
             Some(_) => CatchResult::CaughtByOther,
             None if interrupted || self.inconclusive_count > 0 || self.run_count == 0 => {
                 CatchResult::Inconclusive
             }
-            None if had_no_effect => CatchResult::NeverDeviated,
+            None if self.deviations == Some(0) => CatchResult::NeverDeviated,
             None => CatchResult::Survived,
         }
     }

@@ -259,7 +259,7 @@ impl Measurements {
     /// Returns the measurements of one run.
     #[must_use]
     pub fn of(outcome: &Outcome) -> Self {
-        let watched_ns = calm_began_at(outcome);
+        let watched_ns = outcome.calm_began_ns();
         let outages = outages_until(watched_ns, &outcome.latency.outages);
         let first = (outages.clone(), outcome.virtual_ns);
         if outcome.is_failed() {
@@ -351,12 +351,6 @@ impl Measurements {
         let rank = (lengths.len() * per_mille).div_ceil(1_000).max(1);
         lengths.get(rank - 1).copied()
     }
-}
-
-/// Returns the time at which the calm phase began, or the end of the run if there was none.
-fn calm_began_at(outcome: &Outcome) -> u64 {
-    let calm = outcome.highlights.iter().find(|highlight| highlight.kind == HighlightKind::Calm);
-    calm.map_or(outcome.virtual_ns, |highlight| highlight.at_ns)
 }
 
 /// Returns the outages before the calm phase. One that lasts into it is shortened.

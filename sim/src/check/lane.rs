@@ -7,15 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The number of terms kept. Earlier ones are dropped.
-const MAX_TERMS: usize = 200;
-
-/// The name of the count of milliseconds without a holder. If there are several lanes, the largest sum counts. Only the
-/// latest terms count if there were very many.
-pub(crate) const MS_WITHOUT_LEADER: &str = "ms_without_leader";
-
-/// The name of the count of milliseconds in the longest period without a holder. The time before the first holder does
-/// not count.
-pub(crate) const MAX_MS_WITHOUT_LEADER: &str = "max_ms_without_leader";
+pub(crate) const MAX_TERMS: usize = 200;
 
 /// The holders of one role over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

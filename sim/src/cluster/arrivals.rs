@@ -45,7 +45,8 @@ impl<M: Machine> Cluster<M> {
             PendingAction::EndSync { .. } => self.carry_out_sync(key, driver),
             PendingAction::SharedDisk(_) => self.handle_disk_request(key, driver),
             PendingAction::Reply { .. } => match self.pending_actions.take(key) {
-                PendingAction::Reply { client, id, reply } => {
+                PendingAction::Reply { client, id, reply, cause } => {
+                    driver.set_cause(cause);
                     return Some(ArrivedReply { client, id, reply });
                 }
                 other => wrong_kind(other),
@@ -72,6 +73,7 @@ impl<M: Machine> Cluster<M> {
             };
             return self.deliver_or_queue(process_index, delivery, driver);
         }
+        driver.set_cause(delivery.cause);
         driver.see_frequent(self, &delivery.event_at(process.id));
         let input = match self.pending_actions.take(key) {
             PendingAction::Delivery { delivery, .. } => delivery.input,
@@ -104,7 +106,9 @@ impl<M: Machine> Cluster<M> {
             return self.carry_out_sync_checked((process_index, life), sync, driver);
         }
         let id = process.id;
-        let error = self.end_sync((process_index, life), id.node, volume, sync_point, driver);
+        let (error, cause) =
+            self.end_sync((process_index, life), id.node, volume, sync_point, driver);
+        driver.set_cause(cause);
         let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
         driver.see_frequent(self, &Event::DiskDone { process: id, ticket: &ticket, end });
         self.step(process_index, Input::Disk { ticket, outcome: sync_outcome(error) }, driver);
@@ -122,10 +126,10 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         let disk = self.processes[process_index].id.node;
-        let error = self.end_sync((process_index, life), disk, volume, sync_point, driver);
+        let (error, cause) = self.end_sync((process_index, life), disk, volume, sync_point, driver);
         self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
         let input = Input::Disk { ticket, outcome: sync_outcome(error) };
-        self.deliver_or_queue(process_index, Delivery::for_life(life, input), driver);
+        self.deliver_or_queue(process_index, Delivery::for_life(life, input, cause), driver);
     }
 
     #[cold]
@@ -200,16 +204,13 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         let event = delivery.event_at(process.id);
-        if !self.seam_watches.is_empty() {
-            let seam = driver.seam_at(&event);
-            if self.interrupt_before(process_index, seam, driver) {
-                return self.queue_or_drop(process_index, delivery, driver);
-            }
-            driver.see(self, &event);
-            self.plan_interruption_after(process_index, seam);
-        } else {
-            driver.see(self, &event);
+        let seam = if self.seam_watches.is_empty() { None } else { driver.seam_at(&event) };
+        if self.interrupt_before(process_index, seam, driver) {
+            return self.queue_or_drop(process_index, delivery, driver);
         }
+        driver.set_cause(delivery.cause);
+        driver.see(self, &event);
+        self.plan_interruption_after(process_index, seam);
         self.step(process_index, delivery.input, driver);
     }
 

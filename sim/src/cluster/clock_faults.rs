@@ -1,7 +1,7 @@
 //! Faults of clocks and their repair. Timers and watchdogs run on the node's clock, so a change of its rate changes the
 //! time at which they are due.
 
-use super::{Cluster, Driver};
+use super::{Cluster, Driver, Miss};
 use crate::cluster::clock::{Clock, ClockChange, STANDSTILL};
 use crate::cluster::seen::Event;
 use interregnum_core::{LocalTime, Machine, NodeId};
@@ -50,15 +50,6 @@ impl NodeClocks {
         }
         self.rate().1.filter(|_| self.current_ppm != self.base_ppm)
     }
-
-    /// Returns the fault that currently affects readings of the wall clock.
-    pub(super) fn wall_clock_fault(&self) -> Option<u32> {
-        let steps = self.effects.iter().rev();
-        let step = |(fault, effect): &(u32, ClockFaultEffect)| {
-            matches!(effect, ClockFaultEffect::Step(_)).then_some(*fault)
-        };
-        steps.filter_map(step).next().or_else(|| self.rate_fault())
-    }
 }
 
 impl<M: Machine> Cluster<M> {
@@ -72,11 +63,14 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Records that a process reads the wall clock. If a fault affects the reading, this is an effect of the fault.
+    /// Records that a process reads the wall clock. This is an effect of every fault that changes the reading.
     pub(super) fn record_wall_clock_reading(&mut self, process_index: usize) {
-        let clocks = &self.nodes[self.processes[process_index].id.node.index()].clocks;
-        if let Some(fault) = clocks.wall_clock_fault() {
-            self.record_fault_effect(fault);
+        self.record_monotonic_reading(process_index);
+        let node_index = self.processes[process_index].id.node.index();
+        for (fault, effect) in self.nodes[node_index].clocks.effects.clone() {
+            if matches!(effect, ClockFaultEffect::Step(_)) {
+                self.record_fault_effect(fault);
+            }
         }
     }
 
@@ -88,8 +82,13 @@ impl<M: Machine> Cluster<M> {
         effect: ClockFaultEffect,
         driver: &mut impl Driver<M>,
     ) {
-        self.nodes[node.index()].clocks.effects.push((fault, effect));
+        let clocks = &mut self.nodes[node.index()].clocks;
+        clocks.effects.push((fault, effect));
         match effect {
+            ClockFaultEffect::Rate(_) if clocks.rate().0 == clocks.current_ppm => {
+                let is_unchanged = clocks.current_ppm == clocks.base_ppm;
+                self.record_miss(fault, if is_unchanged { Miss::NoChange } else { Miss::Preceded });
+            }
             ClockFaultEffect::Rate(_) => self.update_clock_rate(node, driver),
             ClockFaultEffect::Step(ns) => self.change_clock(node, ClockChange::Step(ns), driver),
         }

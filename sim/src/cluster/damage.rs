@@ -2,7 +2,7 @@
 //! until the slots are written again.
 
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, PowerLossOutcome, SlotDefect};
-use super::{Cluster, Driver};
+use super::{Cluster, Driver, Miss};
 use crate::cluster::rng::SeededRng;
 use crate::cluster::seen::{Event, Harm};
 use crate::scenario::Ratio;
@@ -77,7 +77,12 @@ impl<M: Machine> Cluster<M> {
                 let at = DiskPlace { volume: volume_name, slot };
                 let record_kind = self.record_kind_at(node, volume, slot);
                 // Use one random word for each record, even if it may not be damaged.
-                if rng.chance(selector.ratio) && may_damage(node, at, record_kind) {
+                if !rng.chance(selector.ratio) {
+                    self.record_miss(cause.fault, Miss::Ratio);
+                } else if !may_damage(node, at, record_kind) {
+                    self.record_miss(cause.fault, Miss::Protected);
+                } else {
+                    self.record_miss(cause.fault, Miss::Unnoticed);
                     self.volume(node, volume)
                         .set_content(slot, DurableContent::Defective(cause.defect, cause.fault));
                     let harm = match cause.defect {

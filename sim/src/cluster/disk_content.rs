@@ -1,5 +1,6 @@
 //! The contents of a disk's slots, and the possible changes to them.
 
+use super::TraceMark;
 use crate::cluster::rng::{SeededRng, is_within};
 use crate::scenario::Ratio;
 use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent};
@@ -36,7 +37,16 @@ pub(crate) enum SlotDefect {
 #[derive(Clone, Debug)]
 pub(crate) struct DiskChange<R> {
     pub(crate) by: ProcessId,
+    /// The event of the write. Empty for an erasure.
+    pub(crate) cause: TraceMark,
     pub(crate) kind: ChangeKind<R>,
+}
+
+impl<R> DiskChange<R> {
+    /// Creates a change that no event shows.
+    pub(crate) const fn new(by: ProcessId, kind: ChangeKind<R>) -> Self {
+        Self { by, cause: TraceMark(None), kind }
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -7,7 +7,8 @@
 use super::disk_content::{ChangeKind, DiskChange};
 use super::storage::SyncPoint;
 use super::{
-    Cluster, Delivery, DiskDelay, DiskFaultEffect, DiskOperation, Driver, PendingAction, to_u32,
+    Cluster, Delivery, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Miss, PendingAction,
+    TraceMark, to_u32,
 };
 use crate::cluster::seen::{Event, Harm};
 use interregnum_core::{
@@ -48,7 +49,8 @@ impl<M: Machine> Cluster<M> {
     ) {
         let (id, life) = (self.processes[process_index].id, self.processes[process_index].life);
         let outcome = self.read_slot(id.node, volume, slot, id, driver);
-        let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome });
+        let delivery =
+            Delivery::for_life(life, Input::Disk { ticket, outcome }, TraceMark::default());
         let after = driver.sync_duration(id.node);
         let action = PendingAction::Delivery { receiver_index: to_u32(process_index), delivery };
         let key = self.pending_actions.insert(action);
@@ -116,7 +118,7 @@ impl<M: Machine> Cluster<M> {
         change: DiskChange<M::Record>,
         driver: &mut impl Driver<M>,
     ) -> DiskChange<M::Record> {
-        let DiskChange { by, kind } = change;
+        let DiskChange { by, cause, kind } = change;
         let operation = if matches!(kind, ChangeKind::Write(_)) {
             DiskOperation::Write
         } else {
@@ -137,12 +139,15 @@ impl<M: Machine> Cluster<M> {
             (DiskFaultEffect::Misdirected { fault, random_bits }, ChangeKind::Write(stored)) => {
                 match self.other_slot(disk, volume, stored.home.slot, random_bits) {
                     target @ Some(_) => ChangeKind::Misdirected { stored, target, fault },
-                    None => ChangeKind::Write(stored),
+                    None => {
+                        self.record_miss(fault, Miss::NoChange);
+                        ChangeKind::Write(stored)
+                    }
                 }
             }
             (_, kind) => kind,
         };
-        DiskChange { by, kind }
+        DiskChange { by, cause, kind }
     }
 
     /// Returns a random slot in use, other than `except`.
@@ -161,7 +166,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Completes a sync that a process requested in one of its lives. The covered changes become durable unless the
-    /// sync fails. Returns the error of a failed sync.
+    /// sync fails. Returns the error of a failed sync, and the last event that the sync caused.
     #[inline(always)]
     pub(super) fn end_sync(
         &mut self,
@@ -170,26 +175,26 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         sync_point: SyncPoint,
         driver: &mut impl Driver<M>,
-    ) -> Option<DiskError> {
-        let (requester, current_life) =
-            (self.processes[process_index].id, self.processes[process_index].life);
+    ) -> (Option<DiskError>, TraceMark) {
+        let (requester, earlier_mark) = (self.processes[process_index].id, driver.latest_mark());
+        // If the process has restarted in the meantime, it does not receive the result of this sync. So the sync must
+        // leave all errors to a later one, also those of changes that the process has read and that are lost now.
+        let notified = Some(requester).filter(|_| life == self.processes[process_index].life);
         let storage = self.volume(disk, volume);
         let covered_count = storage.covered_count(sync_point);
-        let pending_error = storage.take_error(requester, sync_point);
+        let mut error = notified.and_then(|process| storage.take_error(process, sync_point));
         if driver.has_disk_faults()
-            && let DiskFaultEffect::Fails { error, survivors } =
+            && let DiskFaultEffect::Fails { error: new_error, survivors } =
                 driver.disk_fault_effect(self, disk, requester.node, DiskOperation::Sync, "")
         {
-            // If the process has restarted in the meantime, it may have read changes that are lost now. It does not
-            // receive the result of this sync, so its next one must fail.
-            let notified = Some(requester).filter(|_| life == current_life);
             self.fail_sync(notified, (disk, volume), sync_point, survivors, driver);
-            return Some(error);
+            error = Some(new_error);
+        } else {
+            for _ in 0..covered_count {
+                self.make_next_durable(disk, volume, driver);
+            }
         }
-        for _ in 0..covered_count {
-            self.make_next_durable(disk, volume, driver);
-        }
-        pending_error
+        (error, Some(driver.latest_mark()).filter(|mark| *mark != earlier_mark).unwrap_or_default())
     }
 
     /// Drops the changes that a failed sync covers, except for the survivors.
@@ -234,6 +239,7 @@ impl<M: Machine> Cluster<M> {
     ) {
         if let ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } = &change.kind {
             let (at, by) = (stored.home, change.by);
+            driver.set_cause(change.cause);
             driver.see(self, &Event::Forgotten { node, at, by });
         }
     }
@@ -275,9 +281,10 @@ impl<M: Machine> Cluster<M> {
         change: &DiskChange<M::Record>,
         driver: &mut impl Driver<M>,
     ) -> Option<(u32, &'static str)> {
-        let DiskChange { by, kind: ChangeKind::Write(stored) } = change else {
+        let DiskChange { by, cause, kind: ChangeKind::Write(stored) } = change else {
             return self.show_rare_change(node, volume, change, driver);
         };
+        driver.set_cause(*cause);
         let event = Event::Durable { node, at: stored.home, by: *by, record: &stored.record };
         driver.see_frequent(self, &event);
         None
@@ -300,6 +307,7 @@ impl<M: Machine> Cluster<M> {
             }
             ChangeKind::Misdirected { stored, target, fault } => {
                 let (at, kind) = (stored.home, (self.record_kind)(&stored.record));
+                driver.set_cause(change.cause);
                 driver.see(self, &Event::Durable { node, at, by, record: &stored.record });
                 driver.see(self, &Event::Damaged { node, at, harm: Harm::Lost, record: kind });
                 if let Some(slot) = *target {

@@ -26,6 +26,10 @@ pub(crate) trait Driver<M: Machine> {
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.see(cluster, event);
     }
+    /// Returns the mark of the latest event. A write, notice or answer carries it on its way.
+    fn latest_mark(&self) -> TraceMark;
+    /// Names the cause of the next event.
+    fn set_cause(&mut self, cause: TraceMark);
     /// Called when a machine reads a clock of its node. `wall` is true for the wall clock and false for the monotonic
     /// clock.
     fn on_clock_reading(&mut self, process: ProcessId, wall: bool) {
@@ -89,6 +93,11 @@ pub(crate) trait Driver<M: Machine> {
     /// Schedules the node's watchdog. It has no effect if the watchdog's generation has changed when it goes off.
     fn schedule_watchdog(&mut self, node: NodeId, generation: u16, after: Span);
 }
+
+/// Identifies an event in a trace: the number of lines up to and including its own. Empty if no trace is made. Order
+/// alone cannot pair an event with its cause, because writes fail and notices are lost without an event.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TraceMark(pub(crate) Option<NonZeroU32>);
 
 /// A sender or receiver: a process, a shared disk or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -246,7 +255,8 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         // Nearly all writes go to a local volume without faults. They are moved only once.
         if let (Volume::Local(volume), false) = (volume, self.driver.has_disk_faults()) {
             let home = DiskPlace::local(volume, slot.0);
-            let change = self.cluster.volume(process.node, volume).add_empty_change(process);
+            let storage = self.cluster.volume(process.node, volume);
+            let change = storage.add_empty_change(process, self.driver.latest_mark());
             // As in `fill`, an assignment would be slower. The empty change owns nothing.
             std::mem::forget(std::mem::replace(
                 change,

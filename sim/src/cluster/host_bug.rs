@@ -7,7 +7,7 @@
 //! Deliberately absent: random numbers. The host's errors are not random, so a run with a planted bug differs from the
 //! correct run only in the bug's effects.
 
-use super::{Cluster, Delivery, Driver, PendingAction, to_u32};
+use super::{Cluster, Delivery, Driver, PendingAction, TraceMark, to_u32};
 use interregnum_core::{DiskOutcome, Fingerprint, Input, Machine, Window};
 
 /// A planted bug of the host.
@@ -126,7 +126,7 @@ impl<M: Machine> Cluster<M> {
         }
         self.record_deviation();
         let input = Input::Disk { ticket: ticket.clone(), outcome: DiskOutcome::Synced };
-        let delivery = Delivery::for_life(life, input);
+        let delivery = Delivery::for_life(life, input, TraceMark::default());
         let action = PendingAction::Delivery { receiver_index: to_u32(process_index), delivery };
         self.schedule(action, interregnum_core::Span::ZERO, driver);
         NO_LIFE

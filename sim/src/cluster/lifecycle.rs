@@ -57,6 +57,7 @@ impl<M: Machine> Cluster<M> {
                     if let ChangeKind::Write(StoredRecord { home, record }) = &change.kind {
                         driver.see(self, &Event::Written { process: change.by, at: *home, record });
                     }
+                    self.volume(node, volume).unsynced[0].cause = driver.latest_mark();
                     self.make_next_durable(node, volume, driver);
                 }
             }

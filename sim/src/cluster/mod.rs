@@ -24,6 +24,7 @@ mod host_bug;
 mod lifecycle;
 mod load;
 mod messages;
+mod misses;
 mod network;
 mod node;
 mod node_state;
@@ -60,11 +61,12 @@ pub use deployment::{Deployed, Deployment};
 pub(crate) use disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
 pub(crate) use disks::DelaySelector;
 pub(crate) use driver::{
-    DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome,
+    DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome, TraceMark,
 };
 pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
 pub(crate) use lifecycle::{Interruption, PlannedInterruption};
+pub(crate) use misses::{FaultEffects, Miss};
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use recordings::RecordedAction;
 pub(crate) use seams::{ReachedSeam, SeamWatch};
@@ -77,7 +79,7 @@ pub(crate) enum PendingAction<M: Machine> {
     /// An input on its way to a process.
     Delivery { receiver_index: u32, delivery: Delivery<M> },
     /// A reply on its way to a client.
-    Reply { client: Client, id: CallId, reply: M::Reply },
+    Reply { client: Client, id: CallId, reply: M::Reply, cause: TraceMark },
     /// A sync in progress on a node's own disk.
     EndSync {
         process_index: usize,
@@ -107,21 +109,24 @@ pub(crate) struct Delivery<M: Machine> {
     life: Option<u32>,
     /// True if the input has waited because its node was busy.
     has_waited: bool,
+    /// The sending of a notice, or the last change that a sync completed.
+    cause: TraceMark,
 }
 
 impl<M: Machine> Delivery<M> {
     /// Creates a delivery to whichever life of the process is running when it arrives.
     const fn new(input: Input<M>) -> Self {
-        Self { input, id: MessageId(0), life: None, has_waited: false }
+        Self { input, id: MessageId(0), life: None, has_waited: false, cause: TraceMark(None) }
     }
 
     /// Creates a delivery to only one life of the process.
-    const fn for_life(life: u32, input: Input<M>) -> Self {
-        Self { input, id: MessageId(0), life: Some(life), has_waited: false }
+    const fn for_life(life: u32, input: Input<M>, cause: TraceMark) -> Self {
+        Self { input, id: MessageId(0), life: Some(life), has_waited: false, cause }
     }
 
     const fn message(id: MessageId, from: ProcessId, message: M::Message) -> Self {
-        Self { input: Input::Message { from, message }, id, life: None, has_waited: false }
+        let input = Input::Message { from, message };
+        Self { input, id, life: None, has_waited: false, cause: TraceMark(None) }
     }
 }
 
@@ -231,8 +236,7 @@ pub struct Cluster<M: Machine> {
     /// Faults that wait for a seam, and those that have reached one.
     seam_watches: Vec<SeamWatch>,
     reached_seams: VecDeque<ReachedSeam>,
-    /// The number of times that each fault of the plan had an effect.
-    effect_counts: Vec<u64>,
+    fault_effects: Vec<FaultEffects>,
     /// New configurations that processes read when they start later on.
     planned_configs: Vec<PlannedConfig<M>>,
     /// Returns the kind of a record. `affected_records` counts the records of each kind that each fault of the plan has
@@ -329,7 +333,7 @@ impl<M: Machine> Cluster<M> {
             loaded_nodes: Vec::new(),
             seam_watches: Vec::new(),
             reached_seams: VecDeque::new(),
-            effect_counts: vec![0; fault_count],
+            fault_effects: vec![FaultEffects::default(); fault_count],
             planned_configs: Vec::new(),
             record_kind: |_| "",
             affected_records: LiteMap::new_vec(),
@@ -394,17 +398,6 @@ impl<M: Machine> Cluster<M> {
 
     pub(crate) fn in_flight_count(&self) -> usize {
         self.messages.len().wrapping_add(self.pending_actions.len())
-    }
-
-    pub(crate) fn effect_counts(&self) -> &[u64] {
-        &self.effect_counts
-    }
-
-    /// Adds one to the number of effects of a fault. A run is inconclusive if a listed fault had none.
-    pub(crate) fn record_fault_effect(&mut self, fault: u32) {
-        if let Some(count) = self.effect_counts.get_mut(fault as usize) {
-            *count += 1;
-        }
     }
 
     #[inline(always)]

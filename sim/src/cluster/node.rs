@@ -18,7 +18,7 @@ impl<M: Machine> Node<M> {
             Volume::Shared(_) => 0,
         };
         let kind = ChangeKind::Write(StoredRecord { home: place, record });
-        self.volume(volume).add_change(DiskChange { by, kind });
+        self.volume(volume).add_change(DiskChange::new(by, kind));
     }
 
     /// Returns a volume. Creates it if it is used for the first time.

@@ -11,7 +11,7 @@
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, SlotDefect, StoredRecord};
 use super::host_bug::NO_LIFE;
 use super::storage::{Storage, SyncPoint};
-use super::{Cluster, Delivery, Driver, KnownTimer, PendingAction};
+use super::{Cluster, Delivery, Driver, KnownTimer, PendingAction, TraceMark};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::MessageId;
 use interregnum_core::{
@@ -283,6 +283,7 @@ impl<M: Explorable> Cluster<M> {
                 let delivery = Delivery::for_life(
                     receiving_life(has_receiver),
                     Input::Disk { ticket, outcome },
+                    TraceMark::default(),
                 );
                 PendingAction::Delivery { receiver_index, delivery }
             }

@@ -83,7 +83,7 @@ mod tests {
     use interregnum_core::{DiskPlace, DiskSlot, NodeId, ProcessId, SlotContent};
 
     fn apply(storage: &mut Storage<u8>, kind: ChangeKind<u8>) {
-        storage.apply_durably(DiskChange { by: ProcessId::main(NodeId(0)), kind });
+        storage.apply_durably(DiskChange::new(ProcessId::main(NodeId(0)), kind));
     }
 
     fn write(storage: &mut Storage<u8>, record: u8) {

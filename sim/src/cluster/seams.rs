@@ -6,7 +6,7 @@
 
 use super::lifecycle::{Interruption, PlannedInterruption};
 use super::step::EffectHandling;
-use super::{Cluster, Delivery, Driver, QueuedInput};
+use super::{Cluster, Delivery, Driver, Miss, QueuedInput};
 use crate::cluster::seen::{CrashCause, DropCause, Event, MessageId};
 use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
 use interregnum_core::{Effect, Machine, RecordRange};
@@ -159,6 +159,10 @@ impl<M: Machine> Cluster<M> {
                 self.next_interruption(process_index, |interruption| interruption.at_once)
         {
             self.interrupt(process_index, interruption, driver);
+        }
+        for index in 0..self.processes[process_index].planned_interruptions.len() {
+            let fault = self.processes[process_index].planned_interruptions[index].fault;
+            self.record_miss(fault, Miss::FewEffects);
         }
     }
 

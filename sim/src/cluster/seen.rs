@@ -233,8 +233,7 @@ impl<M: Machine> Event<'_, M> {
     /// Adds the time, the kind and every field to a fingerprint.
     ///
     /// Content is added only once, where it first appears. Later events identify it: a message by its number, a call by
-    /// its id, and a durable record by its writer and place. This is enough because records become durable, or are
-    /// lost, in the order in which they were written.
+    /// its id, and a durable record by its writer and place.
     #[inline(always)]
     pub fn fold(&self, now: TrueTime, into: &mut FingerprintHasher) {
         into.add_word(now.0);

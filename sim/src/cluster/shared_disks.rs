@@ -8,7 +8,7 @@
 use super::disk_content::DiskChange;
 use super::disks::sync_outcome;
 use super::storage::SyncPoint;
-use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, to_u32};
+use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, TraceMark, to_u32};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskError, DiskOutcome, DiskSlot, Input, Machine, NodeId, Span};
 
@@ -225,11 +225,11 @@ impl<M: Machine> Cluster<M> {
             }
             RequestKind::Read(slot, ticket) | RequestKind::DelayedRead(slot, ticket) => {
                 let outcome = self.read_slot(disk, 0, slot, requester, driver);
-                self.send_disk_response(receiver, disk, ticket, outcome, driver);
+                self.send_disk_response(receiver, disk, ticket, (outcome, TraceMark(None)), driver);
             }
             RequestKind::Sync(ticket) => {
                 if path.take_loss(number) {
-                    let failed = DiskOutcome::Failed(DiskError::Io);
+                    let failed = (DiskOutcome::Failed(DiskError::Io), TraceMark(None));
                     return self.send_disk_response(receiver, disk, ticket, failed, driver);
                 }
                 let sync_point = self.nodes[disk.index()].volume(0).sync_point();
@@ -243,7 +243,8 @@ impl<M: Machine> Cluster<M> {
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let outcome = sync_outcome(self.end_sync(receiver, disk, 0, sync_point, driver));
+                let (error, cause) = self.end_sync(receiver, disk, 0, sync_point, driver);
+                let outcome = (sync_outcome(error), cause);
                 self.send_disk_response(receiver, disk, ticket, outcome, driver);
             }
         }
@@ -256,7 +257,7 @@ impl<M: Machine> Cluster<M> {
         (process_index, life): (usize, u32),
         disk: NodeId,
         ticket: M::Ticket,
-        outcome: DiskOutcome<M::Record>,
+        (outcome, cause): (DiskOutcome<M::Record>, TraceMark),
         driver: &mut impl Driver<M>,
     ) {
         let to = self.processes[process_index].id.node;
@@ -270,7 +271,7 @@ impl<M: Machine> Cluster<M> {
             Payload::Disk,
         );
         if let SendOutcome::Arrives { after, .. } = send_outcome {
-            let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome });
+            let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome }, cause);
             self.schedule(
                 PendingAction::Delivery { receiver_index: to_u32(process_index), delivery },
                 after,

@@ -128,7 +128,7 @@ impl<M: Machine> Cluster<M> {
                 }
             }
             Effect::Erase { volume, slots } => {
-                let change = DiskChange { by: process, kind: ChangeKind::Erase(slots) };
+                let change = DiskChange::new(process, ChangeKind::Erase(slots));
                 self.submit_change(process_index, volume, change, driver);
             }
             Effect::Sync { volume, ticket } => {
@@ -160,7 +160,8 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let by = self.processes[process_index].id;
-        let change = DiskChange { by, kind: ChangeKind::Write(StoredRecord { home: at, record }) };
+        let kind = ChangeKind::Write(StoredRecord { home: at, record });
+        let change = DiskChange { by, cause: driver.latest_mark(), kind };
         self.submit_change(process_index, at.volume, change, driver);
     }
 
@@ -184,7 +185,8 @@ impl<M: Machine> Cluster<M> {
             *last_notice_arrival = driver.now().after(after).max(*last_notice_arrival);
             let (from, receiver_index) = (process.part, to_u32(receiver_index));
             let (key, place) = self.pending_actions.vacant_place();
-            let delivery = Delivery::new(Input::Notice { from, notice });
+            let mut delivery = Delivery::new(Input::Notice { from, notice });
+            delivery.cause = driver.latest_mark();
             fill(place, PendingAction::Delivery { receiver_index, delivery });
             driver.schedule_action(key, after);
         }
@@ -307,7 +309,7 @@ impl<M: Machine> Cluster<M> {
             driver.decide_delivery(self, from, to, Payload::Reply)
         {
             let (key, place) = self.pending_actions.vacant_place();
-            fill(place, PendingAction::Reply { client, id, reply });
+            fill(place, PendingAction::Reply { client, id, reply, cause: driver.latest_mark() });
             driver.schedule_action(key, after);
         }
     }

@@ -4,6 +4,7 @@
 //! were issued before it, so it stores their number as its sync point. For example, 3 changes were removed from the
 //! list before and 2 wait in it. Then a sync that is issued now covers all changes up to number 5, and no later ones.
 
+use super::TraceMark;
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, intact_content};
 use super::old_content::OldContent;
 use super::slot_map::SlotMap;
@@ -60,8 +61,12 @@ impl<R: Clone> Storage<R> {
 
     /// Adds a change without an effect, which the caller replaces. So a record is moved directly to its place.
     #[inline(always)]
-    pub(super) fn add_empty_change(&mut self, by: ProcessId) -> &mut ChangeKind<R> {
-        &mut self.unsynced.push_back_mut(DiskChange { by, kind: ChangeKind::Ignored }).kind
+    pub(super) fn add_empty_change(
+        &mut self,
+        by: ProcessId,
+        cause: TraceMark,
+    ) -> &mut ChangeKind<R> {
+        &mut self.unsynced.push_back_mut(DiskChange { by, cause, kind: ChangeKind::Ignored }).kind
     }
 
     /// Adds a change that may have failed because of a fault.
@@ -298,8 +303,8 @@ impl<R: Clone> Storage<R> {
         while cached.next_covered(cached.full_sync_point()).is_some() {
             // Until a misdirected write is durable, it is read from the cache at its intended place.
             match cached.remove_next() {
-                Some(DiskChange { by, kind: ChangeKind::Misdirected { stored, .. } }) => {
-                    cached.apply_durably(DiskChange { by, kind: ChangeKind::Write(stored) });
+                Some(DiskChange { by, kind: ChangeKind::Misdirected { stored, .. }, .. }) => {
+                    cached.apply_durably(DiskChange::new(by, ChangeKind::Write(stored)));
                 }
                 Some(change) => cached.apply_durably(change),
                 None => {}
@@ -319,7 +324,7 @@ mod tests {
 
     fn write(slot: u64, record: u8) -> DiskChange<u8> {
         let stored = StoredRecord { home: DiskPlace::local(0, slot), record };
-        DiskChange { by: ProcessId::main(NodeId(0)), kind: ChangeKind::Write(stored) }
+        DiskChange::new(ProcessId::main(NodeId(0)), ChangeKind::Write(stored))
     }
 
     fn sync(storage: &mut Storage<u8>, sync_point: SyncPoint) -> usize {
@@ -401,7 +406,7 @@ mod tests {
         storage.add_change(write(1, 11));
         assert!(matches!(storage.read(DiskSlot(1)).0, SlotContent::Intact { record: 11, .. }));
         let by = ProcessId::main(NodeId(0));
-        storage.add_change(DiskChange { by, kind: ChangeKind::Erase(DiskSlot(0)..DiskSlot(9)) });
+        storage.add_change(DiskChange::new(by, ChangeKind::Erase(DiskSlot(0)..DiskSlot(9))));
         assert_eq!(storage.read(DiskSlot(1)).0, SlotContent::Empty);
         assert_eq!(records(&storage), []);
         let sync_point = storage.sync_point();
@@ -413,10 +418,7 @@ mod tests {
     fn a_lost_write_fails_the_next_sync_of_its_process_once() {
         let (mut storage, [me, other]) =
             (Storage::<u8>::new(), [0, 1].map(|node| ProcessId::main(NodeId(node))));
-        storage.add_change_with_fault(DiskChange {
-            by: me,
-            kind: ChangeKind::Failed(DiskError::Full),
-        });
+        storage.add_change_with_fault(DiskChange::new(me, ChangeKind::Failed(DiskError::Full)));
         let sync_point = storage.sync_point();
         assert_eq!(storage.take_error(other, sync_point), None);
         sync(&mut storage, sync_point);
@@ -430,8 +432,7 @@ mod tests {
         storage.record_failed_sync();
         assert_eq!(storage.take_error(other, under_way), Some(DiskError::Io));
         assert_eq!(storage.take_error(other, storage.sync_point()), None);
-        storage
-            .add_change_with_fault(DiskChange { by: me, kind: ChangeKind::Failed(DiskError::Io) });
+        storage.add_change_with_fault(DiskChange::new(me, ChangeKind::Failed(DiskError::Io)));
         storage.clear_errors(me);
         assert_eq!(storage.take_error(me, storage.sync_point()), None, "it restarted");
     }
@@ -441,11 +442,11 @@ mod tests {
         let mut storage = Storage::new();
         storage.add_change(write(1, 10));
         sync_all(&mut storage);
-        let DiskChange { by, kind: ChangeKind::Write(stored) } = write(1, 11) else {
+        let DiskChange { by, kind: ChangeKind::Write(stored), .. } = write(1, 11) else {
             unreachable!()
         };
         let misdirected = ChangeKind::Misdirected { stored, target: Some(DiskSlot(7)), fault: 0 };
-        storage.add_change(DiskChange { by, kind: misdirected });
+        storage.add_change(DiskChange::new(by, misdirected));
         assert_eq!(records(&storage), [(1, 11)]);
         sync_all(&mut storage);
         assert_eq!(records(&storage), [(1, 10), (7, 11)]);

@@ -7,7 +7,7 @@ use crate::explore::cluster::{SearchFunctions, SearchOptions, SearchReport};
 use crate::registry::live::{
     FollowedCluster, HostFunctions, LiveClients, LiveProcess, LiveScenario, RecordedCluster,
 };
-use crate::registry::{AnySystem, PreparedScenario, warnings};
+use crate::registry::{AnySystem, PreparedScenario, limits, validation, warnings};
 use crate::run::ineffective_faults::WALL_CLOCK_READ;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
@@ -164,6 +164,7 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
+        check_limits::<S>(scenario).ok()?;
         // A planted bug does not change the number of disks.
         let settings = decode_settings("settings", &scenario.settings).ok()?;
         let workload = decode_settings("workload", &scenario.workload).ok()?;
@@ -180,10 +181,21 @@ impl<S: System> AnySystem for Registration<S> {
                 Some(planted_bug.ok_or_else(|| vec![Mistake::new("mutant", message())])?)
             }
         };
+        check_limits::<S>(scenario)?;
         let prepared =
             SystemScenario::prepare(&self.system, scenario, planted_bug, self.search_functions)?;
+        let mistakes = validation::check_against_setup(&*self.system, &prepared.setup());
+        if !mistakes.is_empty() {
+            return Err(mistakes);
+        }
         Ok(Box::new(SystemScenario { host_functions: self.host_functions, ..prepared }))
     }
+}
+
+fn check_limits<S: System>(scenario: &Scenario) -> Result<(), Vec<Mistake>> {
+    let mistakes =
+        limits::exceeded_limits(scenario, schema_of::<S::Settings>, schema_of::<S::Load>);
+    if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
 }
 
 fn schema_of<T: JsonSchema>() -> Schema {
@@ -412,6 +424,9 @@ where
     fn warnings(&self) -> Vec<Mistake> {
         let mut warnings = self.system.unworkable_settings(&self.setup());
         warnings.extend(warnings::clock_errors(&*self.system, &self.setup()));
+        warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
+        let lists_probes = self.system.probes(&self.setup()).is_some();
+        warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         warnings.extend(warnings::ineffective_faults(&self.scenario, || self.reads_wall_clock()));
         warnings
     }

@@ -1,9 +1,9 @@
 //! The names of all counters. `expect.at_least` accepts each of them.
 
 use crate::check::planted_bugs::DEVIATIONS;
-use crate::check::{MAX_MS_WITHOUT_LEADER, MS_WITHOUT_LEADER};
 use crate::cluster::seen::EventKind;
 use crate::registry::AnySystem;
+use crate::run::LEADER_COUNTS;
 use crate::run::ineffective_faults::WALL_CLOCK_READ;
 use crate::scenario::Scenario;
 use serde_json::{Value, json};
@@ -13,9 +13,8 @@ use serde_json::{Value, json};
 #[must_use]
 pub fn common_counter_names() -> Vec<&'static str> {
     let kinds = EventKind::ALL.iter().map(|kind| kind.name());
-    let others =
-        ["calls", "served", MS_WITHOUT_LEADER, MAX_MS_WITHOUT_LEADER, WALL_CLOCK_READ, DEVIATIONS];
-    kinds.chain(others).collect()
+    let others = ["calls", "served", WALL_CLOCK_READ, DEVIATIONS];
+    kinds.chain(LEADER_COUNTS).chain(others).collect()
 }
 
 /// Returns the names of the system's own counters, with any settings. They include the counters of lower layers, which

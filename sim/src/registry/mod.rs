@@ -4,6 +4,7 @@ mod adapter;
 mod counter_names;
 #[cfg(test)]
 pub(crate) mod fake;
+mod limits;
 pub mod live;
 mod load;
 mod schema;

@@ -1,12 +1,14 @@
 //! Checks the parts of a scenario that depend on its system: the system itself, properties, counts and planted bugs.
 
 use crate::check::common::PANIC;
+use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::scenario::{
-    Expectation, ExpectedResult, Fault, Mistake, Scenario, ScenarioChecker, SystemNames,
-    split_role_and_part, suggest_name,
+    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake, Scenario,
+    ScenarioChecker, SystemNames, split_role_and_part, suggest_name,
 };
+use crate::system::{Setup, System};
 use interregnum_core::NodeSet;
 
 /// Returns every mistake, except those in the system's own settings. The system checks these.
@@ -30,6 +32,71 @@ pub(super) fn validate(scenario: &Scenario, registry: &Registry) -> Vec<Mistake>
         }
     }
     checker.mistakes
+}
+
+/// Returns the mistakes with which a run would pass without a test: random faults of which the system tolerates no kind,
+/// and limits on counts that nothing produces under these settings.
+pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    let (scenario, tolerated) = (setup.scenario, system.tolerance(setup).kinds);
+    if let Some(chaos) =
+        scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Tolerated)
+        && chaos
+            .kinds
+            .as_ref()
+            .is_some_and(|kinds| !kinds.iter().any(|kind| tolerated.contains(kind)))
+    {
+        let message = format!(
+            "`{}` claims to survive none of these kinds, so no fault would be chosen",
+            S::ID
+        );
+        let tolerated: Vec<_> = tolerated.iter().map(|kind| kind.name()).collect();
+        let help =
+            format!("add `\"limits\": \"beyond\"`, or choose from `{}`", tolerated.join("`, `"));
+        mistakes.push(Mistake::new("chaos.kinds", message).with_help(help));
+    }
+    if scenario.expect.at_most.is_empty() {
+        return mistakes;
+    }
+    let mut known = common_counter_names();
+    known.retain(|name| *name != DEVIATIONS || setup.mutant.is_some());
+    known.extend(system.counters());
+    for check in system.checks(setup) {
+        known.extend(check.counts().into_iter().map(|(name, _)| name));
+        known.extend(check.tallies().iter().map(|counts| counts.property.id));
+    }
+    mistakes.extend(impossible_counts(scenario, &known, system.probes(setup)));
+    mistakes
+}
+
+fn impossible_counts(
+    scenario: &Scenario,
+    known: &[&str],
+    probes: Option<Vec<&str>>,
+) -> Vec<Mistake> {
+    // Other settings may have other checks.
+    let is_drawn =
+        scenario.chaos.as_ref().is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn);
+    let impossible = scenario.expect.at_most.keys().filter_map(|name| {
+        let help = match (name.strip_prefix("probe:"), &probes) {
+            (None, _) if is_drawn || known.contains(&&**name) => return None,
+            (None, _) => None,
+            (Some(probe), Some(probes)) if !probes.contains(&probe) => {
+                suggest_name(probe, "probes here", probes.iter().copied())
+            }
+            (Some(_), _) => return None,
+        };
+        let path = format!("expect.at_most{}", crate::scenario::path_step(name));
+        let message = format!(
+            "nothing in this scenario counts `{}`, so the limit cannot fail",
+            name.escape_debug()
+        );
+        Some(
+            Mistake::new(path, message)
+                .with_help(help.unwrap_or_else(|| "leave it out".to_owned())),
+        )
+    });
+    impossible.collect()
 }
 
 /// Returns true if a scenario is still valid after a program has changed it.
@@ -118,7 +185,7 @@ fn check_expectation(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem) 
     }
 }
 
-/// Returns true for the name of a probe. Machines choose these names while they run, so any name is valid.
+/// Returns true for the name of a probe. Machines choose these names while they run; see [`System::probes`].
 fn is_probe(name: &str) -> bool {
     name.starts_with("probe:")
 }

@@ -3,7 +3,7 @@
 use crate::run::ineffective_faults::affects_only_calls;
 use crate::run::plan::may_fail;
 use crate::run::staging::tolerance;
-use crate::scenario::{ChaosKind, Mistake, Scenario};
+use crate::scenario::{ChaosKind, ChaosLimits, ExpectedResult, Mistake, Scenario, path_step};
 use crate::system::{Setup, System};
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
@@ -57,4 +57,60 @@ pub(super) fn ineffective_faults(
         Some(Mistake::new(format!("faults[{index}].{field}"), message).with_help(help))
     });
     ineffective.collect()
+}
+
+/// Warns about faults that the file asks for and a run gets only in part. `tolerated` are the kinds that the system
+/// claims to survive.
+pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> Vec<Mistake> {
+    let mut warnings = Vec::new();
+    let mut check_end = |field: String, end| {
+        if let Some(duration) = scenario.duration.filter(|duration| duration.0 < end) {
+            let message = format!(
+                "`{field}` lasts until {end}, but `duration` ends the faults at {duration}"
+            );
+            let help = "make `duration` longer, or leave it out; a fault without `for` lasts until the calm phase";
+            warnings.push(Mistake::new(field, message).with_help(help));
+        }
+    };
+    // Faults with `dice` were chosen at random, and the calm phase ended them then, too.
+    for (index, fault) in
+        scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none())
+    {
+        fault
+            .lasts
+            .inspect(|lasts| check_end(format!("faults[{index}].for"), fault.at.0 + lasts.0));
+    }
+    let Some(chaos) = &scenario.chaos else { return warnings };
+    check_end("chaos.for".to_owned(), chaos.lasts.0);
+    let kinds = chaos.kinds.iter().flatten().enumerate();
+    for (index, kind) in kinds
+        .filter(|(_, kind)| chaos.limits == ChaosLimits::Tolerated && !tolerated.contains(kind))
+    {
+        let message = format!(
+            "`{}` does not claim to survive `{}`, so it is never chosen",
+            scenario.system,
+            kind.name()
+        );
+        let help = "leave it out, or add `\"limits\": \"beyond\"`";
+        warnings.push(Mistake::new(format!("chaos.kinds[{index}]"), message).with_help(help));
+    }
+    warnings
+}
+
+/// Warns about limits that may be unable to fail.
+pub(super) fn idle_limits(scenario: &Scenario, lists_probes: bool) -> Vec<Mistake> {
+    let expect = &scenario.expect;
+    let names = expect.at_most.keys();
+    let path = |name: &String| format!("expect.at_most{}", path_step(name));
+    if expect.observed != ExpectedResult::Held {
+        let paths = names.map(path).chain(expect.unserved.map(|_| "expect.unserved".to_owned()));
+        let message = "this limit is not judged, because the scenario expects a failure";
+        return paths.map(|path| Mistake::new(path, message).with_help("leave it out")).collect();
+    }
+    let message =
+        "the system does not list its probes, so a misspelt name would satisfy this limit";
+    let unlisted = names.filter(|name| name.starts_with("probe:") && !lists_probes);
+    unlisted
+        .map(|name| Mistake::new(path(name), message).with_help("implement `System::probes`"))
+        .collect()
 }

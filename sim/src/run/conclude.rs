@@ -2,12 +2,12 @@
 
 use super::Run;
 use super::fault_report::FaultReport;
+use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
+use super::verdict::may_exceed_claims;
 use crate::check::planted_bugs::DEVIATIONS;
-use crate::check::{
-    Check, Failure, MAX_MS_WITHOUT_LEADER, MS_WITHOUT_LEADER, PropertyCounts, finding,
-};
-use crate::check::{Finding, Highlight, HighlightKind, PropertyKind, RoleLane};
+use crate::check::{Check, Failure, PropertyCounts, finding};
+use crate::check::{Finding, Highlight, HighlightKind, Property, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Latency;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
@@ -24,7 +24,7 @@ impl<S: System> Run<'_, S> {
         let report = FaultReport {
             plan: &self.plan,
             fault_states: &self.fault_states,
-            effect_counts: self.cluster.effect_counts(),
+            effects: self.cluster.fault_effects(),
             affected_records: self.cluster.affected_records(),
             describe: &|affected| self.describe(affected),
         };
@@ -38,10 +38,11 @@ impl<S: System> Run<'_, S> {
             let without_context = describe_violation(failure, at, event_count);
             Violation { faults, broken, shows_planted, ..without_context }
         });
-        let (faults, scripted, idle_faults) =
-            (report.counts(), report.listed_faults(), report.without_effect());
-        let caveats = self.caveats(&report);
-        let (now, mut counts) = (self.timeline.time(), self.all_counts());
+        let (now, mut counts) = (self.timeline.time(), self.all_counts(&observed));
+        let (faults, scripted) = (report.counts(), report.listed_faults());
+        let (idle_faults, mut caveats) = report.without_effect(now);
+        caveats.splice(0..0, self.caveats(&report, &properties));
+        let periods = self.periods();
         let observers = &mut self.timeline.observers;
         let leader_lane = observers.highlights.leader_lane();
         let (mut highlights, highlights_left_out, highlights_gap) = observers.highlights.take();
@@ -50,7 +51,7 @@ impl<S: System> Run<'_, S> {
         }
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
         let lanes: Vec<_> = observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
-        count_time_without_leader(&lanes, leader_lane.as_ref(), now, &mut counts);
+        count_leaders(&lanes, leader_lane, &periods, self.setup.scenario, &mut counts);
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
         let curves = observers.checks.iter().flat_map(|check| check.curves()).collect();
         let latency = self.take_latency();
@@ -81,14 +82,32 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns the counts of the observers, the clients and the planted bug of the host, by name.
-    fn all_counts(&self) -> BTreeMap<String, u64> {
-        let mut counts = self.timeline.observers.all_counts();
+    fn all_counts(&self, observed: &Observed) -> BTreeMap<String, u64> {
+        let observers = &self.timeline.observers;
+        let mut counts = observers.all_counts();
         let call_count = self.calls_made.iter().map(|count| u64::from(*count)).sum();
         add_count(&mut counts, "calls", call_count);
         if let Some(deviations) = self.cluster.deviation_count() {
             add_count(&mut counts, DEVIATIONS, deviations);
         }
+        // Counts of zero are left out, but the verdict must tell a bug that never acted from one that no check counts.
+        let mut counters = observers.checks.iter().flat_map(|check| check.counts());
+        let is_uncaught = self.setup.mutant.is_some() && *observed == Observed::Held;
+        if is_uncaught && counters.any(|(name, _)| name == DEVIATIONS) {
+            add_count(&mut counts, DEVIATIONS, 0);
+        }
         counts
+    }
+
+    fn periods(&self) -> Periods {
+        let first_fault = self.fault_states.iter().filter_map(|state| state.began_at).min();
+        let longest_start = self.system.calm_bound(self.setup).as_nanos();
+        let end_ns = self.timeline.time().0;
+        Periods {
+            latest_start_ns: first_fault.map_or(longest_start, |at| at.0.min(longest_start)),
+            calm_ns: self.calm_since.map_or(u64::MAX, |at| at.0),
+            end_ns,
+        }
     }
 
     /// Ends the measurement of the times that clients waited, and returns them.
@@ -99,7 +118,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns the reasons why the findings of this run cover less than usual.
-    fn caveats(&self, report: &FaultReport<'_>) -> Vec<Caveat> {
+    fn caveats(&self, report: &FaultReport<'_>, results: &[PropertyOutcome]) -> Vec<Caveat> {
         let claims_ended = self.timeline.observers.claims_ended;
         let claims_ended = claims_ended.map(|(at, EndOfClaims { why, kinds })| Caveat {
             kinds: kinds.to_vec(),
@@ -126,7 +145,26 @@ impl<S: System> Run<'_, S> {
             ends_claims: false,
             kinds: self.plan.untolerated_kinds.clone(),
         });
-        claims_ended.into_iter().chain(no_service).chain(waived_failures).collect()
+        let caveats = claims_ended.into_iter().chain(no_service).chain(waived_failures);
+        caveats.map(|caveat| self.with_advice(caveat, results)).collect()
+    }
+
+    /// Adds the advice to use `beyond` to a caveat that faults caused, if an exercised invariant is still judged then.
+    fn with_advice(&self, mut caveat: Caveat, results: &[PropertyOutcome]) -> Caveat {
+        if caveat.kinds.is_empty() || may_exceed_claims(self.setup.scenario, &caveat.kinds) {
+            return caveat;
+        }
+        let is_still_judged = |property: &Property| {
+            property.kind == PropertyKind::Invariant
+                && results.iter().any(|result| result.id == property.id && result.exercised > 0)
+                && caveat.kinds.iter().any(|kind| self.system.holds_beyond(property, &[*kind]))
+        };
+        caveat.what += if self.system.properties().iter().any(is_still_judged) {
+            "; if this is intended, list the kinds of these faults in `beyond`"
+        } else {
+            "; the system claims no invariant under such faults"
+        };
+        caveat
     }
 
     /// Returns the results of all properties. Each is judged by its checks, and the one that requires service also by
@@ -210,32 +248,6 @@ pub(crate) fn violation_highlight(violation: &Violation) -> Highlight {
         node: violation.nodes.first().copied(),
         kind: HighlightKind::Violated,
         what: format!("{}: {}", violation.invariant, violation.what),
-    }
-}
-
-/// Counts the largest total time for which one of these roles had no holder, with the time before the first one, and
-/// the longest single period after that. `leader_lane` counts only if there are no lanes.
-fn count_time_without_leader(
-    lanes: &[RoleLane],
-    leader_lane: Option<&RoleLane>,
-    now: TrueTime,
-    counts: &mut BTreeMap<String, u64>,
-) {
-    let lanes = lanes.iter().chain(leader_lane.filter(|_| lanes.is_empty()));
-    let total = lanes.clone().map(|lane| {
-        let until_first = lane.terms.first().map_or(now.0, |term| term.from_ns);
-        let later: u64 = lane.time_without_holder(now.0).into_values().sum();
-        until_first.saturating_add(later)
-    });
-    let longest = lanes.map(|lane| {
-        let gaps = lane.gaps(now.0).into_iter().map(|(from, to, _)| to - from);
-        gaps.max().unwrap_or(0)
-    });
-    for (name, nanos) in [(MS_WITHOUT_LEADER, total.max()), (MAX_MS_WITHOUT_LEADER, longest.max())]
-    {
-        if let Some(nanos) = nanos {
-            add_count(counts, name, nanos / 1_000_000);
-        }
     }
 }
 

@@ -2,10 +2,12 @@
 //! machine, so it is compiled only once.
 
 use super::faults::FaultState;
+use super::ineffective_faults::explain;
 use super::plan::{CALM_FAULT, Plan, damages_data};
 use super::targets::ResolvedTarget;
+use crate::cluster::FaultEffects;
 use crate::cluster::clock::TrueTime;
-use crate::run::outcome::{FaultCount, ListedFault};
+use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::scenario::ChaosKind;
 use interregnum_core::{NodeSet, Span};
 use litemap::LiteMap;
@@ -26,8 +28,7 @@ pub(super) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) ->
 pub(super) struct FaultReport<'r> {
     pub(super) plan: &'r Plan,
     pub(super) fault_states: &'r [FaultState],
-    /// The number of effects that each fault had.
-    pub(super) effect_counts: &'r [u64],
+    pub(super) effects: &'r [FaultEffects],
     /// The number of records that each fault hit, by the fault's index and the kind of record.
     pub(super) affected_records: &'r LiteMap<(u32, &'static str), u64>,
     /// Describes the nodes, processes or links that a fault hit.
@@ -86,41 +87,47 @@ impl FaultReport<'_> {
 
     /// Returns the result of each fault that the file lists.
     pub(super) fn listed_faults(&self) -> Vec<ListedFault> {
-        let faults = self.plan.faults.iter().zip(self.fault_states).zip(0_u32..);
-        let listed = faults.filter_map(|((planned, state), fault_index)| {
-            let hits = self.affected_records.iter().filter(|((index, _), _)| *index == fault_index);
+        let mut records = vec![BTreeMap::new(); self.plan.faults.len()];
+        for ((fault_index, kind), count) in self.affected_records.iter() {
+            records[*fault_index as usize].insert((*kind).to_owned(), *count);
+        }
+        let faults = self.plan.faults.iter().zip(self.fault_states).zip(records);
+        let listed = faults.filter_map(|((planned, state), records)| {
             Some(ListedFault {
                 fault: planned.file_index?,
                 kind: planned.fault.kind_name().to_owned(),
                 at_ns: state.began_at.map(|at| at.0),
                 whom: (self.describe)(&state.affected),
-                records: hits.map(|((_, kind), count)| ((*kind).to_owned(), *count)).collect(),
+                records,
             })
         });
         listed.collect()
     }
 
-    /// Returns the numbers of the faults in the file that had no effect.
-    pub(super) fn without_effect(&self) -> Vec<usize> {
-        let faults = self.plan.faults.iter().zip(self.effect_counts);
-        faults
-            .filter(|(_, effects)| **effects == 0)
-            .filter_map(|(planned, _)| planned.file_index)
-            .collect()
+    /// Returns the numbers of the faults in the file that had no effect, each with the reason. The run ended at `end`.
+    pub(super) fn without_effect(&self, end: TrueTime) -> (Vec<usize>, Vec<Caveat>) {
+        let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.effects);
+        let idle = faults.filter(|(_, effects)| effects.count == 0);
+        let idle = idle.filter_map(|((planned, state), effects)| {
+            let (index, at) = (planned.file_index?, TrueTime::ZERO.after(planned.fault.at.0));
+            let reason = explain(&planned.fault, state, effects.miss, end);
+            Some((index, Caveat::of_idle_fault(index, at, &reason)))
+        });
+        idle.unzip()
     }
 
     /// Returns the number of faults of each kind: planned, begun, and with an effect.
     pub(super) fn counts(&self) -> Vec<FaultCount> {
         let mut kinds: BTreeMap<&str, FaultCount> = BTreeMap::new();
         for ((planned, state), effects) in
-            self.plan.faults.iter().zip(self.fault_states).zip(self.effect_counts)
+            self.plan.faults.iter().zip(self.fault_states).zip(self.effects)
         {
             let kind = planned.kind();
             let count = kinds.entry(kind).or_default();
             kind.clone_into(&mut count.kind);
             count.offered += 1;
             count.fired += u64::from(state.has_begun);
-            count.bit += u64::from(*effects > 0);
+            count.bit += u64::from(effects.count > 0);
         }
         kinds.into_values().collect()
     }

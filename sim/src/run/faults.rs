@@ -11,7 +11,9 @@ use crate::cluster::Driver as _;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::cluster::seen::{CrashCause, Event};
-use crate::cluster::{ClockFaultEffect, Interruption, PlannedInterruption, ReachedSeam, SeamWatch};
+use crate::cluster::{
+    ClockFaultEffect, Interruption, Miss, PlannedInterruption, ReachedSeam, SeamWatch,
+};
 use crate::run::timeline::{LinkEffect, LinkFault, ResolvedFilter, ScheduledEvent};
 use crate::scenario::{
     Crash, Duration, Fault, FaultKind, MessageFilter, Pause, SeamTrigger, Target,
@@ -23,6 +25,8 @@ use std::sync::Arc;
 /// The state of a planned fault.
 #[derive(Debug, Default)]
 pub(super) struct FaultState {
+    /// True if the fault's time came, or its seam was reached, and no node or process matched its target.
+    pub(super) has_no_target: bool,
     /// True if the fault has begun and found a target.
     pub(super) has_begun: bool,
     /// True while the fault is in effect.
@@ -60,10 +64,38 @@ impl<S: System> Run<'_, S> {
         let Some(kind) = fault.fault_kind() else { return };
         let mut rng = self.fault_rng(fault_index);
         let affected = self.resolve_targets_of(kind, &mut rng);
+        self.fault_states[fault_index as usize].has_no_target = affected.is_empty();
         if !affected.is_empty() {
+            if let Some(miss) = self.find_obstacle(kind, &affected) {
+                self.cluster.record_miss(fault_index, miss);
+            }
             self.record_start(fault_index, fault, &affected);
             self.apply(fault_index, kind, &affected, rng);
         }
+    }
+
+    /// Returns the reason if the targets of a fault that begins are already in the state that it would put them in.
+    fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
+        if let FaultKind::Partition(_) = kind {
+            let links = affected.cut_links.iter().flat_map(|(senders, receivers)| {
+                senders.iter().flat_map(|from| receivers.iter().map(move |to| (from, to)))
+            });
+            let mut links = links.filter(|(from, to)| from != to).peekable();
+            let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
+            return links.all(|(from, to)| self.cluster.network.is_cut(from, to)).then_some(miss);
+        }
+        let is_pause = matches!(kind, FaultKind::Pause(_));
+        let stops = is_pause || matches!(kind, FaultKind::Crash(_)) || cuts_power(kind);
+        if !stops || affected.process_indices.is_empty() {
+            return None;
+        }
+        let processes =
+            affected.process_indices.iter().map(|index| self.cluster.process_at(*index));
+        let mut running = processes.filter(|process| process.is_up).peekable();
+        if running.peek().is_none() {
+            return Some(Miss::NotRunning);
+        }
+        (is_pause && running.all(|process| process.is_paused())).then_some(Miss::Preceded)
     }
 
     pub(super) fn fault_rng(&self, fault_index: u32) -> SeededRng {
@@ -117,7 +149,8 @@ impl<S: System> Run<'_, S> {
             Some(kind) if interruption.is_some() => self.resolve_targets_of(kind, &mut rng),
             _ => self.resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
         };
-        self.fault_states[fault_index as usize].rng = Some(rng);
+        let state = &mut self.fault_states[fault_index as usize];
+        (state.rng, state.has_no_target) = (Some(rng), watched.is_empty());
         let after_effects = fault.fault_kind().and_then(FaultKind::after_effects);
         let after_effects = after_effects.filter(|_| interruption.is_some());
         self.cluster.watch_seam(SeamWatch {

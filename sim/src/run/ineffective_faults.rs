@@ -1,66 +1,92 @@
 //! Explains why a fault of the scenario file had no effect.
 
-use crate::run::outcome::{ListedFault, Outcome};
+use super::faults::FaultState;
+use crate::cluster::Miss;
+use crate::cluster::clock::TrueTime;
 use crate::scenario::{Fault, FaultKind, LinkKind, MessageShare};
 
 /// The name of the count of wall clock readings.
 pub(crate) const WALL_CLOCK_READ: &str = "wall-clock-read";
 
-/// Returns the reason why `fault`, which is number `file_index` in the file, had no effect in this run.
-pub(super) fn explain(fault: Option<&Fault>, file_index: usize, outcome: &Outcome) -> String {
-    let result = outcome.scripted.iter().find(|listed| listed.fault == file_index);
-    // Every run lists the results of the faults in the file. They are missing only in an outcome that was made by other
-    // code, or if the scenario is not the one that was run.
-    let (Some(result), Some(fault)) = (result, fault) else {
-        return "its target was absent or already affected, or no process noticed the effect"
-            .to_owned();
+/// Returns the reason that a run, which ended at `end`, recorded for a fault without an effect.
+pub(super) fn explain(
+    fault: &Fault,
+    state: &FaultState,
+    miss: Option<Miss>,
+    end: TrueTime,
+) -> String {
+    let reason = match (fault.fault_kind().filter(|_| state.has_begun), &fault.when) {
+        (Some(kind), _) => match miss {
+            Some(miss) => describe_miss(kind, miss),
+            None => describe_lack_of_chances(kind, state),
+        },
+        _ if !state.has_no_target && TrueTime::ZERO.after(fault.at.0) >= end => AFTER_THE_END,
+        (_, Some(when)) if !state.has_no_target => {
+            let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
+            return format!("`{}` was not reached{times} while the fault waited", when.seam);
+        }
+        _ => "no node matched its target",
     };
-    if !result.whom.is_empty() {
-        let reads_wall_clock = outcome.counts.contains_key(WALL_CLOCK_READ);
-        return explain_after_hit(fault, result, reads_wall_clock).to_owned();
-    }
-    match &fault.when {
-        Some(when) => format!("no process that it could hit reached `{}`", when.seam),
-        None => "it found no node to hit".to_owned(),
+    reason.to_owned()
+}
+
+/// The reason for a fault whose time never came.
+pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
+
+const fn describe_miss(kind: FaultKind<'_>, miss: Miss) -> &'static str {
+    use FaultKind::*;
+    match (miss, kind) {
+        (Miss::NotRunning, _) => "its target had already stopped",
+        (Miss::FewEffects, _) => "no step had more effects than `after_effects`",
+        (Miss::NotAMessage, _) => "only messages between nodes are duplicated, and none matched",
+        (Miss::Preceded, Pause(_)) => "another fault had already paused its target",
+        (Miss::Preceded, Partition(_)) => "another fault had already cut its links",
+        (Miss::Preceded, ClockRate(_)) => "another fault had already set the rate of the clock",
+        (Miss::Preceded, Duplication(_)) => "each matching message was already lost or duplicated",
+        (Miss::Preceded, Loss(_) | Delay(_) | Hold(_) | Clog(_) | Slow(_)) => {
+            "each matching message was already lost"
+        }
+        (Miss::Preceded, _) => "another fault hit each matching disk operation first",
+        (Miss::Ratio, Loss(_) | Duplication(_) | Hold(_)) => "its `ratio` hit no message",
+        (Miss::Ratio, Rot(_) | BadSector(_)) => "its `ratio` hit no record",
+        (Miss::Ratio, _) => "its `ratio` hit no operation",
+        (Miss::Protected, _) => "its `limits` allowed no damage to the chosen records",
+        (Miss::Unnoticed, Rot(_) | BadSector(_)) => {
+            "no process read the damaged records; most are read when a process starts"
+        }
+        (Miss::Unnoticed, _) => "no write that it hit was made durable",
+        (Miss::NoChange, Partition(_)) => "it cuts no link between two nodes",
+        (Miss::NoChange, ClockRate(_)) => "the clock already had this rate",
+        (Miss::NoChange, StaleRead(_)) => "no record that it hit had changed since the fault began",
+        (Miss::NoChange, MisdirectedWrite(_)) => "the disk had no other slot in use",
+        (Miss::NoChange, _) => "it made no message arrive later",
     }
 }
 
-/// Returns the reason why a fault that found a target had no effect.
-fn explain_after_hit(fault: &Fault, result: &ListedFault, reads_wall_clock: bool) -> &'static str {
-    let Some(kind) = fault.fault_kind() else { return "it has no kind" };
+/// Names what a fault needs for an effect, if the run recorded that it never had a chance.
+fn describe_lack_of_chances(kind: FaultKind<'_>, state: &FaultState) -> &'static str {
+    use FaultKind::*;
+    let has_processes = !state.affected.process_indices.is_empty();
     match kind {
-        FaultKind::ClockStep(_) if !reads_wall_clock => "this system reads no wall clock",
-        FaultKind::ClockStep(_) => "no process read its wall clock during the fault",
-        FaultKind::ClockRate(_) => {
-            "no process read its clock or waited for a timer during the fault"
+        Crash(_) | Pause(_) if !has_processes => "its target runs no process",
+        Crash(_) | Pause(_) | PowerLoss(_) | TornWrite(_) if kind.after_effects().is_some() => {
+            "its target took no step during the fault"
         }
-        FaultKind::Rot(records) | FaultKind::BadSector(records)
-            if records.records.is_some() && result.records.is_empty() =>
-        {
-            "the disk had no record of the kind that it names"
+        Crash(_) | Pause(_) => "no message, call or timer was due at its target during the fault",
+        PowerLoss(_) | TornWrite(_) | BlankDisk(_) => {
+            "the disk lost no data, and no request reached it during the fault"
         }
-        FaultKind::Rot(_) | FaultKind::BadSector(_) => {
-            "no process read the damaged records; most are read when a process starts"
+        Partition(_) => "no message was on a link that only this fault had cut",
+        Loss(_) | Duplication(_) | Delay(_) | Hold(_) | Clog(_) | Slow(_) => {
+            "no matching message was sent over an open link during the fault"
         }
-        FaultKind::Duplication(share) if affects_only_calls(share) => {
-            "calls and answers are never duplicated"
+        ClockStep(_) => "no process of its target read the wall clock during the fault",
+        ClockRate(_) => "no process of its target read the clock or had a timer during the fault",
+        Rot(_) | BadSector(_) => "the disk had no matching record",
+        DiskError(_) | FullDisk(_) | SlowDisk(_) | HungDisk(_) | DeadDisk(_) | LostWrite(_)
+        | MisdirectedWrite(_) | StaleRead(_) => {
+            "no matching operation reached the disk during the fault"
         }
-        FaultKind::Partition(_)
-        | FaultKind::Loss(_)
-        | FaultKind::Duplication(_)
-        | FaultKind::Delay(_)
-        | FaultKind::Hold(_)
-        | FaultKind::Clog(_)
-        | FaultKind::Slow(_) => {
-            "no matching message was sent during the fault, or another fault lost them first"
-        }
-        // This must precede the kinds below, which have the field `after_effects`.
-        kind if kind.after_effects().is_some() => "no step had more effects than `after_effects`",
-        FaultKind::Pause(_) => "the paused processes had nothing to do during the fault",
-        FaultKind::Crash(_) | FaultKind::PowerLoss(_) | FaultKind::TornWrite(_) => {
-            "its target was already stopped"
-        }
-        _ => "no process used the affected disks during the fault",
     }
 }
 

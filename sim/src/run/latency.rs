@@ -2,8 +2,9 @@
 //! buckets, which double in length whenever the run outgrows them.
 //!
 //! A client that gets no answer repeats its call, and an answer to any of these calls ends the wait. So a wait begins
-//! with the first call and ends with the first answer to a call of that wait. Several calls that a client makes at once
-//! count as one wait. A wait without an end is counted separately, in the bucket in which it began.
+//! with the first call and ends with the first answer that serves a call of that wait. Refusals and redirects are no
+//! answers. Several calls that a client makes at once count as one wait. A wait without an end is counted separately, in
+//! the bucket in which it began.
 
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
@@ -122,19 +123,48 @@ impl LatencyBucket {
 /// The kinds of events that [`LatencyWatch`] needs.
 pub(crate) const CALL_KINDS: EventKinds = EventKinds::of(&[EventKind::Asked, EventKind::Answered]);
 
+/// The meaning of a reply for the wait of its client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Serves,
+    /// The client tries again, so it still waits.
+    Postpones,
+    /// The client accepts a reply that is no result. Its wait is over, and is not measured.
+    Refuses,
+}
+
+impl Answer {
+    /// `ends_request` is the opinion of the workload, and `is_result` that of the system.
+    pub(crate) const fn new(ends_request: bool, is_result: bool) -> Self {
+        match (ends_request, is_result) {
+            (true, true) => Self::Serves,
+            (true, false) => Self::Refuses,
+            (false, _) => Self::Postpones,
+        }
+    }
+}
+
+/// The wait of one client.
+#[derive(Clone, Copy, Debug)]
+struct Wait {
+    first_call: CallId,
+    since: TrueTime,
+    /// True if a reply came after the latest call, so that the next call repeats none that is unanswered.
+    has_reply: bool,
+}
+
 /// Measures the waits of clients.
 #[derive(Debug, Default)]
 pub(crate) struct LatencyWatch {
     latency: Latency,
-    /// For each client, the first call that has no answer, and the time of that call.
-    waiting: Vec<Option<(CallId, TrueTime)>>,
+    waiting: Vec<Option<Wait>>,
 }
 
 impl LatencyWatch {
-    pub(crate) fn see<M: Machine>(&mut self, now: TrueTime, event: &Event<'_, M>) {
+    pub(crate) fn see<M: Machine>(&mut self, now: TrueTime, event: &Event<'_, M>, answer: Answer) {
         match event {
             Event::Asked { client, id, .. } => self.on_call(now, *client, *id),
-            Event::Answered { client, id, .. } => self.on_answer(now, *client, *id),
+            Event::Answered { client, id, .. } => self.on_answer(now, *client, *id, answer),
             _ => {}
         }
     }
@@ -148,22 +178,25 @@ impl LatencyWatch {
         if index >= self.waiting.len() {
             self.waiting.resize(index + 1, None);
         }
-        if self.waiting[index].is_some() {
-            self.add(now, LatencyBucket { repeated: 1, ..LatencyBucket::default() });
-        } else {
-            self.waiting[index] = Some((id, now));
+        match &mut self.waiting[index] {
+            Some(wait) if wait.has_reply => wait.has_reply = false,
+            Some(_) => self.add(now, LatencyBucket { repeated: 1, ..LatencyBucket::default() }),
+            None => {
+                self.waiting[index] = Some(Wait { first_call: id, since: now, has_reply: false })
+            }
         }
     }
 
     /// Ends the client's wait if the answer belongs to one of its calls.
-    fn on_answer(&mut self, now: TrueTime, client: Client, id: CallId) {
-        let waiting = self.waiting.get_mut(client.0 as usize);
+    fn on_answer(&mut self, now: TrueTime, client: Client, id: CallId, answer: Answer) {
+        let Some(waiting) = self.waiting.get_mut(client.0 as usize) else { return };
         // Calls are numbered in order. A call with a lower number belongs to a wait that is over.
-        let Some((_, since)) = waiting.and_then(|call| call.take_if(|(first, _)| *first <= id))
-        else {
+        let Some(wait) = waiting.take_if(|wait| wait.first_call <= id) else { return };
+        if answer != Answer::Serves {
+            *waiting = (answer == Answer::Postpones).then_some(Wait { has_reply: true, ..wait });
             return;
-        };
-        let took = now.0.saturating_sub(since.0);
+        }
+        let took = now.0.saturating_sub(wait.since.0);
         self.add(
             now,
             LatencyBucket {
@@ -195,7 +228,7 @@ impl LatencyWatch {
     /// Returns the measured times. Clients that still wait are counted as waiting.
     pub(crate) fn take(&mut self) -> Latency {
         let waiting = std::mem::take(&mut self.waiting);
-        for (_, since) in waiting.into_iter().flatten() {
+        for Wait { since, .. } in waiting.into_iter().flatten() {
             self.add(since, LatencyBucket { waiting: 1, ..LatencyBucket::default() });
         }
         std::mem::take(&mut self.latency)
@@ -234,8 +267,8 @@ mod tests {
         let (one, two) = (Client(0), Client(7));
         watch.on_call(TrueTime(0), one, CallId(1));
         watch.on_call(TrueTime(MS), two, CallId(2));
-        watch.on_answer(TrueTime(3 * MS), one, CallId(1));
-        watch.on_answer(TrueTime(3 * MS), one, CallId(1));
+        watch.on_answer(TrueTime(3 * MS), one, CallId(1), Answer::Serves);
+        watch.on_answer(TrueTime(3 * MS), one, CallId(1), Answer::Serves);
         watch.on_call(TrueTime(4 * MS), Client(u32::MAX), CallId(4));
         let expected = [
             LatencyBucket::default(),
@@ -259,10 +292,10 @@ mod tests {
         for (at, id) in [(0, 1), (1, 2), (2, 3)] {
             watch.on_call(TrueTime(at * MS), client, CallId(id));
         }
-        watch.on_answer(TrueTime(4 * MS), client, CallId(2));
-        watch.on_answer(TrueTime(4 * MS), client, CallId(3));
+        watch.on_answer(TrueTime(4 * MS), client, CallId(2), Answer::Serves);
+        watch.on_answer(TrueTime(4 * MS), client, CallId(3), Answer::Serves);
         watch.on_call(TrueTime(5 * MS), client, CallId(4));
-        watch.on_answer(TrueTime(6 * MS), client, CallId(1));
+        watch.on_answer(TrueTime(6 * MS), client, CallId(1), Answer::Serves);
         watch.on_call(TrueTime(7 * MS), client, CallId(5));
         let nothing = LatencyBucket::default();
         let expected = [
@@ -281,6 +314,16 @@ mod tests {
         );
     }
 
+    #[test]
+    fn refusals_are_no_answers() {
+        let (mut watch, client) = (LatencyWatch::default(), Client(0));
+        for (id, answer) in (0..).zip([Answer::Refuses, Answer::Postpones, Answer::Serves]) {
+            watch.on_call(TrueTime(id * 100), client, CallId(id));
+            watch.on_answer(TrueTime(id * 100 + 10), client, CallId(id), answer);
+        }
+        assert_eq!(watch.take().buckets, [bucket(1, 110, 0, 0)]);
+    }
+
     proptest! {
         /// Checks that the number of buckets is limited and that no wait is lost, however long the run.
         #[test]
@@ -291,7 +334,7 @@ mod tests {
                 let since = now;
                 watch.on_call(TrueTime(now), Client(0), CallId(nth));
                 now += step;
-                watch.on_answer(TrueTime(now), Client(0), CallId(nth));
+                watch.on_answer(TrueTime(now), Client(0), CallId(nth), Answer::Serves);
                 (total, worst) = (total + now - since, worst.max(now - since));
             }
             let latency = watch.take();

@@ -7,7 +7,7 @@
 //! | `faults`, `disk_faults`, `partitions`, `targets` | begin and end the planned faults |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `latency`, `highlights`, `trace` | observe the events |
-//! | `conclude`, `fault_report`, `outcome` | make the outcome |
+//! | `conclude`, `fault_report`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict`, `ineffective_faults` | judge the outcome, and explain why a fault had no effect |
 //! | `monitor`, `panics` | let callers cancel runs, and describe panics |
 //! | `staging` | deploys nodes with settings of their own |
@@ -21,6 +21,7 @@ mod faults;
 mod highlights;
 pub(crate) mod ineffective_faults;
 pub mod latency;
+mod leader_counts;
 pub mod monitor;
 pub(crate) mod observers;
 pub mod outcome;
@@ -35,6 +36,7 @@ mod timeline;
 pub mod trace;
 pub mod verdict;
 
+pub(crate) use leader_counts::LEADER_COUNTS;
 pub use plan::time_until_calm;
 
 use crate::check::common::PANIC;
@@ -43,7 +45,7 @@ use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::seen::Client;
 use crate::cluster::{ArrivedReply, Cluster, Driver as _, HostBug, PlantedHostBug};
-use crate::run::latency::shortest_outage_in;
+use crate::run::latency::{Answer, shortest_outage_in};
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::observers::Observers;
 use crate::run::outcome::{Observed, Outcome};
@@ -390,7 +392,7 @@ impl<'r, S: System> Run<'r, S> {
         let ArrivedReply { client, id, reply } = answer;
         let served = self
             .call_workload(|workload, context| workload.on_answer(*client, *id, reply, context));
-        self.timeline.observers.answer_serves_client = served && S::is_answer(reply);
+        self.timeline.observers.answer = Answer::new(served, S::is_answer(reply));
         self.timeline.see_frequent(&self.cluster, &answer.to_event());
         self.carry_out_actions();
     }

@@ -3,13 +3,13 @@
 
 use crate::check::{Check, Failure, Report, View};
 use crate::check::{Highlight, HighlightKind};
-use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{DropCause, Event, EventKind, EventKinds};
+use crate::cluster::{Cluster, TraceMark};
 use crate::run::fault_report::describe_fault_start;
 use crate::run::highlights::Highlights;
 use crate::run::ineffective_faults::WALL_CLOCK_READ;
-use crate::run::latency::{CALL_KINDS, LatencyWatch};
+use crate::run::latency::{Answer, CALL_KINDS, LatencyWatch};
 use crate::run::service::ServiceTracker;
 use crate::run::trace::Tracer;
 use crate::system::EndOfClaims;
@@ -50,9 +50,12 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) waits: LatencyWatch,
     /// Measures how long no client is served at all.
     pub(crate) service: ServiceTracker<'r, M>,
-    /// True if the next answer serves its client. An answer such as "try another node" does not.
-    pub(crate) answer_serves_client: bool,
+    /// The meaning of the next answer for its client.
+    pub(crate) answer: Answer,
     tracer: Option<Tracer<'r, M>>,
+    /// The latest line of the trace, and the line that causes the next one.
+    pub(crate) latest_mark: TraceMark,
+    pub(crate) next_cause: TraceMark,
     /// The names of a node's processes.
     pub(crate) parts: &'static [&'static str],
 }
@@ -86,8 +89,10 @@ impl<'r, M: Machine> Observers<'r, M> {
             highlights: Highlights::default(),
             waits: LatencyWatch::default(),
             service: ServiceTracker::new(None),
-            answer_serves_client: true,
+            answer: Answer::Serves,
             tracer,
+            latest_mark: TraceMark::default(),
+            next_cause: TraceMark::default(),
             parts: &[],
         }
     }
@@ -128,7 +133,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.see_notable(cluster, now, event);
         }
         if CALL_KINDS.contains(kind) {
-            self.waits.see(now, event);
+            self.waits.see(now, event, self.answer);
             self.watch_service(cluster, now, event);
         } else if kind == EventKind::Dropped
             && matches!(event, Event::Dropped { why: DropCause::Loss, .. })
@@ -155,7 +160,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         for check_index in subscribers {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.
-            let view = View::new(cluster, now).of_answer(self.answer_serves_client);
+            let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
             self.checks[usize::from(*check_index)].observe(event, view, &mut self.report);
         }
         self.running_check = None;
@@ -168,7 +173,9 @@ impl<'r, M: Machine> Observers<'r, M> {
     fn handle_findings(&mut self, cluster: &Cluster<M>, now: TrueTime) {
         // A check can report a failure that is allowed while faults change. It counts only in a stable period.
         if let Some(failure) = self.report.failure_if_stable.take()
-            && self.service.is_stable(View::new(cluster, now).of_answer(self.answer_serves_client))
+            && self
+                .service
+                .is_stable(View::new(cluster, now).of_answer(self.answer == Answer::Serves))
         {
             self.report.fail(failure);
         }
@@ -178,10 +185,10 @@ impl<'r, M: Machine> Observers<'r, M> {
 
     /// Shows a call or an answer to the measurement of service, which may fail the run.
     fn watch_service(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
-        if self.failure.is_some() || self.claims_ended.is_some() {
+        if self.failure.is_some() {
             return;
         }
-        let view = View::new(cluster, now).of_answer(self.answer_serves_client);
+        let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
         self.service.on_call_or_answer(view, event, &mut self.report);
         if self.report.has_failed() {
             self.collect_report(now);
@@ -198,6 +205,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             && let Some(why) = (self.ends_claims)(event)
         {
             self.claims_ended = Some((now, why));
+            self.service.stop_judging(now);
         }
         if NOTABLE_KINDS.contains(event.kind()) {
             self.service.on_change(now, event);
@@ -283,7 +291,10 @@ impl<'r, M: Machine> Observers<'r, M> {
     fn trace(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
         let event_number = self.delivered_count();
         if let Some(tracer) = &mut self.tracer {
-            tracer.see((event_number, now, self.fingerprint_hasher.fingerprint()), cluster, event);
+            let position = (event_number, now, self.fingerprint_hasher.fingerprint());
+            let cause = std::mem::take(&mut self.next_cause);
+            tracer.see(position, cause, cluster, event);
+            self.latest_mark = tracer.latest_mark();
         }
     }
 }

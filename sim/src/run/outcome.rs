@@ -1,7 +1,11 @@
 //! Contains the outcome of a run as plain data, which has the same form for every system. Verdicts and reports are made
 //! from it.
 
-use crate::check::{Curve, Evidence, Finding, Highlight, PropertyKind, ReportTable, RoleLane};
+use crate::check::{
+    Curve, Evidence, Finding, Highlight, HighlightKind, PropertyKind, ReportTable, RoleLane,
+};
+use crate::cluster::clock::TrueTime;
+use crate::run::ineffective_faults::AFTER_THE_END;
 use crate::run::latency::Latency;
 use crate::scenario::{CalmPhase, ChaosKind};
 use crate::system::RandomSettings;
@@ -189,7 +193,33 @@ pub struct Caveat {
     pub kinds: Vec<ChaosKind>,
 }
 
+impl Caveat {
+    pub(crate) fn of_idle_fault(fault: usize, TrueTime(at_ns): TrueTime, reason: &str) -> Self {
+        let what = format!("fault {fault} had no effect: {reason}");
+        Self { at_ns, what, ends_claims: false, kinds: Vec::new() }
+    }
+
+    /// If the caveat is that a fault of the file had no effect, returns the fault's number and the reason.
+    #[must_use]
+    pub fn idle_fault(&self) -> Option<(usize, &str)> {
+        let (fault, reason) = self.what.strip_prefix("fault ")?.split_once(" had no effect: ")?;
+        Some((fault.parse().ok()?, reason))
+    }
+}
+
 impl Outcome {
+    /// Returns true if the run ended before the time of this fault of the file.
+    #[must_use]
+    pub fn ended_before(&self, fault: usize) -> bool {
+        self.caveats.iter().any(|caveat| caveat.idle_fault() == Some((fault, AFTER_THE_END)))
+    }
+
+    /// Returns the time at which the calm phase began, or the end of the run if there was none.
+    pub(crate) fn calm_began_ns(&self) -> u64 {
+        let calm = self.highlights.iter().find(|highlight| highlight.kind == HighlightKind::Calm);
+        calm.map_or(self.virtual_ns, |highlight| highlight.at_ns)
+    }
+
     /// Returns the number of nodes if it was chosen at random.
     #[must_use]
     pub fn nodes_drawn(&self) -> Option<u8> {

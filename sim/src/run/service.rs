@@ -9,9 +9,9 @@
 //! stopped or paused processes, cut links and wrong clocks.
 //!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
-//! outage, because the system may first have to elect a leader. Two cases are outages nevertheless: a start that takes
-//! longer than a recovery may take, and any wait after a fault has stopped a process or cut a link. A run in which no
-//! client was served is inconclusive.
+//! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that
+//! takes longer than a recovery may take, one that lasts until the calm phase, and any wait after a fault has stopped a
+//! process or cut a link. A run in which no client was served is inconclusive.
 //!
 //! The scenario's limit `expect.unserved` is on the part of a wait in which enough nodes could serve. It applies only
 //! before the calm phase, because the calm phase may cut links itself. The checks of the system judge the time after
@@ -106,8 +106,8 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     outages: Vec<Outage>,
     /// The wait for the first answer, if it was as long as an outage.
     start_up: Option<Outage>,
-    /// True after the beginning of the calm phase.
-    is_calm: bool,
+    /// True until the calm phase begins or the system claims nothing any more.
+    is_judging: bool,
 }
 
 impl<M: Machine> fmt::Debug for ServiceTracker<'_, M> {
@@ -138,7 +138,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             waiting_since: None,
             outages: Vec::new(),
             start_up: None,
-            is_calm: false,
+            is_judging: true,
         }
     }
 
@@ -161,8 +161,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.unstable_faults.retain(|unstable_id| unstable_id != id);
             }
             Event::Calm { .. } => {
-                self.stop_measuring_with_quorum(now);
-                self.is_calm = true;
+                self.is_starting = false;
+                self.stop_judging(now);
             }
             Event::Probe { .. } => return,
             _ => {}
@@ -229,7 +229,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.waiting_since.get_or_insert(now);
                 if !self.can_serve_now(view) {
                     self.end_wait_with_quorum(self.quorum_changed_at);
-                } else if !self.is_calm {
+                } else if self.is_judging {
                     self.waiting_with_quorum_since.get_or_insert(now);
                 }
                 let since = *self.waiting_unchanged_since.get_or_insert(now);
@@ -261,12 +261,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     }
 
     /// Ends the measurement of waits during which enough nodes can serve. If it is unknown whether enough nodes can
-    /// serve since the last change, the present wait is ignored.
-    fn stop_measuring_with_quorum(&mut self, now: TrueTime) {
-        if self.has_quorum == Some(true) {
-            self.end_wait_with_quorum(now);
-        }
-        self.waiting_with_quorum_since = None;
+    /// serve since the last change, the present wait counts until that change.
+    pub(crate) fn stop_judging(&mut self, now: TrueTime) {
+        let has_quorum = self.has_quorum == Some(true);
+        self.end_wait_with_quorum(if has_quorum { now } else { self.quorum_changed_at });
+        self.is_judging = false;
     }
 
     /// Ends a wait during which enough nodes could serve, and keeps the longest one.
@@ -313,7 +312,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// varying effect, and the system had more time than its bound. `since` must not be before the last change.
     fn must_serve(&mut self, view: View<'_, M>, since: TrueTime) -> bool {
         let bound = self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| guarantee.bound);
-        !self.is_calm
+        self.is_judging
             && self.counts.is_some()
             && self.unstable_faults.is_empty()
             && view.now() > since.after(bound)
@@ -360,7 +359,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
 
     /// Ends the measurement and adds its results to `latency`.
     pub(crate) fn finish(&mut self, now: TrueTime, latency: Latency) -> Latency {
-        self.stop_measuring_with_quorum(now);
+        self.stop_judging(now);
         self.end_outage(now);
         Latency {
             unserved_ns: self.longest_wait_with_quorum.lasted_ns,

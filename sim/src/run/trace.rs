@@ -5,16 +5,15 @@
 //! the protocol.
 
 use crate::check::View;
-use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, MessageId};
+use crate::cluster::{Cluster, TraceMark};
 use crate::run::fault_report::describe_fault_start;
 use crate::run::outcome::TraceLine;
-use interregnum_core::{
-    CallId, DiskPlace, Fingerprint, Machine, NodeId, NodePart, ProcessId, Span,
-};
+use interregnum_core::{CallId, Fingerprint, Machine, ProcessId, Span};
 use litemap::LiteMap;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 /// Receives the lines of a trace. Any `FnMut(TraceLine)` is a recorder that takes all lines.
 pub trait Recorder: Send {
@@ -69,16 +68,24 @@ impl<'r, M: Machine> Tracer<'r, M> {
         Self { recorder, describe_state, line_count: 0, origins, shown_states }
     }
 
-    /// Gives the recorder a line for this event, if it wants one.
+    pub(crate) fn latest_mark(&self) -> TraceMark {
+        TraceMark(u32::try_from(self.line_count).ok().and_then(NonZeroU32::new))
+    }
+
+    /// Gives the recorder a line for this event, if it wants one. `marked_cause` is its cause if the event has no
+    /// number by which to find it.
     pub(crate) fn see(
         &mut self,
         (event_count, now, fingerprint): (u64, TrueTime, Fingerprint),
+        TraceMark(marked_cause): TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
     ) {
         let line_number = self.line_count;
         self.line_count += 1;
-        let cause = self.origins.add_line(Origin { line: line_number, at: now }, event);
+        let marked_cause = marked_cause.map(|line_count| u64::from(line_count.get() - 1));
+        let cause =
+            self.origins.add_line(Origin { line: line_number, at: now }, marked_cause, event);
         if !self.recorder.wants(line_number, now.0, fingerprint) {
             return;
         }
@@ -92,7 +99,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
             process: process_or_node(event),
             peer: peer(event),
             what: describe_event(event) + &describe_delay(cause, now, event),
-            cause: cause.map(|cause| cause.line),
+            cause: marked_cause.or(cause.map(|cause| cause.line)),
             state,
         });
     }
@@ -134,16 +141,10 @@ enum OriginKey {
     Message(MessageId),
     /// A client makes this call.
     Call(CallId),
-    /// A process replies to this call.
-    Reply(CallId),
-    /// The first part of this node notifies the second one.
-    Notice(NodeId, NodePart, NodePart),
-    /// A process writes to this place.
-    Write(ProcessId, DiskPlace),
+    /// A process sends a reply or a notice in this line.
+    Line(u64),
     /// An answer reaches this client, which then makes its next call.
     Answer(Client),
-    /// A change by this process takes effect on a disk. Then the process is told that its sync is done.
-    Disk(ProcessId),
 }
 
 /// A line that may cause later lines, and its time.
@@ -155,84 +156,38 @@ struct Origin {
 
 /// The lines that may cause later lines.
 #[derive(Debug, Default)]
-struct Origins {
-    /// The latest line of each origin.
-    latest: BTreeMap<OriginKey, Origin>,
-    /// For origins that can occur again before their first consequence, such as two writes to one slot: their lines,
-    /// oldest first.
-    queues: BTreeMap<OriginKey, VecDeque<Origin>>,
-}
+struct Origins(BTreeMap<OriginKey, Origin>);
 
 impl Origins {
     /// Remembers `line` if it may cause later lines. Returns the earlier line that caused it.
-    fn add_line<M: Machine>(&mut self, line: Origin, event: &Event<'_, M>) -> Option<Origin> {
-        match *event {
-            Event::Sent { id, .. } => self.set_latest(OriginKey::Message(id), line),
+    fn add_line<M: Machine>(
+        &mut self,
+        line: Origin,
+        marked_cause: Option<u64>,
+        event: &Event<'_, M>,
+    ) -> Option<Origin> {
+        let (key, cause) = match *event {
+            Event::Sent { id, .. } => (OriginKey::Message(id), None),
+            Event::Replied { .. } | Event::Notified { .. } => (OriginKey::Line(line.line), None),
+            Event::Asked { client, id, .. } => {
+                (OriginKey::Call(id), Some(OriginKey::Answer(client)))
+            }
+            Event::Answered { client, .. } => {
+                (OriginKey::Answer(client), marked_cause.map(OriginKey::Line))
+            }
             // The entry stays, because the message may arrive twice.
             Event::Delivered { id, .. } | Event::Dropped { id, .. } => {
-                return self.latest_line(OriginKey::Message(id));
+                return self.0.get(&OriginKey::Message(id)).copied();
             }
-            Event::Asked { client, id, .. } => {
-                self.set_latest(OriginKey::Call(id), line);
-                return self.latest_line(OriginKey::Answer(client));
-            }
-            Event::Called { id, .. } => return self.take_latest(OriginKey::Call(id)),
-            Event::Replied { id, .. } => self.set_latest(OriginKey::Reply(id), line),
-            Event::Answered { client, id, .. } => {
-                self.set_latest(OriginKey::Answer(client), line);
-                return self.take_latest(OriginKey::Reply(id));
-            }
-            Event::Notified { from, to, .. } => {
-                self.enqueue(OriginKey::Notice(from.node, from.part, to), line);
-            }
-            Event::Noticed { from, to, .. } => {
-                return self.dequeue(OriginKey::Notice(to.node, from, to.part));
-            }
-            Event::Written { process, at, .. } => self.enqueue(OriginKey::Write(process, at), line),
-            Event::Durable { at, by, .. } | Event::Forgotten { at, by, .. } => {
-                self.set_latest(OriginKey::Disk(by), line);
-                return self.dequeue(OriginKey::Write(by, at));
-            }
-            Event::Erased { by, .. } => self.set_latest(OriginKey::Disk(by), line),
-            Event::DiskDone { process, .. } => return self.latest_line(OriginKey::Disk(process)),
-            _ => {}
+            Event::Called { id, .. } => return self.0.remove(&OriginKey::Call(id)),
+            Event::Noticed { .. } => return self.0.remove(&OriginKey::Line(marked_cause?)),
+            _ => return None,
+        };
+        if self.0.len() >= MAX_ORIGINS {
+            self.0.pop_first();
         }
-        None
-    }
-
-    fn latest_line(&self, origin: OriginKey) -> Option<Origin> {
-        self.latest.get(&origin).copied()
-    }
-
-    fn take_latest(&mut self, origin: OriginKey) -> Option<Origin> {
-        self.latest.remove(&origin)
-    }
-
-    fn set_latest(&mut self, origin: OriginKey, line: Origin) {
-        if self.latest.len() >= MAX_ORIGINS {
-            self.latest.pop_first();
-        }
-        self.latest.insert(origin, line);
-    }
-
-    fn enqueue(&mut self, origin: OriginKey, line: Origin) {
-        if self.queues.len() >= MAX_ORIGINS {
-            self.queues.pop_first();
-        }
-        let queue = self.queues.entry(origin).or_default();
-        if queue.len() >= MAX_ORIGINS {
-            queue.pop_front();
-        }
-        queue.push_back(line);
-    }
-
-    fn dequeue(&mut self, origin: OriginKey) -> Option<Origin> {
-        let queue = self.queues.get_mut(&origin)?;
-        let line = queue.pop_front();
-        if queue.is_empty() {
-            self.queues.remove(&origin);
-        }
-        line
+        self.0.insert(key, line);
+        self.0.remove(&cause?)
     }
 }
 

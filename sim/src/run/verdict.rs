@@ -2,15 +2,22 @@
 //! tested.
 
 use crate::check::common::{PANIC, is_common_property};
-use crate::check::{Finding, MAX_MS_WITHOUT_LEADER, MS_WITHOUT_LEADER, PropertyKind};
+use crate::check::planted_bugs::DEVIATIONS;
+use crate::check::{Finding, PropertyKind};
 use crate::cluster::clock::TrueTime;
-use crate::run::ineffective_faults;
+use crate::run::LEADER_COUNTS;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
 use crate::scenario::{self, ChaosKind, ChaosLimits, Expectation, Fault, Scenario};
 use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fmt;
+
+/// Reasons that depend on chance alone. They do not count against a scenario if one of its other runs passed.
+const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
+const NO_RANDOM_FAULT: &str =
+    "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
 
 /// The result of comparing a run with the scenario's expectation.
 #[derive(
@@ -139,8 +146,13 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judge
             | ExpectedResult::Stalled
             | ExpectedResult::InconsistentEvidence,
         ) => {
-            let reason = "everything held, although the scenario expects a failure; `audit` looks for a seed that shows a planted bug";
-            judgement.add(Verdict::Inconclusive, reason.to_owned());
+            let cause = match outcome.counts.get(DEVIATIONS) {
+                Some(0) => ": the planted bug never acted",
+                Some(_) => "; `audit` looks for a seed that shows the planted bug",
+                None => "",
+            };
+            let reason = format!("everything held, although the scenario expects a failure{cause}");
+            judgement.add(Verdict::Inconclusive, reason);
         }
         (Observed::Violated, ExpectedResult::InconsistentEvidence)
             if !outcome.is_inconsistent() =>
@@ -172,8 +184,8 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judge
 
 /// Checks that a run in which every property held tested enough to pass.
 fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
-    if !outcome.properties.iter().any(is_exercised_invariant) {
-        judgement.add(Verdict::Inconclusive, "no invariant was exercised".to_owned());
+    if let Some(reason) = describe_lack_of_invariants(scenario, outcome) {
+        judgement.add(Verdict::Inconclusive, reason);
     }
     // If claims ended or faults excuse a failure, the scenario must name the kinds of these faults.
     let is_unexpected = |caveat: &&Caveat| {
@@ -181,11 +193,7 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
         is_due_to_faults && !may_exceed_claims(scenario, &caveat.kinds)
     };
     for caveat in outcome.caveats.iter().filter(is_unexpected) {
-        let at = TrueTime(caveat.at_ns);
-        let reason = format!(
-            "at {at} {}; if this is intended, list the kinds of these faults in `beyond`",
-            caveat.what
-        );
+        let reason = format!("at {} {}", TrueTime(caveat.at_ns), caveat.what);
         judgement.add(Verdict::Inconclusive, reason);
     }
     let served_count = outcome.counts.get("served").copied().unwrap_or(0);
@@ -195,30 +203,79 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     if served_count == 0 && scenario.choices.is_none() && !may_end_service {
         judgement.add(Verdict::Inconclusive, "no client was answered".to_owned());
     }
-    let unserved = Span::nanos(outcome.latency.unserved_ns);
-    if let Some(limit) = scenario.expect.unserved.filter(|limit| unserved > limit.0) {
+    for unread in &outcome.unread_settings {
+        judgement.add(Verdict::Inconclusive, unread.clone());
+    }
+    if outcome.counts.get(DEVIATIONS) == Some(&0) {
+        judgement.add(Verdict::Inconclusive, BUG_NEVER_ACTED.to_owned());
+    }
+    judge_outages(scenario, outcome, judgement);
+    judge_faults(scenario, outcome, judgement);
+    judge_counts(scenario, outcome, judgement);
+}
+
+/// Returns the reason if no invariant was both exercised and judged. Liveness properties do not count, because progress
+/// alone does not test safety.
+fn describe_lack_of_invariants(scenario: &Scenario, outcome: &Outcome) -> Option<String> {
+    let is_exercised = |property: &&PropertyOutcome| {
+        property.kind == PropertyKind::Invariant && property.exercised > 0
+    };
+    let mut exercised = outcome.properties.iter().filter(is_exercised).peekable();
+    if exercised.peek().is_none() {
+        return Some("no invariant was exercised".to_owned());
+    }
+    exercised.all(|property| property.verdict == Finding::NotJudged).then(|| {
+        let kinds: Vec<_> = scenario.beyond.iter().map(|kind| kind.name()).collect();
+        let faults = match kinds.join("`, `") {
+            kinds if kinds.is_empty() => "these faults".to_owned(),
+            kinds => format!("faults of the kind `{kinds}`"),
+        };
+        format!(
+            "no invariant was judged: the system claims none of the exercised ones under {faults}"
+        )
+    })
+}
+
+/// Compares the longest outage with `expect.unserved`.
+fn judge_outages(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
+    let Some(limit) = scenario.expect.unserved else { return };
+    let started_ns = outcome.latency.start_up.map_or(0, |start| start.until_ns());
+    let watched = Span::micros(outcome.calm_began_ns().saturating_sub(started_ns) / 1_000);
+    if outcome.latency.unserved_ns > limit.0.as_nanos() {
         let outage = outcome.latency.unserved();
         let reason = format!(
             "no client was served for {outage}, although enough nodes could serve; expected at most {limit}"
         );
         judgement.add(Verdict::Failed, reason);
-    }
-    for unread in &outcome.unread_settings {
-        judgement.add(Verdict::Inconclusive, unread.clone());
-    }
-    for index in &outcome.idle_faults {
-        let result = outcome.scripted.iter().find(|listed| listed.fault == *index);
-        let result = result.filter(|listed| !listed.whom.is_empty());
-        let targets = result.map_or(String::new(), |listed| format!(" ({})", listed.whom));
-        let fault = scenario.faults.get(*index);
-        let (kind, explanation) = (
-            fault.map_or("", Fault::kind_name),
-            ineffective_faults::explain(fault, *index, outcome),
+    } else if watched <= limit.0 {
+        let reason = format!(
+            "`expect.unserved` of {limit} could not be exceeded in the {watched} between the start and the calm phase"
         );
-        let reason = format!("fault {index}: {kind}{targets} had no effect: {explanation}");
         judgement.add(Verdict::Inconclusive, reason);
     }
-    judge_counts(scenario, outcome, judgement);
+}
+
+/// Requires an effect of each listed fault, and of at least one random fault.
+fn judge_faults(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
+    let causes: BTreeMap<_, _> = outcome.caveats.iter().filter_map(Caveat::idle_fault).collect();
+    let targets: BTreeMap<_, _> =
+        outcome.scripted.iter().map(|hit| (hit.fault, &hit.whom)).collect();
+    for index in &outcome.idle_faults {
+        let kind = scenario.faults.get(*index).map_or("", Fault::kind_name);
+        let targets = targets.get(index).filter(|targets| !targets.is_empty());
+        let targets = targets.map_or(String::new(), |targets| format!(" ({targets})"));
+        let cause = causes.get(index).map_or(String::new(), |cause| format!(": {cause}"));
+        let reason = format!("fault {index}: {kind}{targets} had no effect{cause}");
+        judgement.add(Verdict::Inconclusive, reason);
+    }
+    // The cuts of the calm phase have a kind of their own.
+    let planned = outcome.faults.iter().filter(|count| Fault::KINDS.contains(&&*count.kind));
+    let with_effect: u64 = planned.map(|count| count.bit).sum();
+    let listed_with_effect = outcome.scripted.len().saturating_sub(outcome.idle_faults.len());
+    let has_chaos = scenario.chaos.is_some() && scenario.choices.is_none();
+    if has_chaos && with_effect <= listed_with_effect as u64 {
+        judgement.add(Verdict::Inconclusive, NO_RANDOM_FAULT.to_owned());
+    }
 }
 
 /// Compares the counts of a run with the limits of its scenario. A low count may be due to the seed, so the run is
@@ -232,33 +289,33 @@ fn judge_counts(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
         }
     }
     for (name, limit) in &scenario.expect.at_most {
-        let is_of_leaders = [MS_WITHOUT_LEADER, MAX_MS_WITHOUT_LEADER].contains(&name.as_str());
-        if is_of_leaders && !outcome.counts.contains_key(name) {
-            let reason = format!("`{name}` cannot be limited: the system reports no leaders");
-            judgement.add(Verdict::Inconclusive, reason);
-        }
         let count = count_of(outcome, name);
         if count > *limit {
             let reason = format!("too many `{name}`: {count}, expected at most {limit}");
             judgement.add(Verdict::Failed, reason);
+        } else if let Some(cause) = describe_missing_count(outcome, name) {
+            judgement.add(Verdict::Inconclusive, format!("`{name}` cannot be limited: {cause}"));
         }
     }
 }
 
+/// Returns the reason if the run did not measure a count.
+fn describe_missing_count(outcome: &Outcome, name: &str) -> Option<&'static str> {
+    if LEADER_COUNTS.contains(&name) && !outcome.counts.contains_key(name) {
+        return Some(
+            "the system reports no leaders, or more than the 200 of one role that a run keeps",
+        );
+    }
+    let property = outcome.properties.iter().find(|property| property.id == name)?;
+    (property.verdict == Finding::NotJudged).then_some("the property is not judged in this run")
+}
+
 /// Returns true if the scenario declares that faults of one of these kinds may exceed what the system tolerates.
-fn may_exceed_claims(scenario: &Scenario, kinds: &[ChaosKind]) -> bool {
+pub(super) fn may_exceed_claims(scenario: &Scenario, kinds: &[ChaosKind]) -> bool {
     let has_one = |declared: &[ChaosKind]| declared.iter().any(|kind| kinds.contains(kind));
     let chaos = scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Beyond);
     let random_kinds = chaos.map(|chaos| chaos.kinds.as_deref().unwrap_or(ChaosKind::ALL));
     has_one(&scenario.beyond) || random_kinds.is_some_and(has_one)
-}
-
-/// Returns true for an invariant that was exercised and judged. Liveness properties do not count, because progress
-/// alone does not test safety.
-fn is_exercised_invariant(property: &PropertyOutcome) -> bool {
-    property.kind == PropertyKind::Invariant
-        && property.exercised > 0
-        && property.verdict != Finding::NotJudged
 }
 
 /// Returns one of the run's counts, or the number of times that the property `name` was exercised.
@@ -274,7 +331,8 @@ fn count_of(outcome: &Outcome, name: &str) -> u64 {
 /// Combines the verdicts on the runs of one scenario.
 ///
 /// If the scenario expects a failure, one run that shows it is enough, provided that no run fails in another way. Any
-/// other scenario passes only if all of its runs pass.
+/// other scenario passes only if all of its runs pass, apart from those in which by chance no random fault or planted
+/// bug acted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Tally")]
 pub struct VerdictTally {
@@ -310,8 +368,12 @@ impl VerdictTally {
         let is_caught_differently = is_caught && judgement.verdict == Verdict::Inconclusive;
         let lacks_failure =
             self.expects_failure && (outcome.observed == Observed::Held || is_caught_differently);
+        let is_by_chance =
+            |reason: &String| [BUG_NEVER_ACTED, NO_RANDOM_FAULT].contains(&&**reason);
+        let is_untested =
+            !judgement.reasons.is_empty() && judgement.reasons.iter().all(is_by_chance);
         // Any further reason counts, because it does not depend on the expected failure.
-        if !(lacks_failure && judgement.reasons.len() == 1) {
+        if !(is_untested || lacks_failure && judgement.reasons.len() == 1) {
             self.worst = self.worst.max(judgement.verdict);
         }
     }
@@ -327,12 +389,10 @@ impl VerdictTally {
     /// no run has shown, it is failed.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
-        if self.runs == 0 {
-            Verdict::Inconclusive
-        } else if self.expects_failure && !self.met {
-            self.worst.max(Verdict::Failed)
-        } else {
-            self.worst
+        match (self.met, self.expects_failure && self.runs > 0) {
+            (true, _) => self.worst,
+            (false, true) => Verdict::Failed,
+            (false, false) => self.worst.max(Verdict::Inconclusive),
         }
     }
 }

@@ -44,7 +44,8 @@ pub struct EndOfClaims {
 pub trait System: Send + Sync + 'static {
     /// The machine. If a node runs several kinds of process, this is an enum of machines.
     type Process: Machine;
-    /// The type of `settings` in a scenario.
+    /// The type of `settings` in a scenario. A number above its `#[schemars(range(max = ...))]` is refused, here and in
+    /// the workload.
     type Settings: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
     /// The type of `workload` in a scenario.
     type Load: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
@@ -272,6 +273,13 @@ pub trait System: Send + Sync + 'static {
     /// Returns the names of the counts that the checks keep. A scenario can use them in `expect.at_least`.
     fn counters(&self) -> &'static [&'static str] {
         &[]
+    }
+
+    /// Returns the names of all probes that the machines can report under these settings. `expect.at_most` then refuses
+    /// other probes, because a misspelt one would satisfy any limit. `None` if the system does not list them.
+    fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        let _ = setup;
+        None
     }
 
     /// Returns the figures that help users to choose settings, as measured in runs with these settings.

@@ -21,6 +21,7 @@ pub struct ProposeLoad {
     pub clients: u32,
     /// The number of clients that stay with one node until it names another, even if it does not answer. No property
     /// demands an answer for these clients.
+    #[schemars(range(max = 999))]
     pub staying: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

@@ -264,6 +264,10 @@ impl System for DiskPaxosSystem {
         property.kind == PropertyKind::Invariant && holds_always
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(interregnum_core::disk_paxos::PROBES.to_vec())
+    }
+
     fn mutants(&self) -> &'static [PlantedBug] {
         MUTANTS
     }

@@ -19,6 +19,7 @@ pub struct ActLoad {
     pub clients: u32,
     /// The number of clients that keep asking the same node until it names another one, even if it does not answer.
     /// These clients are not promised an answer.
+    #[schemars(range(max = 999))]
     pub staying: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

@@ -400,6 +400,15 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         })
     }
 
+    fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        let below = match setup.settings.substrate {
+            Substrate::Register => interregnum_core::register::PROBES,
+            Substrate::Paxos => interregnum_core::paxos::PROBES,
+            Substrate::DiskPaxos => interregnum_core::disk_paxos::PROBES,
+        };
+        Some([interregnum_core::election::PROBES, below].concat())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         leaders::COUNTERS
     }

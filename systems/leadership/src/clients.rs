@@ -30,7 +30,7 @@ pub struct Users {
     #[schemars(range(max = 100))]
     pub users: u32,
     /// The number of roles.
-    #[schemars(range(min = 1))]
+    #[schemars(range(min = 1, max = 10_000))]
     pub roles: u32,
     /// The average pause of a user after an answer.
     pub pause: Duration,

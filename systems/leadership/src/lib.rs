@@ -365,6 +365,10 @@ impl System for LeadershipSystem {
         })
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(paxos::PROBES.to_vec())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         &["elections", "acted", "refused", "news"]
     }

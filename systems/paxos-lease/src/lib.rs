@@ -275,6 +275,10 @@ impl System for PaxosLeaseSystem {
         Some(planted_bugs::forged_fact(fact))
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(interregnum_core::paxos_lease::PROBES.to_vec())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         counts::COUNTERS
     }

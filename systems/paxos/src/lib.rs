@@ -294,6 +294,10 @@ impl System for PaxosSystem {
         Some(planted_bugs::forged_fact(fact))
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(interregnum_core::paxos::PROBES.to_vec())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         COUNTERS
     }

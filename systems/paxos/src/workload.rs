@@ -16,9 +16,10 @@ pub struct KvLoad {
     pub clients: u32,
     /// The number of clients that stay with one node until it names another, even if it does not answer. No property
     /// demands an answer for these clients.
+    #[schemars(range(max = 999))]
     pub staying: u32,
     /// The number of keys that the clients share.
-    #[schemars(range(min = 1))]
+    #[schemars(range(min = 1, max = 1_000_000_000))]
     pub keys: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

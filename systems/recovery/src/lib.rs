@@ -354,6 +354,10 @@ impl System for RecoverySystem {
         planted_bugs::EXEMPT
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some([recovery::PROBES, paxos::PROBES].concat())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         recovery_counts::COUNTERS
     }

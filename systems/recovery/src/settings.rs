@@ -55,12 +55,12 @@ pub struct RecoverySettings {
     /// The average time of a step of the job.
     pub step: Duration,
     /// The number of steps from one checkpoint to the next.
-    #[schemars(range(min = 1))]
+    #[schemars(range(min = 1, max = 1_000_000_000))]
     pub checkpoint_every: u64,
     /// The time for which all programs stop to save a checkpoint, and again to restore one.
     pub checkpoint_takes: Duration,
     /// The number of steps in a task. Each task has a result.
-    #[schemars(range(min = 1))]
+    #[schemars(range(min = 1, max = 1_000_000_000))]
     pub task: u64,
     /// The time between two heartbeats of a node. By default a little longer than a message takes.
     pub beat: Option<Duration>,
@@ -189,7 +189,7 @@ impl RecoverySettings {
             homes: None,
         });
         let config = Config::new(rules, me, settings, log)
-            .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])?
+            .map_err(|error| vec![Mistake::new(setting_path(error, self.task), error.to_string())])?
             .with_loss_policy(self.on_loss.into())
             .with_library_process();
         Ok(match roles {
@@ -313,10 +313,11 @@ pub(super) fn vary(variation: &mut RandomSettings) {
 }
 
 /// Returns the path of the setting that causes this error.
-const fn setting_path(error: ConfigError) -> &'static str {
+const fn setting_path(error: ConfigError, task: u64) -> &'static str {
     match error {
         ConfigError::Ranks => "settings.ranks",
         ConfigError::Keepers => "settings.keepers",
+        ConfigError::Steps if task == 0 => "settings.task",
         ConfigError::Steps => "settings.checkpoint_every",
         ConfigError::Suspect | ConfigError::Patience => "settings.beat",
     }

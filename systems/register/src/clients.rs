@@ -22,9 +22,10 @@ pub struct BlockLoad {
     pub clients: u32,
     /// The number of clients that stay with one node until it names another, even if it does not answer. No property
     /// demands an answer for these clients.
+    #[schemars(range(max = 999))]
     pub staying: u32,
     /// The number of blocks that the clients use.
-    #[schemars(range(min = 1))]
+    #[schemars(range(min = 1, max = 1_000_000_000))]
     pub blocks: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

@@ -252,6 +252,10 @@ impl System for RegisterSystem {
         planted_bugs::EXEMPT
     }
 
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(interregnum_core::register::PROBES.to_vec())
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         counts::COUNTERS
     }

@@ -88,6 +88,11 @@ impl System for ProtocolSystem {
         client_settings(setup).longest_wait(setup.scenario.cluster.nodes - 1)
     }
 
+    /// Returns the names that the protocol passes to `Context::probe`, so that a scenario can limit their counts.
+    fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        Some(Vec::new())
+    }
+
     fn mutants(&self) -> &'static [PlantedBug] {
         MUTANTS
     }

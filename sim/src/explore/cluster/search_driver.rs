@@ -9,6 +9,7 @@ use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::Event;
 use crate::cluster::{
     Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome,
+    TraceMark,
 };
 use crate::run::observers::Observers;
 use crate::system::EndOfClaims;
@@ -67,6 +68,14 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
         if !self.effects.claims_ended {
             self.checks.observe(cluster, TrueTime::ZERO, event);
         }
+    }
+
+    fn latest_mark(&self) -> TraceMark {
+        self.observers.as_ref().map(|observers| observers.latest_mark).unwrap_or_default()
+    }
+
+    fn set_cause(&mut self, cause: TraceMark) {
+        self.observers.iter_mut().for_each(|observers| observers.next_cause = cause);
     }
 
     fn on_clock_reading(&mut self, process: ProcessId, wall: bool) {

@@ -8,6 +8,7 @@ use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::seen::{Client, CrashCause, Event};
 use crate::cluster::{Driver as _, RecordedAction, client_of};
 use crate::run::Run;
+use crate::run::latency::Answer;
 use crate::run::monitor::Cancelled;
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{Fault, FaultKind};
@@ -392,8 +393,8 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 }
                 ScheduledEvent::Action(key) if self.run.cluster.is_answer(key) => {
                     if let Some(answer) = self.run.cluster.carry_out(key, &mut self.run.timeline) {
-                        self.run.timeline.observers.answer_serves_client =
-                            S::is_answer(&answer.reply);
+                        self.run.timeline.observers.answer =
+                            Answer::new(true, S::is_answer(&answer.reply));
                         self.run.timeline.see(&self.run.cluster, &answer.to_event());
                     }
                 }

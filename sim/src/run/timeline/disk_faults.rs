@@ -2,7 +2,7 @@
 
 use super::Timeline;
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
-use crate::cluster::{Cluster, DiskDelay, DiskFaultEffect, DiskOperation};
+use crate::cluster::{Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Miss};
 use crate::scenario::Ratio;
 use interregnum_core::{DiskError, Machine, NodeId, NodeSet, Span};
 
@@ -95,13 +95,29 @@ impl<M: Machine> Timeline<'_, M> {
             let random_bits = disk_fault.rng.word();
             let affects_record =
                 disk_fault.record_kind.as_ref().is_none_or(|kind| kind == record_kind);
-            if effect != DiskFaultEffect::NoEffect || !affects_record {
+            let fault = disk_fault.fault_index;
+            let result_of =
+                |random_bits| disk_fault.effect.result_of(fault, operation, random_bits);
+            // Every ratio includes the random number 0.
+            if !affects_record || result_of(0) == DiskFaultEffect::NoEffect {
                 continue;
             }
-            effect = disk_fault.effect.result_of(disk_fault.fault_index, operation, random_bits);
-            if let DiskFaultEffect::Fails { .. } = effect {
-                cluster.record_fault_effect(disk_fault.fault_index);
-                cluster.add_affected_record(disk_fault.fault_index, record_kind);
+            if effect != DiskFaultEffect::NoEffect {
+                cluster.record_miss(fault, Miss::Preceded);
+                continue;
+            }
+            effect = result_of(random_bits);
+            // The cluster records the effect of a wrong read or write, if it has one.
+            match effect {
+                DiskFaultEffect::NoEffect => cluster.record_miss(fault, Miss::Ratio),
+                DiskFaultEffect::Stale { .. } => cluster.record_miss(fault, Miss::NoChange),
+                DiskFaultEffect::Lost { .. } | DiskFaultEffect::Misdirected { .. } => {
+                    cluster.record_miss(fault, Miss::Unnoticed);
+                }
+                DiskFaultEffect::Fails { .. } => {
+                    cluster.record_fault_effect(fault);
+                    cluster.add_affected_record(fault, record_kind);
+                }
             }
         }
         effect
@@ -115,23 +131,25 @@ impl<M: Machine> Timeline<'_, M> {
         disk: NodeId,
         requester: NodeId,
     ) -> DiskDelay {
-        let mut extra_delay = Span::ZERO;
+        let mut delay = DiskDelay::For(Span::ZERO);
         for disk_fault in
             self.disk_faults.iter_mut().filter(|disk_fault| disk_fault.affects(disk, requester))
         {
-            match disk_fault.effect {
-                DiskEffect::Hung => {
-                    cluster.record_fault_effect(disk_fault.fault_index);
-                    return DiskDelay::WhileLasts(disk_fault.fault_index);
+            let fault = disk_fault.fault_index;
+            delay = match (disk_fault.effect, delay) {
+                (DiskEffect::Hung, DiskDelay::For(_)) => DiskDelay::WhileLasts(fault),
+                (DiskEffect::Slow(distribution), DiskDelay::For(extra)) => {
+                    DiskDelay::For(extra + distribution.sample(disk_fault.rng.word()))
                 }
-                DiskEffect::Slow(distribution) => {
-                    cluster.record_fault_effect(disk_fault.fault_index);
-                    extra_delay = extra_delay + distribution.sample(disk_fault.rng.word());
+                (DiskEffect::Hung | DiskEffect::Slow(_), DiskDelay::WhileLasts(_)) => {
+                    cluster.record_miss(fault, Miss::Preceded);
+                    continue;
                 }
-                _ => {}
-            }
+                _ => continue,
+            };
+            cluster.record_fault_effect(fault);
         }
-        DiskDelay::For(extra_delay)
+        delay
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
 use crate::cluster::seen::DropCause;
-use crate::cluster::{Endpoint, Payload, SendOutcome};
+use crate::cluster::{Endpoint, Miss, Payload, SendOutcome};
 use crate::scenario::{LinkKind, Ratio};
 use interregnum_core::{Machine, NodeId, NodeSet, Span};
 
@@ -80,7 +80,7 @@ impl ResolvedFilter {
 }
 
 impl LinkFault {
-    /// Applies the fault to one message and returns true if this had an effect.
+    /// Applies the fault to one message. Returns the reason if this had no effect.
     ///
     /// Several faults can affect one message. Each of them changes `outcome`, which earlier ones may have changed
     /// before. `normal_delay` is the delay without any fault. `slow_end_delay` is the delay that slow nodes have added
@@ -92,35 +92,36 @@ impl LinkFault {
         (normal_delay, slow_end_delay): (Span, &mut Span),
         now: TrueTime,
         copy_delay: Option<&DelayDistribution>,
-    ) -> bool {
+    ) -> Option<Miss> {
         // Each fault uses one random number per message, even if the message is already lost. If the fault affects only
         // a share of the messages, the high half decides about this one, and the low half gives its delay.
         let random_bits = self.rng.word();
-        let SendOutcome::Arrives { after, duplicate_after } = outcome else { return false };
+        let SendOutcome::Arrives { after, duplicate_after } = outcome else {
+            return Some(Miss::Preceded);
+        };
         let before = (*after, *duplicate_after);
         // A delay applies to both copies of a message.
         let mut extra_delay = Span::ZERO;
         match self.effect {
-            LinkEffect::Loss(ratio) => {
-                let is_lost = is_within(random_bits >> 32, ratio);
-                if is_lost {
-                    *outcome = SendOutcome::Lost(DropCause::Fault);
-                }
-                return is_lost;
+            LinkEffect::Duplication(_) if copy_delay.is_none() => return Some(Miss::NotAMessage),
+            LinkEffect::Duplication(_) if duplicate_after.is_some() => return Some(Miss::Preceded),
+            LinkEffect::Loss(ratio)
+            | LinkEffect::Duplication(ratio)
+            | LinkEffect::Hold(ratio, _)
+                if !is_within(random_bits >> 32, ratio) =>
+            {
+                return Some(Miss::Ratio);
             }
-            LinkEffect::Duplication(ratio) => {
-                if let Some(distribution) = copy_delay
-                    && duplicate_after.is_none()
-                    && is_within(random_bits >> 32, ratio)
-                {
-                    *duplicate_after = Some(*after + distribution.sample(random_bits << 32));
-                }
+            LinkEffect::Loss(_) => {
+                *outcome = SendOutcome::Lost(DropCause::Fault);
+                return None;
+            }
+            LinkEffect::Duplication(_) => {
+                *duplicate_after = copy_delay.map(|delay| *after + delay.sample(random_bits << 32));
             }
             LinkEffect::Delay(distribution) => extra_delay = distribution.sample(random_bits),
-            LinkEffect::Hold(ratio, distribution) => {
-                if is_within(random_bits >> 32, ratio) {
-                    extra_delay = distribution.sample(random_bits << 32);
-                }
+            LinkEffect::Hold(_, distribution) => {
+                extra_delay = distribution.sample(random_bits << 32)
             }
             LinkEffect::Clog(until) => {
                 let time_until_open = until.since(now);
@@ -136,7 +137,7 @@ impl LinkFault {
         }
         *after = *after + extra_delay;
         *duplicate_after = duplicate_after.map(|after| after + extra_delay);
-        (*after, *duplicate_after) != before
+        ((*after, *duplicate_after) == before).then_some(Miss::NoChange)
     }
 
     /// Returns the time that a disk operation of this node takes under the fault.

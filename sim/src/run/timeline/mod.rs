@@ -14,7 +14,8 @@ use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng, is_within};
 use crate::cluster::seen::{Client, DropCause, Event};
 use crate::cluster::{
-    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome,
+    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Miss, Payload,
+    SendOutcome, TraceMark,
 };
 use crate::run::observers::Observers;
 use crate::scenario::{Disks, Network, Ratio};
@@ -182,18 +183,20 @@ impl<'r, M: Machine> Timeline<'r, M> {
         mut outcome: SendOutcome,
     ) -> SendOutcome {
         let copy_delay = matches!(payload, Payload::Message(_)).then_some(&self.message_delay);
-        let SendOutcome::Arrives { after: normal_delay, .. } = outcome else { return outcome };
-        let mut slow_end_delay = Span::ZERO;
-        for link_fault in &mut self.link_faults {
-            if link_fault.filter.matches(from, to, payload, self.class_of)
-                && link_fault.apply(
-                    &mut outcome,
-                    (normal_delay, &mut slow_end_delay),
-                    self.now,
-                    copy_delay,
-                )
-            {
-                cluster.record_fault_effect(link_fault.fault_index);
+        let (without_faults, mut slow_end_delay) = (outcome, Span::ZERO);
+        let link_faults = self.link_faults.iter_mut();
+        for fault in
+            link_faults.filter(|fault| fault.filter.matches(from, to, payload, self.class_of))
+        {
+            let miss = match without_faults {
+                SendOutcome::Arrives { after, .. } => {
+                    fault.apply(&mut outcome, (after, &mut slow_end_delay), self.now, copy_delay)
+                }
+                SendOutcome::Lost(_) => Some(Miss::Preceded),
+            };
+            match miss {
+                Some(miss) => cluster.record_miss(fault.fault_index, miss),
+                None => cluster.record_fault_effect(fault.fault_index),
             }
         }
         outcome
@@ -215,6 +218,14 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
     #[inline(always)]
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.observers.see(cluster, self.now, event);
+    }
+
+    fn latest_mark(&self) -> TraceMark {
+        self.observers.latest_mark
+    }
+
+    fn set_cause(&mut self, cause: TraceMark) {
+        self.observers.next_cause = cause;
     }
 
     fn on_clock_reading(&mut self, _: ProcessId, wall: bool) {

@@ -1,0 +1,105 @@
+//! A sync that outlives its process must not take an error that is meant for the next life.
+
+use interregnum_sim::prelude::*;
+use interregnum_sim::run::outcome::TraceLine;
+use interregnum_sim::scenario::Scenario;
+use serde_json::json;
+
+/// Syncs at these milliseconds after its start. Every sync takes 100 ms.
+#[derive(Debug)]
+struct Writer;
+
+impl Machine for Writer {
+    type Config = ();
+    type Message = Never;
+    type Timer = u64;
+    type Record = u8;
+    type Ticket = u64;
+    type Call = ();
+    type Reply = ();
+    type Notice = Never;
+    type Fact = Never;
+
+    fn boot((): &(), image: &DiskImage<u8>, cx: &mut Context<'_, Self>) -> Self {
+        let place = DiskPlace::local(0, 0);
+        let has_read_record = image.record(place).is_some();
+        if !has_read_record {
+            cx.write(place, 1);
+        }
+        for millis in if has_read_record { vec![200] } else { vec![1, 20] } {
+            cx.arm(millis, Window::exactly(Span::millis(millis)));
+        }
+        Self
+    }
+
+    fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
+        if let Input::Timer(millis) = input {
+            cx.sync(Volume::Local(0), millis);
+        }
+    }
+}
+
+impl System for Writer {
+    type Process = Self;
+    type Settings = NoOptions;
+    type Load = NoOptions;
+    const ID: &'static str = "writer";
+    const ABOUT: &'static str = "a process that syncs";
+
+    fn properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    fn deploy(&self, _: &Setup<'_, Self>) -> Result<Deployment<Self>, Vec<Mistake>> {
+        Ok(Deployment::one_each(1, |_| ()))
+    }
+
+    fn workload(&self, _: &Setup<'_, Self>) -> Result<Box<dyn Workload<Self>>, Vec<Mistake>> {
+        let call = |_: Client, _: &mut ClientContext<'_, Self>| {};
+        Ok(Box::new(ClosedLoop { clients: 0, pause: Span::ZERO, patience: Span::ZERO, call }))
+    }
+
+    fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self>>> {
+        Vec::new()
+    }
+
+    fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
+        Tolerance::of(ChaosKind::ALL)
+    }
+
+    fn core(&self, _: &Setup<'_, Self>, _: View<'_, Self>) -> SufficientSets {
+        SufficientSets::majority(1)
+    }
+
+    fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
+        Span::secs(1)
+    }
+}
+
+/// The first life has two syncs under way when it crashes. The second life reads the record from the cache. Then the
+/// first sync loses the record, and the second one ends. The sync of the second life must fail.
+#[test]
+fn a_sync_of_an_earlier_life_leaves_the_error_to_the_present_one() {
+    let node = json!({ "node": 0 });
+    let scenario: Scenario = serde_json::from_value(json!({
+        "version": 1, "title": "old syncs", "system": "writer", "cluster": { "nodes": 1 },
+        "disks": { "sync": { "min": "100ms", "mean": "100ms" } },
+        "faults": [
+            { "at": "30ms", "for": "10ms", "crash": { "target": node } },
+            { "at": "100ms", "for": "1s", "disk_error": { "target": node, "ratio": "50%", "only": "sync" } },
+        ],
+    }))
+    .unwrap();
+    let prepared = register(Writer).prepare(&scenario).unwrap();
+    let mut runs_with_loss = 0;
+    for seed in 0..100 {
+        let mut lines = Vec::new();
+        prepared.trace(seed, &mut |line: TraceLine| lines.push(line));
+        if lines.iter().any(|line| line.kind == "forgotten") {
+            runs_with_loss += 1;
+            let result = lines.iter().find(|line| line.kind == "disk-done").unwrap();
+            assert_eq!(result.what, "Failed(Io) 200", "seed {seed}");
+        }
+    }
+    assert!(runs_with_loss > 10, "{runs_with_loss}");
+}

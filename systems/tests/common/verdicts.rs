@@ -1,0 +1,123 @@
+//! A run passes only if it did what its file asks, and if its limits could have failed.
+
+use super::{describe, load, run};
+use interregnum_sim::run::verdict::{Verdict, VerdictTally, judge};
+use serde_json::{Value, json};
+
+#[track_caller]
+fn assert_verdict(system: &str, fields: Value, verdict: Verdict, reason: &str) {
+    let (_, judgement) = run(system, fields);
+    assert_eq!(judgement.verdict, verdict, "{judgement:?}");
+    assert!(judgement.reasons[0].contains(reason), "{judgement:?}");
+}
+
+#[test]
+fn a_start_that_lasts_until_the_calm_phase_is_an_outage() {
+    let fields = json!({ "duration": "100ms", "expect": { "unserved": "20ms" } });
+    assert_verdict("paxos", fields, Verdict::Failed, "no client was served for");
+}
+
+#[test]
+fn a_limit_on_outages_must_be_shorter_than_the_time_that_is_watched() {
+    let fields = |limit| json!({ "duration": "2s", "expect": { "unserved": limit } });
+    assert_verdict("paxos", fields("2s"), Verdict::Inconclusive, "could not be exceeded");
+    assert_eq!(run("paxos", fields("1s")).1.verdict, Verdict::Passed);
+}
+
+#[test]
+fn a_limit_on_a_count_that_nothing_produces_is_refused() {
+    let limit = |name: &str| json!({ "expect": { "at_most": { name: 0 } } });
+    for system in interregnum_systems::registry().iter() {
+        for name in ["probe:nothing", "deviations"] {
+            let mistakes = load(system.id(), limit(name)).unwrap_err();
+            assert!(mistakes.contains("so the limit cannot fail"), "{mistakes}");
+        }
+    }
+    let mistakes = load("paxos", limit("probe:paxos/quarantine")).unwrap_err();
+    assert!(mistakes.contains("did you mean `paxos/quarantined`"), "{mistakes}");
+    for name in ["probe:paxos/quarantined", "snapshots_taken", "A2"] {
+        let mut fields = limit(name);
+        assert!(load("election", fields.clone()).is_err(), "{name} needs the log as the substrate");
+        fields["settings"] = json!({ "substrate": "paxos" });
+        load("election", fields).unwrap();
+    }
+}
+
+#[test]
+fn random_faults_must_have_an_effect() {
+    let chaos = |kinds| json!({ "chaos": { "for": "2s", "kinds": kinds } });
+    let mistakes = load("paxos", chaos(json!(["lost-write"]))).unwrap_err();
+    assert!(mistakes.starts_with("chaos.kinds: `paxos` claims to survive none"), "{mistakes}");
+    let warnings =
+        describe(&load("paxos", chaos(json!(["crash", "lost-write"]))).unwrap().warnings);
+    assert!(warnings.starts_with("chaos.kinds[1]: `paxos` does not claim"), "{warnings}");
+    let brief = json!({ "duration": "1s", "chaos": { "for": "1us" } });
+    assert_verdict("paxos", brief, Verdict::Inconclusive, "no random fault");
+}
+
+#[test]
+fn a_seed_without_a_random_fault_does_not_count_against_the_others() {
+    let chaos = json!({ "duration": "500ms", "chaos": { "for": "300ms", "kinds": ["crash"] } });
+    let loaded = load("register", chaos).unwrap();
+    let (mut all, mut untested) =
+        (VerdictTally::new(&loaded.scenario), VerdictTally::new(&loaded.scenario));
+    let mut untested_count = 0;
+    for outcome in (0..10).map(|seed| loaded.prepared.run(seed)) {
+        let judgement = judge(&loaded.scenario, &outcome);
+        all.add(&outcome, &judgement);
+        if judgement.verdict == Verdict::Inconclusive {
+            untested.add(&outcome, &judgement);
+            untested_count += 1;
+        }
+    }
+    assert!(untested_count > 0);
+    assert_eq!((all.verdict(), untested.verdict()), (Verdict::Passed, Verdict::Inconclusive));
+}
+
+#[test]
+fn faults_that_the_duration_cuts_short_get_a_warning() {
+    let faults = json!([{ "at": "1s", "for": "5s", "crash": { "target": "leader" } }]);
+    let fields = json!({ "duration": "2s", "chaos": { "for": "30s" }, "faults": faults });
+    let warnings = describe(&load("paxos", fields).unwrap().warnings);
+    for field in ["`chaos.for` lasts until 30s", "`faults[0].for` lasts until 6s"] {
+        assert!(
+            warnings.contains(&format!("{field}, but `duration` ends the faults at 2s")),
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
+fn a_planted_bug_that_never_acted_is_not_tested() {
+    let fields = json!({ "duration": "1s", "mutant": "paxos/failed-sync-forgiven" });
+    assert_verdict("paxos", fields, Verdict::Inconclusive, "the planted bug never acted");
+}
+
+#[test]
+fn beyond_is_advised_only_if_an_invariant_is_judged_then() {
+    let faults =
+        json!([{ "at": "1s", "for": "200ms", "blank_disk": { "target": { "nodes": [1, 2] } } }]);
+    let mut fields = json!({ "duration": "2s", "faults": faults });
+    assert_verdict("paxos", fields.clone(), Verdict::Inconclusive, "in `beyond`");
+    assert_verdict("recovery", fields.clone(), Verdict::Inconclusive, "claims no invariant");
+    fields["beyond"] = json!(["blank-disk"]);
+    assert_eq!(run("paxos", fields.clone()).1.verdict, Verdict::Passed);
+    assert_verdict("recovery", fields, Verdict::Inconclusive, "no invariant was judged");
+}
+
+#[test]
+fn changes_of_leader_can_be_counted_without_the_start() {
+    let workload = json!({ "clients": 1, "pause": "1s" });
+    let quiet = load("paxos", json!({ "workload": workload })).unwrap();
+    let counts: Vec<_> = (0..100).map(|seed| quiet.prepared.run(seed).counts).collect();
+    assert!(counts.iter().any(|counts| counts["leader_changes"] > 2));
+    assert!(counts.iter().all(|counts| counts["leader_changes_after_start"] == 0));
+    let faults = json!([{ "at": "2s", "for": "2s", "crash": { "target": "leader" } }]);
+    let expect = json!({ "at_most": { "leader_changes_after_start": 0 } });
+    assert_verdict(
+        "paxos",
+        json!({ "faults": faults, "expect": expect }),
+        Verdict::Failed,
+        "too many",
+    );
+}
