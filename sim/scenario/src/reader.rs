@@ -100,6 +100,11 @@ impl<'t> ScenarioReader<'t> {
         })
     }
 
+    /// Adds warnings to a valid file. Finding a place takes time, so those that would not be shown are dropped first.
+    pub fn add_warnings(&mut self, warnings: Vec<Mistake>) {
+        warnings.into_iter().take(MAX_MISTAKES).for_each(|warning| self.add(warning));
+    }
+
     /// Adds a mistake by its path, unless a mistake at the same place is already known.
     pub fn add(&mut self, mistake: Mistake) {
         let lookup = self.document.look_up(&mistake.path, &self.corrections.skipped);

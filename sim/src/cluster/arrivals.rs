@@ -165,7 +165,7 @@ impl<M: Machine> Cluster<M> {
             delivery = due;
         }
         let process = &mut self.processes[process_index];
-        if let Some(&fault) = process.faults_keeping_paused.first() {
+        if let Some(&fault) = process.faults_keeping_paused.front() {
             // Disk results and timers are kept however long the pause lasts, because they arrive only once.
             let is_from_network =
                 matches!(delivery.input, Input::Message { .. } | Input::Call { .. });
@@ -225,7 +225,7 @@ impl<M: Machine> Cluster<M> {
         if !process.is_up {
             return;
         }
-        if let Some(&fault) = process.faults_keeping_paused.first() {
+        if let Some(&fault) = process.faults_keeping_paused.front() {
             process.backlog.push_back(QueuedInput::Timer(timer_index));
             return self.record_fault_effect(fault);
         }

@@ -1,10 +1,11 @@
 //! Faults of clocks and their repair. Timers and watchdogs run on the node's clock, so a change of its rate changes the
 //! time at which they are due.
 
-use super::{Cluster, Driver, Miss};
+use super::{Cluster, Driver, Miss, remove_first};
 use crate::cluster::clock::{Clock, ClockChange, STANDSTILL};
 use crate::cluster::seen::Event;
 use interregnum_core::{LocalTime, Machine, NodeId};
+use std::collections::VecDeque;
 
 /// The effect of a fault on a node's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,22 +25,32 @@ pub(super) struct NodeClocks {
     current_ppm: i32,
     /// The faults in effect, oldest first. If several change the rate, one that stops the clock takes precedence,
     /// otherwise the latest.
-    effects: Vec<(u32, ClockFaultEffect)>,
+    effects: VecDeque<(u32, ClockFaultEffect)>,
+    /// Those of the faults that stop the clock.
+    standstills: Vec<u32>,
 }
 
 impl NodeClocks {
     pub(super) const fn new(ppm: i32, clock: Clock) -> Self {
-        Self { clock, base_ppm: ppm, current_ppm: ppm, effects: Vec::new() }
+        Self {
+            clock,
+            base_ppm: ppm,
+            current_ppm: ppm,
+            effects: VecDeque::new(),
+            standstills: Vec::new(),
+        }
     }
 
     /// Returns the rate that results from the faults in effect, and the fault that causes it.
     fn rate(&self) -> (i32, Option<u32>) {
-        let rates = self.effects.iter().rev().filter_map(|(fault, effect)| match effect {
-            ClockFaultEffect::Rate(ppm) => Some((*ppm, Some(*fault))),
-            ClockFaultEffect::Step(_) => None,
-        });
-        let latest = rates.clone().next().unwrap_or((self.base_ppm, None));
-        rates.into_iter().find(|(ppm, _)| *ppm == STANDSTILL).unwrap_or(latest)
+        let latest_rate = || {
+            self.effects.iter().rev().find_map(|(fault, effect)| match effect {
+                ClockFaultEffect::Rate(ppm) => Some((*ppm, Some(*fault))),
+                ClockFaultEffect::Step(_) => None,
+            })
+        };
+        let standstill = self.standstills.last().map(|fault| (STANDSTILL, Some(*fault)));
+        standstill.or_else(latest_rate).unwrap_or((self.base_ppm, None))
     }
 
     /// Returns the fault that currently affects readings of the monotonic clock and timers.
@@ -83,7 +94,8 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let clocks = &mut self.nodes[node.index()].clocks;
-        clocks.effects.push((fault, effect));
+        clocks.effects.push_back((fault, effect));
+        clocks.standstills.extend((effect == ClockFaultEffect::Rate(STANDSTILL)).then_some(fault));
         match effect {
             ClockFaultEffect::Rate(_) if clocks.rate().0 == clocks.current_ppm => {
                 let is_unchanged = clocks.current_ppm == clocks.base_ppm;
@@ -100,7 +112,7 @@ impl<M: Machine> Cluster<M> {
         for process_index in self.processes_of(node) {
             let process = &mut self.processes[process_index];
             if !process.is_up {
-                process.faults_keeping_down.push(fault);
+                process.faults_keeping_down.insert(fault);
             } else if !process.faults_keeping_paused.contains(&fault) {
                 self.pause(process_index, fault, driver);
             }
@@ -110,17 +122,17 @@ impl<M: Machine> Cluster<M> {
 
     /// Returns the faults that suspend the computer of a node.
     pub(super) fn suspending_faults(&self, node: NodeId) -> impl Iterator<Item = u32> + use<'_, M> {
-        let effects = self.nodes[node.index()].clocks.effects.iter();
-        let is_standstill =
-            |effect: &ClockFaultEffect| *effect == ClockFaultEffect::Rate(STANDSTILL);
-        effects.filter(move |(_, effect)| is_standstill(effect)).map(|(fault, _)| *fault)
+        self.nodes[node.index()].clocks.standstills.iter().copied()
     }
 
     /// Ends the effect of `fault` on the clocks of a node.
     pub(crate) fn restore_clock(&mut self, node: NodeId, fault: u32, driver: &mut impl Driver<M>) {
-        let effects = &mut self.nodes[node.index()].clocks.effects;
-        let Some(index) = effects.iter().position(|(by, _)| *by == fault) else { return };
-        match effects.remove(index).1 {
+        let clocks = &mut self.nodes[node.index()].clocks;
+        let Some((_, effect)) = remove_first(&mut clocks.effects, |(by, _)| *by == fault) else {
+            return;
+        };
+        clocks.standstills.retain(|other| *other != fault);
+        match effect {
             ClockFaultEffect::Rate(_) => self.update_clock_rate(node, driver),
             ClockFaultEffect::Step(ns) => {
                 self.change_clock(node, ClockChange::Step(ns.saturating_neg()), driver);
@@ -130,7 +142,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Ends the effects of all faults on the clocks of a node.
     pub(crate) fn heal_clock(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
-        while let Some(&(fault, _)) = self.nodes[node.index()].clocks.effects.first() {
+        while let Some(&(fault, _)) = self.nodes[node.index()].clocks.effects.front() {
             self.restore_clock(node, fault, driver);
         }
     }

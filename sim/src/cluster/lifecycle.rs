@@ -6,7 +6,9 @@
 
 use super::disk_content::{ChangeKind, StoredRecord};
 use super::step::EffectHandling;
-use super::{Cluster, Delivery, Driver, PendingAction, Process, QueuedInput, StepHost, to_u32};
+use super::{
+    Cluster, Delivery, Driver, PendingAction, Process, QueuedInput, StepHost, remove_first, to_u32,
+};
 use crate::cluster::seen::{CrashCause, Event};
 use crate::scenario::SeamSide;
 use interregnum_core::{Context, Input, Life, Machine, NodeId, ProcessId, Span};
@@ -238,7 +240,7 @@ impl<M: Machine> Cluster<M> {
     ) -> bool {
         let was_up = self.processes[process_index].is_up;
         self.crash(process_index, why, driver);
-        self.processes[process_index].faults_keeping_down.push(fault);
+        self.processes[process_index].faults_keeping_down.insert(fault);
         was_up
     }
 
@@ -249,10 +251,7 @@ impl<M: Machine> Cluster<M> {
         fault: u32,
         driver: &mut impl Driver<M>,
     ) {
-        let faults = &mut self.processes[process_index].faults_keeping_down;
-        let count_before = faults.len();
-        faults.retain(|other| *other != fault);
-        if faults.len() < count_before {
+        if self.processes[process_index].faults_keeping_down.remove(&fault) {
             self.start_if_needed(process_index, driver);
         }
     }
@@ -263,14 +262,13 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         interruption: PlannedInterruption,
     ) {
-        self.processes[process_index].planned_interruptions.push(interruption);
+        self.processes[process_index].planned_interruptions.push_back(interruption);
     }
 
     /// Cancels the interruptions of `fault` that have not happened yet.
     pub(crate) fn cancel_interruptions(&mut self, process_index: usize, fault: u32) {
-        self.processes[process_index]
-            .planned_interruptions
-            .retain(|interruption| interruption.fault != fault);
+        let planned = &mut self.processes[process_index].planned_interruptions;
+        remove_first(planned, |interruption| interruption.fault == fault);
     }
 
     /// Cancels all interruptions that have not happened yet.
@@ -281,7 +279,7 @@ impl<M: Machine> Cluster<M> {
     /// Pauses a process between two effects, on behalf of `fault`.
     pub(crate) fn pause(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
-        process.faults_keeping_paused.push(fault);
+        process.faults_keeping_paused.push_back(fault);
         if process.faults_keeping_paused.len() == 1 {
             driver.see(self, &Event::Paused { process: self.processes[process_index].id });
         }
@@ -294,7 +292,7 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn resume(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
         let process = &mut self.processes[process_index];
         let was_paused = process.is_paused();
-        process.faults_keeping_paused.retain(|other| *other != fault);
+        remove_first(&mut process.faults_keeping_paused, |other| *other == fault);
         if !was_paused || process.is_paused() {
             return;
         }
@@ -366,7 +364,7 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn heal(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         self.processes[process_index].planned_interruptions.clear();
         self.processes[process_index].faults_keeping_down.clear();
-        while let Some(&fault) = self.processes[process_index].faults_keeping_paused.first() {
+        while let Some(&fault) = self.processes[process_index].faults_keeping_paused.front() {
             self.resume(process_index, fault, driver);
         }
         self.restart_after_repair(process_index, driver);
@@ -375,13 +373,13 @@ impl<M: Machine> Cluster<M> {
     /// Takes a shared disk off the network on behalf of `fault`.
     pub(crate) fn keep_disk_down(&mut self, node: NodeId, fault: u32) {
         if node.0 >= self.computer_count {
-            self.nodes[node.index()].faults_keeping_disk_down.push(fault);
+            self.nodes[node.index()].faults_keeping_disk_down.insert(fault);
         }
     }
 
     /// Stops `fault` from keeping the disk off the network.
     pub(crate) fn release_disk(&mut self, node: NodeId, fault: u32) {
-        self.nodes[node.index()].faults_keeping_disk_down.retain(|other| *other != fault);
+        self.nodes[node.index()].faults_keeping_disk_down.remove(&fault);
     }
 
     /// Returns true if no fault keeps the shared disk off the network.

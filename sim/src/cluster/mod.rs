@@ -48,7 +48,7 @@ use litemap::LiteMap;
 use messages::MessageInFlight;
 use network::Network;
 use slab::{Slab, fill};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use step::EffectHandling;
 use storage::Storage;
@@ -67,6 +67,7 @@ pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
 pub(crate) use lifecycle::{Interruption, PlannedInterruption};
 pub(crate) use misses::{FaultEffects, Miss};
+pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use recordings::RecordedAction;
 pub(crate) use seams::{ReachedSeam, SeamWatch};
@@ -156,15 +157,15 @@ pub(crate) struct Process<M: Machine> {
     /// True if the process runs whenever no fault prevents it. False if it must be spawned first, or was killed.
     should_run: bool,
     /// The faults that keep the process down, and those that keep it paused.
-    faults_keeping_down: Vec<u32>,
-    faults_keeping_paused: Vec<u32>,
+    faults_keeping_down: BTreeSet<u32>,
+    faults_keeping_paused: VecDeque<u32>,
     /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
     remaining_effects: VecDeque<Effect<M>>,
     /// The inputs that arrived during the pause.
     backlog: VecDeque<QueuedInput<M>>,
     timers: Vec<KnownTimer<M::Timer>>,
     /// The interruptions planned for coming steps.
-    planned_interruptions: Vec<PlannedInterruption>,
+    planned_interruptions: VecDeque<PlannedInterruption>,
     /// The arrival time of the latest notice to other processes of the node. They are notified of this process's end
     /// only after that.
     last_notice_arrival: TrueTime,
@@ -177,12 +178,12 @@ impl<M: Machine> Process<M> {
         &self.config
     }
 
-    pub(crate) const fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         !self.faults_keeping_paused.is_empty()
     }
 
     /// Returns true if a fault keeps the process down or paused.
-    pub(crate) const fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         self.is_paused() || !self.faults_keeping_down.is_empty()
     }
 }
@@ -200,7 +201,7 @@ struct Node<M: Machine> {
     /// The volumes of the node's disk. A shared disk has one.
     volumes: Vec<Storage<M::Record>>,
     /// The faults that keep a shared disk off the network. Always empty for other nodes.
-    faults_keeping_disk_down: Vec<u32>,
+    faults_keeping_disk_down: BTreeSet<u32>,
     /// The number of power failures.
     power_failure_count: u32,
     /// True if the disk was ever replaced by a blank one.
@@ -234,7 +235,7 @@ pub struct Cluster<M: Machine> {
     /// Nodes that need time for each message. Usually empty.
     loaded_nodes: Vec<load::LoadedNode>,
     /// Faults that wait for a seam, and those that have reached one.
-    seam_watches: Vec<SeamWatch>,
+    seam_watches: VecDeque<SeamWatch>,
     reached_seams: VecDeque<ReachedSeam>,
     fault_effects: Vec<FaultEffects>,
     /// New configurations that processes read when they start later on.
@@ -258,7 +259,7 @@ impl<M: Machine> Node<M> {
         Self {
             clocks: NodeClocks::new(ppm, clock),
             volumes: Vec::new(),
-            faults_keeping_disk_down: Vec::new(),
+            faults_keeping_disk_down: BTreeSet::new(),
             power_failure_count: 0,
             has_replaced_disk: false,
             watchdog_generation: 0,
@@ -268,6 +269,12 @@ impl<M: Machine> Node<M> {
             process_count: 0,
         }
     }
+}
+
+/// Removes and returns the first matching item of a list of current faults. Faults mostly end in the order in which they
+/// began, so this is quick even if thousands overlap.
+pub(crate) fn remove_first<T>(list: &mut VecDeque<T>, is_match: impl Fn(&T) -> bool) -> Option<T> {
+    list.remove(list.iter().position(is_match)?)
 }
 
 /// Sorts a short or nearly sorted list by insertion. The standard library's sort is much more code, which would be
@@ -331,7 +338,7 @@ impl<M: Machine> Cluster<M> {
             delayed_actions: Vec::new(),
             power_failures: Vec::new(),
             loaded_nodes: Vec::new(),
-            seam_watches: Vec::new(),
+            seam_watches: VecDeque::new(),
             reached_seams: VecDeque::new(),
             fault_effects: vec![FaultEffects::default(); fault_count],
             planned_configs: Vec::new(),

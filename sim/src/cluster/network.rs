@@ -1,29 +1,33 @@
 //! The links between nodes, and the faults that cut them.
 
+use super::remove_first;
 use interregnum_core::{NodeId, NodeSet};
+use std::collections::VecDeque;
 
 /// The links between nodes. Links are directed. A link is cut while at least one cut covers it.
 #[derive(Debug)]
 pub(crate) struct Network {
-    cuts: Vec<Cut>,
+    /// The faults that cut links, oldest first.
+    cuts: VecDeque<Cut>,
+    /// For each sender and receiver, the number of cuts that cover their link. Empty before the first cut.
+    cut_counts: Vec<u32>,
     /// True if any link is cut. Usually none is, so this makes the common case fast.
     is_any_cut: bool,
     /// For each node, the nodes that its messages cannot reach.
     unreachable_from: Vec<NodeSet>,
 }
 
-/// A cut of all links from some nodes to others.
+/// The links that one fault cuts: from each node of a first set to each node of a second.
 #[derive(Clone, Debug)]
 struct Cut {
     fault: u32,
-    from: NodeSet,
-    to: NodeSet,
+    links: Vec<(NodeSet, NodeSet)>,
 }
 
 impl Network {
     pub(crate) fn new(node_count: usize) -> Self {
         let unreachable_from = vec![NodeSet::EMPTY; node_count];
-        Self { cuts: Vec::new(), is_any_cut: false, unreachable_from }
+        Self { cuts: VecDeque::new(), cut_counts: Vec::new(), is_any_cut: false, unreachable_from }
     }
 
     #[inline(always)]
@@ -37,39 +41,56 @@ impl Network {
 
     /// Returns the fault that cuts this link, if there is one.
     pub(crate) fn cutting_fault(&self, from: NodeId, to: NodeId) -> Option<u32> {
-        let covers = |cut: &&Cut| cut.from.contains(from) && cut.to.contains(to);
-        self.cuts.iter().find(covers).map(|cut| cut.fault)
+        let covers = |(senders, receivers): &(NodeSet, NodeSet)| {
+            senders.contains(from) && receivers.contains(to)
+        };
+        self.cuts.iter().find(|cut| cut.links.iter().any(covers)).map(|cut| cut.fault)
     }
 
-    /// Cuts every link from `from` to `to` on behalf of `fault`. A node can always reach itself.
-    pub(crate) fn add_cut(&mut self, fault: u32, from: NodeSet, to: NodeSet) {
-        self.cuts.push(Cut { fault, from, to });
-        self.update_unreachable();
+    /// Cuts links on behalf of `fault`. A node can always reach itself.
+    pub(crate) fn add_cut(&mut self, fault: u32, links: Vec<(NodeSet, NodeSet)>) {
+        self.count_cuts(&links, 1);
+        self.cuts.push_back(Cut { fault, links });
     }
 
-    /// Removes all cuts of `fault`.
-    pub(crate) fn remove_cuts(&mut self, fault: u32) {
-        self.cuts.retain(|cut| cut.fault != fault);
-        self.update_unreachable();
+    /// Removes the cut of `fault`.
+    pub(crate) fn remove_cut(&mut self, fault: u32) {
+        if let Some(cut) = remove_first(&mut self.cuts, |cut| cut.fault == fault) {
+            self.count_cuts(&cut.links, -1);
+        }
     }
 
     /// Replaces all cuts when the calm phase begins. No fault ends after that, so these cuts stay. Each item is a fault
     /// and the two ends of its cut.
     pub(crate) fn replace_cuts(&mut self, cuts: impl Iterator<Item = (u32, NodeSet, NodeSet)>) {
-        self.cuts = cuts.map(|(fault, from, to)| Cut { fault, from, to }).collect();
-        self.update_unreachable();
+        *self = Self::new(self.unreachable_from.len());
+        cuts.for_each(|(fault, from, to)| self.add_cut(fault, vec![(from, to)]));
     }
 
-    fn update_unreachable(&mut self) {
-        for (node, unreachable) in (0..=u8::MAX).map(NodeId).zip(&mut self.unreachable_from) {
-            *unreachable = NodeSet::EMPTY;
-            for cut in self.cuts.iter().filter(|cut| cut.from.contains(node)) {
-                *unreachable = unreachable.union(cut.to);
-            }
-            unreachable.remove(node);
+    fn count_cuts(&mut self, links: &[(NodeSet, NodeSet)], change: i32) {
+        let node_count = self.unreachable_from.len();
+        self.cut_counts.resize(node_count * node_count, 0);
+        for (from, to) in single_links(links).filter(|(from, to)| from.max(to).index() < node_count)
+        {
+            let count = &mut self.cut_counts[from.index() * node_count + to.index()];
+            *count = count.saturating_add_signed(change);
+            let unreachable = &mut self.unreachable_from[from.index()];
+            if *count > 0 {
+                unreachable.insert(to)
+            } else {
+                unreachable.remove(to)
+            };
         }
         self.is_any_cut = self.unreachable_from.iter().any(|unreachable| !unreachable.is_empty());
     }
+}
+
+/// Returns each link between two nodes, from a first set to a second.
+pub(crate) fn single_links(links: &[(NodeSet, NodeSet)]) -> impl Iterator<Item = (NodeId, NodeId)> {
+    let pairs = links.iter().flat_map(|(senders, receivers)| {
+        senders.iter().flat_map(move |from| receivers.iter().map(move |to| (from, to)))
+    });
+    pairs.filter(|(from, to)| from != to)
 }
 
 #[cfg(test)]
@@ -80,13 +101,13 @@ mod tests {
     fn overlapping_cuts_are_removed_one_by_one() {
         let (a, b) = (NodeId(0), NodeId(1));
         let mut network = Network::new(3);
-        network.add_cut(1, NodeSet::first(1), NodeSet::first(3));
-        network.add_cut(2, NodeSet::first(2), NodeSet::first(2));
+        network.add_cut(1, vec![(NodeSet::first(1), NodeSet::first(3))]);
+        network.add_cut(2, vec![(NodeSet::first(2), NodeSet::first(2))]);
         assert!(network.is_cut(a, b) && network.is_cut(b, a) && !network.is_cut(a, a));
-        network.remove_cuts(2);
+        network.remove_cut(2);
         assert!(network.is_cut(a, b) && !network.is_cut(b, a));
         assert_eq!(network.cutting_fault(a, b), Some(1));
-        network.remove_cuts(1);
+        network.remove_cut(1);
         assert!(!network.is_cut(a, b));
     }
 }

@@ -6,7 +6,7 @@ use super::storage::Storage;
 use super::{Node, Process};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskPlace, Machine, ProcessId, Volume};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 impl<M: Machine> Node<M> {
@@ -49,12 +49,12 @@ impl<M: Machine> Process<M> {
             life: 0,
             runs_from_start,
             should_run: runs_from_start,
-            faults_keeping_down: Vec::new(),
-            faults_keeping_paused: Vec::new(),
+            faults_keeping_down: BTreeSet::new(),
+            faults_keeping_paused: VecDeque::new(),
             remaining_effects: VecDeque::new(),
             backlog: VecDeque::new(),
             timers: Vec::new(),
-            planned_interruptions: Vec::new(),
+            planned_interruptions: VecDeque::new(),
             last_notice_arrival: TrueTime::ZERO,
             has_misread_disk: false,
         }

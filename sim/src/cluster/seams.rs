@@ -6,7 +6,7 @@
 
 use super::lifecycle::{Interruption, PlannedInterruption};
 use super::step::EffectHandling;
-use super::{Cluster, Delivery, Driver, Miss, QueuedInput};
+use super::{Cluster, Delivery, Driver, Miss, QueuedInput, remove_first};
 use crate::cluster::seen::{CrashCause, DropCause, Event, MessageId};
 use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
 use interregnum_core::{Effect, Machine, RecordRange};
@@ -40,14 +40,12 @@ pub(crate) struct ReachedSeam {
 impl<M: Machine> Cluster<M> {
     /// Adds a fault that waits for a seam.
     pub(crate) fn watch_seam(&mut self, watch: SeamWatch) {
-        self.seam_watches.push(watch);
+        self.seam_watches.push_back(watch);
     }
 
-    /// Stops `fault` from waiting. Returns true if it was waiting.
-    pub(crate) fn stop_watching(&mut self, fault: u32) -> bool {
-        let count_before = self.seam_watches.len();
-        self.seam_watches.retain(|watch| watch.fault != fault);
-        self.seam_watches.len() < count_before
+    /// Stops `fault` from waiting.
+    pub(crate) fn stop_watching(&mut self, fault: u32) {
+        remove_first(&mut self.seam_watches, |watch| watch.fault == fault);
     }
 
     /// Stops all faults from waiting.
@@ -172,9 +170,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         is_due: impl Fn(&PlannedInterruption) -> bool,
     ) -> Option<PlannedInterruption> {
-        let planned = &mut self.processes[process_index].planned_interruptions;
-        let next = planned.iter().position(is_due)?;
-        Some(planned.remove(next))
+        remove_first(&mut self.processes[process_index].planned_interruptions, is_due)
     }
 
     /// Interrupts a process.

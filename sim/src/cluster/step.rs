@@ -29,7 +29,7 @@ impl<M: Machine> Process<M> {
     /// Prepares the handling of effects. Steps that no fault may interrupt take a faster path.
     /// Returns true for such a step.
     #[inline(always)]
-    const fn begin_step(&mut self, no_seam_is_watched: bool) -> bool {
+    fn begin_step(&mut self, no_seam_is_watched: bool) -> bool {
         if no_seam_is_watched && self.planned_interruptions.is_empty() {
             self.effect_handling = EffectHandling::Perform;
             return true;

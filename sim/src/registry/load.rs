@@ -47,7 +47,7 @@ pub fn load_scenario(
     }
     match system.prepare(&scenario) {
         Ok(prepared) => {
-            prepared.warnings().into_iter().for_each(|warning| reader.add(warning));
+            reader.add_warnings(prepared.warnings());
             let (hash, warnings) = (scenario_hash(&scenario), reader.warnings());
             Ok(LoadedScenario { hash, scenario, prepared, warnings })
         }

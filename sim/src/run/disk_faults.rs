@@ -5,7 +5,9 @@ use super::plan::random_clock_reading;
 use super::targets::ResolvedTarget;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
 use crate::cluster::seen::CrashCause;
-use crate::cluster::{DamageCause, DelaySelector, PowerLossOdds, RecordSelector, SlotDefect};
+use crate::cluster::{
+    DamageCause, DelaySelector, PowerLossOdds, RecordSelector, SlotDefect, remove_first,
+};
 use crate::run::timeline::{DiskEffect, DiskFault};
 use crate::scenario::{DamagedRecords, DiskOperation, FaultKind, FaultyDisks, Ratio, Target};
 use crate::system::System;
@@ -61,7 +63,7 @@ impl<S: System> Run<'_, S> {
             Some(target) => self.resolve(target, &mut rng).nodes,
             None => NodeSet::first(NodeSet::CAPACITY),
         };
-        self.timeline.disk_faults.push(DiskFault {
+        self.timeline.disk_faults.push_back(DiskFault {
             fault_index,
             disks: affected.nodes,
             requesters,
@@ -145,13 +147,11 @@ impl<S: System> Run<'_, S> {
     /// Ends the effects of a fault on disk operations. Processes that could not start or had stopped because of a disk
     /// start again.
     pub(super) fn end_disk_fault(&mut self, fault_index: u32, nodes: NodeSet) {
-        let count_before = self.timeline.disk_faults.len();
-        self.timeline.disk_faults.retain(|disk_fault| disk_fault.fault_index != fault_index);
-        if self.timeline.disk_faults.len() == count_before {
-            return;
-        }
+        let ended =
+            remove_first(&mut self.timeline.disk_faults, |fault| fault.fault_index == fault_index);
+        let Some(ended) = ended else { return };
         let is_stale = |disk_fault: &DiskFault| matches!(disk_fault.effect, DiskEffect::Stale(_));
-        for node in nodes.iter() {
+        for node in nodes.iter().filter(|_| is_stale(&ended)) {
             let mut stale_faults =
                 self.timeline.disk_faults.iter().filter(|disk_fault| is_stale(disk_fault));
             // The old content of a disk is kept only while a fault may return it.

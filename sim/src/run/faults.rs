@@ -7,13 +7,13 @@
 
 use super::Run;
 use super::targets::ResolvedTarget;
-use crate::cluster::Driver as _;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::cluster::seen::{CrashCause, Event};
 use crate::cluster::{
     ClockFaultEffect, Interruption, Miss, PlannedInterruption, ReachedSeam, SeamWatch,
 };
+use crate::cluster::{Driver as _, remove_first, single_links};
 use crate::run::timeline::{LinkEffect, LinkFault, ResolvedFilter, ScheduledEvent};
 use crate::scenario::{
     Crash, Duration, Fault, FaultKind, MessageFilter, Pause, SeamTrigger, Target,
@@ -77,10 +77,7 @@ impl<S: System> Run<'_, S> {
     /// Returns the reason if the targets of a fault that begins are already in the state that it would put them in.
     fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
         if let FaultKind::Partition(_) = kind {
-            let links = affected.cut_links.iter().flat_map(|(senders, receivers)| {
-                senders.iter().flat_map(|from| receivers.iter().map(move |to| (from, to)))
-            });
-            let mut links = links.filter(|(from, to)| from != to).peekable();
+            let mut links = single_links(&affected.cut_links).peekable();
             let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
             return links.all(|(from, to)| self.cluster.network.is_cut(from, to)).then_some(miss);
         }
@@ -225,9 +222,7 @@ impl<S: System> Run<'_, S> {
                 self.cut_power(fault_index, affected, kind.after_effects(), rng);
             }
             FaultKind::Partition(_) => {
-                for (from, to) in &affected.cut_links {
-                    self.cluster.network.add_cut(fault_index, *from, *to);
-                }
+                self.cluster.network.add_cut(fault_index, affected.cut_links.clone());
             }
             FaultKind::ClockRate(rate) => {
                 self.change_clocks(fault_index, affected, ClockFaultEffect::Rate(rate.ppm));
@@ -348,7 +343,7 @@ impl<S: System> Run<'_, S> {
         let message_class = only.and_then(|only| only.class.clone());
         let link_kind = only.and_then(|only| only.links);
         let filter = ResolvedFilter { nodes: affected.nodes, peers, message_class, link_kind };
-        self.timeline.link_faults.push(LinkFault { fault_index, filter, effect, rng });
+        self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
     }
 
     /// Ends a fault, and undoes its effects on links, disks, clocks and processes. A fault that still waits for its
@@ -366,9 +361,9 @@ impl<S: System> Run<'_, S> {
         }
         let affected = state.affected.clone();
         self.record_end(fault_index);
-        self.cluster.network.remove_cuts(fault_index);
+        self.cluster.network.remove_cut(fault_index);
         self.cluster.end_load(Some(fault_index));
-        self.timeline.link_faults.retain(|link_fault| link_fault.fault_index != fault_index);
+        remove_first(&mut self.timeline.link_faults, |fault| fault.fault_index == fault_index);
         for node in affected.nodes.iter() {
             self.cluster.release_disk(node, fault_index);
             self.cluster.restore_clock(node, fault_index, &mut self.timeline);

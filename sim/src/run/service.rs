@@ -37,6 +37,7 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The kinds of faults that only stop processes or cut links, spelled as in scenario files. `torn_write` and
@@ -81,7 +82,7 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     /// The counts of the property that requires service. `None` if the system has no such property.
     counts: Option<PropertyCounts>,
     /// The ids of current faults whose effect is not constant, such as message loss.
-    unstable_faults: Vec<u32>,
+    unstable_faults: BTreeSet<u32>,
     /// The processes that a fault or an error has stopped. Only their next start is a change.
     stopped: Vec<ProcessId>,
     /// The time of the last change, which is the start of the present stable period.
@@ -124,7 +125,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         Self {
             guarantee,
             counts: property.map(PropertyCounts::new),
-            unstable_faults: Vec::new(),
+            unstable_faults: BTreeSet::new(),
             stopped: Vec::new(),
             last_changed_at: TrueTime::ZERO,
             has_quorum: None,
@@ -155,10 +156,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             Event::FaultBegan { index: id, kind, .. }
                 if !STOPPING_FAULTS.contains(kind) && !CLOCK_FAULTS.contains(kind) =>
             {
-                self.unstable_faults.push(*id);
+                self.unstable_faults.insert(*id);
             }
             Event::FaultEnded { index: id, .. } => {
-                self.unstable_faults.retain(|unstable_id| unstable_id != id);
+                self.unstable_faults.remove(id);
             }
             Event::Calm { .. } => {
                 self.is_starting = false;

@@ -21,6 +21,7 @@ use crate::run::observers::Observers;
 use crate::scenario::{Disks, Network, Ratio};
 use alarms::{Alarm, AlarmAction};
 use interregnum_core::{Machine, NodeId, ProcessId, Span, Window};
+use std::collections::VecDeque;
 use std::num::{NonZeroU32, NonZeroU64};
 
 pub(crate) use disk_faults::{DiskEffect, DiskFault};
@@ -39,8 +40,8 @@ pub(crate) struct Timeline<'r, M: Machine> {
     loss: Ratio,
     duplication: Ratio,
     sync_duration: DelayDistribution,
-    pub(crate) link_faults: Vec<LinkFault>,
-    pub(crate) disk_faults: Vec<DiskFault>,
+    pub(crate) link_faults: VecDeque<LinkFault>,
+    pub(crate) disk_faults: VecDeque<DiskFault>,
     /// The random generator of each link, by the numbers of its sender and its receiver. A row grows when a link is
     /// first used. So the rows of clients are short, because they call only processes, which have the lowest numbers.
     link_rngs: Vec<Vec<Option<SeededRng>>>,
@@ -79,8 +80,8 @@ impl<'r, M: Machine> Timeline<'r, M> {
             loss: network.loss,
             duplication: network.duplicate,
             sync_duration: DelayDistribution::new(&disks.sync),
-            link_faults: Vec::new(),
-            disk_faults: Vec::new(),
+            link_faults: VecDeque::new(),
+            disk_faults: VecDeque::new(),
             link_rngs: vec![Vec::new(); cluster.endpoint_count()],
             pick_rngs: vec![None; process_count],
             timer_rngs: vec![None; process_count],
