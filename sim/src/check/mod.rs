@@ -77,9 +77,22 @@ pub trait Check<M: Machine>: Send {
     }
 
     /// Returns a failure that the check reports only in [`Check::finish`], because a worse one may follow from it. A
-    /// search reports it if it finds no other failure.
+    /// search reports it if it finds no other failure. A run gives the violation the time of the event after which this
+    /// method first returned it.
     fn held_back(&self) -> Option<&Failure> {
         None
+    }
+
+    /// Processes one event, and returns [`Check::held_back`]. So a run needs one dynamic call for both.
+    #[doc(hidden)]
+    fn observe_and_hold_back(
+        &mut self,
+        event: &Event<'_, M>,
+        view: View<'_, M>,
+        report: &mut Report,
+    ) -> Option<&Failure> {
+        self.observe(event, view, report);
+        self.held_back()
     }
 
     /// Returns additional counts.

@@ -2,6 +2,7 @@
 
 use super::Run;
 use super::fault_report::FaultReport;
+use super::faults::FaultState;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
 use super::verdict::may_exceed_claims;
@@ -19,6 +20,7 @@ use std::collections::BTreeMap;
 impl<S: System> Run<'_, S> {
     /// Collects the results of the run from the cluster, the plan and the observers.
     pub(super) fn outcome(mut self, observed: Observed) -> Outcome {
+        let observed = self.with_held_back(observed);
         let failure = self.timeline.observers.failure.take();
         let properties = self.properties(failure.as_ref().map(|(failure, _)| failure));
         let report = FaultReport {
@@ -28,16 +30,7 @@ impl<S: System> Run<'_, S> {
             affected_records: self.cluster.affected_records(),
             describe: &|affected| self.describe(affected),
         };
-        let violation = failure.map(|(failure, at)| {
-            let faults = report.faults_near(at);
-            let broken =
-                self.broken_clock(&report, &failure).or_else(|| self.unworkable_settings(&failure));
-            let id = failure.property.id;
-            let shows_planted = self.setup.mutant.is_some_and(|mutant| mutant.is_caught_by(id));
-            let event_count = self.timeline.observers.delivered_count();
-            let without_context = describe_violation(failure, at, event_count);
-            Violation { faults, broken, shows_planted, ..without_context }
-        });
+        let violation = failure.map(|(failure, at)| self.violation(&report, failure, at));
         let (now, mut counts) = (self.timeline.time(), self.all_counts(&observed));
         let (faults, scripted) = (report.counts(), report.listed_faults());
         let (idle_faults, mut caveats) = report.without_effect(now);
@@ -45,9 +38,9 @@ impl<S: System> Run<'_, S> {
         let periods = self.periods();
         let observers = &mut self.timeline.observers;
         let leader_lane = observers.highlights.leader_lane();
-        let (mut highlights, highlights_left_out, highlights_gap) = observers.highlights.take();
+        let (mut highlights, highlights_left_out, mut highlights_gap) = observers.highlights.take();
         if let Some(violation) = &violation {
-            highlights.push(violation_highlight(violation));
+            mark_violation(violation, &mut highlights, &mut highlights_gap);
         }
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
         let lanes: Vec<_> = observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
@@ -79,6 +72,26 @@ impl<S: System> Run<'_, S> {
             latency,
             caveats,
         }
+    }
+
+    /// Describes a failure with the faults of its time.
+    fn violation(&self, report: &FaultReport<'_>, failure: Failure, at: TrueTime) -> Violation {
+        let fault_states = fault_states_at(&self.fault_states, at);
+        let report = FaultReport { fault_states: &fault_states, ..*report };
+        let faults = report.faults_near(at);
+        let broken =
+            self.broken_clock(&report, &failure).or_else(|| self.unworkable_settings(&failure));
+        let id = failure.property.id;
+        let shows_planted = self.setup.mutant.is_some_and(|mutant| mutant.is_caught_by(id));
+        let event = self.timeline.observers.failure_event();
+        Violation { faults, broken, shows_planted, ..describe_violation(failure, at, event) }
+    }
+
+    /// Returns the result of a run. A limit that ends it early does not hide a failure that was held back.
+    fn with_held_back(&mut self, observed: Observed) -> Observed {
+        let Observed::Inconclusive(_) = observed else { return observed };
+        self.timeline.observers.release_held_back();
+        if self.timeline.observers.failure.is_some() { Observed::Violated } else { observed }
     }
 
     /// Returns the counts of the observers, the clients and the planted bug of the host, by name.
@@ -241,14 +254,39 @@ pub(crate) fn describe_violation(failure: Failure, at: TrueTime, event: u64) -> 
     }
 }
 
-/// Returns the entry of the time line for a violation.
-pub(crate) fn violation_highlight(violation: &Violation) -> Highlight {
-    Highlight {
+/// Returns the faults as they were at the time `at`. A run goes on after a failure that a check holds back.
+fn fault_states_at(states: &[FaultState], at: TrueTime) -> Vec<FaultState> {
+    let state_at = |state: &FaultState| {
+        if state.began_at.is_none_or(|began_at| began_at > at) {
+            return FaultState::default();
+        }
+        FaultState {
+            is_active: state.is_active || state.ended_at.is_some_and(|ended_at| ended_at > at),
+            began_at: state.began_at,
+            ended_at: state.ended_at.filter(|ended_at| *ended_at <= at),
+            affected: state.affected.clone(),
+            ..FaultState::default()
+        }
+    };
+    states.iter().map(state_at).collect()
+}
+
+/// Adds a violation to the time line, in the order of time. `gap` is the index of the first entry after those that were
+/// left out.
+pub(crate) fn mark_violation(
+    violation: &Violation,
+    highlights: &mut Vec<Highlight>,
+    gap: &mut usize,
+) {
+    let index = highlights.partition_point(|highlight| highlight.at_ns <= violation.at_ns);
+    *gap += usize::from(index < *gap);
+    let mark = Highlight {
         at_ns: violation.at_ns,
         node: violation.nodes.first().copied(),
         kind: HighlightKind::Violated,
         what: format!("{}: {}", violation.invariant, violation.what),
-    }
+    };
+    highlights.insert(index, mark);
 }
 
 /// Adds to one of the run's counts. This function is separate because it need not be compiled for each system.

@@ -18,6 +18,14 @@ use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+/// A failure that a check reports only at the end of the run, and the moment at which it happened.
+struct HeldBack {
+    check_index: u8,
+    failure: Failure,
+    at: TrueTime,
+    event: u64,
+}
+
 /// Everything that observes the events of a run.
 pub(crate) struct Observers<'r, M: Machine> {
     /// Computes the fingerprint of the run.
@@ -31,6 +39,10 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) report: Report,
     /// The first failure, which ends the run.
     pub(crate) failure: Option<(Failure, TrueTime)>,
+    /// The first failure that each check has held back, oldest first.
+    held_back: Vec<HeldBack>,
+    /// The number of the event of `failure`, if the run went on after it.
+    failure_event: Option<u64>,
     /// The index of the check that is running, so that a panic is attributed to it.
     running_check: Option<u8>,
     /// Returns a reason if this event ends all claims of the system.
@@ -79,6 +91,8 @@ impl<'r, M: Machine> Observers<'r, M> {
             watched_kinds,
             report: Report::default(),
             failure: None,
+            held_back: Vec::new(),
+            failure_event: None,
             running_check: None,
             ends_claims: |_| None,
             claims_ended: None,
@@ -110,6 +124,11 @@ impl<'r, M: Machine> Observers<'r, M> {
             + self.count(EventKind::Called)
             + self.count(EventKind::Answered)
             + self.count(EventKind::Noticed)
+    }
+
+    /// Returns the number of the event at which the run has failed.
+    pub(crate) fn failure_event(&self) -> u64 {
+        self.failure_event.unwrap_or_else(|| self.delivered_count())
     }
 
     /// Passes one event to all observers.
@@ -161,7 +180,10 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
-            self.checks[usize::from(*check_index)].observe(event, view, &mut self.report);
+            let check = &mut self.checks[usize::from(*check_index)];
+            if check.observe_and_hold_back(event, view, &mut self.report).is_some() {
+                self.report.has_findings = true;
+            }
         }
         self.running_check = None;
         if self.report.has_findings {
@@ -179,8 +201,21 @@ impl<'r, M: Machine> Observers<'r, M> {
         {
             self.report.fail(failure);
         }
+        self.note_held_back(now);
         self.collect_report(now);
         self.report.has_findings = false;
+    }
+
+    /// Records the moment of each failure that a check has just begun to hold back.
+    fn note_held_back(&mut self, now: TrueTime) {
+        for (check_index, check) in (0..=u8::MAX).zip(&self.checks) {
+            if self.held_back.iter().all(|held| held.check_index != check_index)
+                && let Some(failure) = check.held_back().cloned()
+            {
+                let event = self.delivered_count();
+                self.held_back.push(HeldBack { check_index, failure, at: now, event });
+            }
+        }
     }
 
     /// Shows a call or an answer to the measurement of service, which may fail the run.
@@ -214,17 +249,42 @@ impl<'r, M: Machine> Observers<'r, M> {
         self.add_highlight(now, event);
     }
 
-    /// Lets every check judge its liveness properties at the end of the run.
+    /// Lets every check judge its liveness properties, and report the failure that it has held back, at the end of the
+    /// run.
     pub(crate) fn finish(&mut self, cluster: &Cluster<M>, now: TrueTime) {
         if self.claims_ended.is_some() {
-            return;
+            return self.release_held_back();
         }
         for (check_index, check) in (0..=u8::MAX).zip(&mut self.checks) {
             self.running_check = Some(check_index);
             check.finish(View::new(cluster, now), &mut self.report);
         }
         self.running_check = None;
+        self.collect_held_back();
         self.collect_report(now);
+    }
+
+    /// Reports the failures that were held back, in a run whose end is not judged.
+    pub(crate) fn release_held_back(&mut self) {
+        self.held_back.iter().for_each(|held| self.report.fail(held.failure.clone()));
+        self.collect_held_back();
+    }
+
+    /// Moves the reported failures that were held back to the results of the run, each with its own moment.
+    fn collect_held_back(&mut self) {
+        for HeldBack { failure, at, event, .. } in self.held_back.drain(..) {
+            let id = failure.property.id;
+            if self.report.waived_properties.contains(&id) {
+                let first_at = self.waived_failures.entry(id).or_insert(at);
+                *first_at = at.min(*first_at);
+            }
+            let is_same = |reported: &mut Failure| {
+                reported.property.id == id && reported.what == failure.what
+            };
+            if self.report.failure.take_if(is_same).is_some() && self.failure.is_none() {
+                (self.failure, self.failure_event) = (Some((failure, at)), Some(event));
+            }
+        }
     }
 
     /// Moves the findings of the checks to the results of the run. Only the first failure is kept.

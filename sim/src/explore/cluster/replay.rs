@@ -11,7 +11,7 @@ use crate::check::common::PANIC;
 use crate::cluster::clock::TrueTime;
 use crate::explore::StepResult;
 use crate::run::conclude::{
-    describe_violation, property_outcome, tallies, undeployable_outcome, violation_highlight,
+    describe_violation, mark_violation, property_outcome, tallies, undeployable_outcome,
 };
 use crate::run::observers::Observers;
 use crate::run::outcome::{Observed, Outcome};
@@ -112,14 +112,17 @@ fn outcome_of_replay<M: Machine>(
         .iter()
         .map(|counts| property_outcome(counts, violated))
         .collect();
-    let (mut highlights, highlights_left_out, highlights_gap) = observers.highlights.take();
+    let (mut highlights, highlights_left_out, mut highlights_gap) = observers.highlights.take();
     let events = observers.delivered_count();
     let failure = match &observed {
         Observed::Panicked(what) => Some((Failure::new(&PANIC, what.clone()), now)),
         _ => failure,
     };
-    let violation = failure.map(|(failure, at)| describe_violation(failure, at, events));
-    highlights.extend(violation.iter().map(violation_highlight));
+    let violation =
+        failure.map(|(failure, at)| describe_violation(failure, at, observers.failure_event()));
+    if let Some(violation) = &violation {
+        mark_violation(violation, &mut highlights, &mut highlights_gap);
+    }
     Outcome {
         observed,
         fingerprint: observers.fingerprint_hasher.fingerprint(),
