@@ -1,8 +1,8 @@
-//! Disk Paxos with a disk that silently loses a write.
+//! Disk Paxos with a disk that silently loses a write, and with slots that are reused.
 
 use interregnum_core::disk_paxos::{
-    Call, Config, CorrectRules, DiskPaxos, InstanceNumber, Proposal, Record, Reply, Settings,
-    record,
+    Call, Config, CorrectRules, Decision, DiskPaxos, InstanceNumber, Proposal, Record, Reply,
+    Settings, SlotReuse, record,
 };
 use interregnum_core::{
     CallId, Context, DiskImage, DiskOutcome, DiskPlace, Effect, Host, Input, LocalTime, Machine,
@@ -125,4 +125,69 @@ fn a_block_counts_only_if_it_is_readable_after_the_sync() {
     for lost in 1..=4 {
         assert_eq!(decide(lost), 1, "write {lost} is lost");
     }
+}
+
+/// One of two processors that share a disk, whose slots are reused after two instances.
+struct Reusing {
+    config: Config<CorrectRules>,
+    processor: Processor,
+}
+
+impl Reusing {
+    const DISK: NodeId = NodeId(2);
+
+    fn boot(node: u8, harness: &mut Harness) -> Self {
+        let backoff = Window::exactly(Span::millis(1));
+        let settings = Settings { processors: 2, disks: 1, retry: Span::millis(1), backoff };
+        let config = Config::new(NodeId(node), settings, CorrectRules).expect("a configuration");
+        let config = config.with_slot_reuse(SlotReuse::after(NonZeroU32::new(2).expect("not 0")));
+        let mut cx = Context::new(interregnum_core::ProcessId::main(config.me()), harness);
+        Self { processor: Processor::boot(&config, &DiskImage::default(), &mut cx), config }
+    }
+
+    /// Proposes a value, and returns the reply.
+    fn propose(&mut self, harness: &mut Harness, number: u32, value: u64) -> Reply<Proposal> {
+        let call = Call::Propose { number: InstanceNumber(number), proposal: Proposal(value) };
+        let (mut next, mut armed_timer) = (Some(Input::Call { id: CallId(0), call }), None);
+        for _ in 0..500 {
+            if let Some(input) = next.take() {
+                let me = interregnum_core::ProcessId::main(self.config.me());
+                self.processor.step(&self.config, input, &mut Context::new(me, harness));
+            }
+            match harness.effects.pop_front() {
+                Some(Effect::Reply { reply, .. }) => {
+                    harness.effects.clear();
+                    return reply;
+                }
+                Some(Effect::Arm { timer, .. }) => armed_timer = Some(timer),
+                Some(effect) => next = harness.carry_out(effect),
+                None => next = armed_timer.take().map(Input::Timer),
+            }
+        }
+        panic!("the proposal for instance {number} is not answered");
+    }
+}
+
+#[test]
+fn reused_slots_give_no_instance_a_second_or_a_foreign_value() {
+    let (DiskPlace { slot, .. }, format) = record::initial_record(Reusing::DISK);
+    let disk = BTreeMap::from([(slot.0, format)]);
+    let harness = &mut Harness { disk, lost_write: 0, write_count: 0, effects: VecDeque::new() };
+    let decision = |number: u32| Decision {
+        number: InstanceNumber(number),
+        proposal: Proposal(number.into()),
+    };
+    let mut first = Reusing::boot(0, harness);
+    for number in 1..=9 {
+        assert_eq!(first.propose(harness, number, number.into()), Reply::Decided(decision(number)));
+    }
+    assert_eq!(harness.disk.len(), 6, "the format, a decision, and two copies of two blocks");
+    assert_eq!(first.propose(harness, 7, 0), Reply::Latest(Some(decision(9))));
+    // A processor that has just started finds the later instance in its own block, or in that of the other one.
+    for node in [0, 1] {
+        let mut propose = |number| Reusing::boot(node, harness).propose(harness, number, 0);
+        assert_eq!(propose(7), Reply::Latest(Some(decision(9))));
+        assert_eq!(propose(9), Reply::Decided(decision(9)));
+    }
+    assert_eq!(Reusing::boot(1, harness).propose(harness, 10, 10), Reply::Decided(decision(10)));
 }

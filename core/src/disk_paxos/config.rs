@@ -1,5 +1,6 @@
 //! The configuration of a processor.
 
+use super::SlotReuse;
 use crate::{NodeId, NodeSet, Span, StableHash, Window};
 use core::fmt;
 
@@ -40,6 +41,7 @@ pub struct Config<R> {
     pub rules: R,
     me: NodeId,
     settings: Settings,
+    slot_reuse: SlotReuse,
 }
 
 /// The reason why settings were rejected.
@@ -91,7 +93,19 @@ impl<R> Config<R> {
         if backoff.max == Span::ZERO || backoff.min > backoff.max {
             return Err(ConfigError::Backoff);
         }
-        Ok(Self { rules, me, settings })
+        Ok(Self { rules, me, settings, slot_reuse: SlotReuse::NEVER })
+    }
+
+    /// Sets the reuse of slots. By default, the disks keep all instances.
+    #[must_use]
+    pub fn with_slot_reuse(self, slot_reuse: SlotReuse) -> Self {
+        Self { slot_reuse, ..self }
+    }
+
+    /// Returns the reuse of slots.
+    #[must_use]
+    pub const fn slot_reuse(&self) -> SlotReuse {
+        self.slot_reuse
     }
 
     /// Returns this processor.

@@ -121,6 +121,7 @@ impl<V: OpaqueValue> Exchange<V> {
             return false;
         }
         let processor_count = config.settings().processors;
+        let number = config.slot_reuse().first_in_slots(number);
         let expected_place =
             operation.purpose(number).map(|purpose| place(self.disk, purpose, processor_count));
         match (operation, outcome) {
@@ -229,7 +230,8 @@ impl<V: OpaqueValue, R: Rules> RequestBatch<'_, '_, '_, V, R> {
     }
 
     fn read(&mut self, operation: DiskOperation) {
-        let Some(purpose) = operation.purpose(self.number) else { return };
+        let number = self.config.slot_reuse().first_in_slots(self.number);
+        let Some(purpose) = operation.purpose(number) else { return };
         let (at, ticket) = (self.place(purpose), self.add_request(operation));
         self.cx.read(at, ticket);
     }
@@ -263,7 +265,7 @@ impl<V: OpaqueValue, R: Rules> RequestBatch<'_, '_, '_, V, R> {
     }
 
     fn write(&mut self, copy: u8, block: Block<V>) {
-        let (number, me) = (self.number, self.config.me());
+        let (number, me) = (self.config.slot_reuse().first_in_slots(self.number), self.config.me());
         let at = self.place(SlotPurpose::Block { number, of: me, copy });
         self.cx.write(at, Record::Block(block));
     }

@@ -15,7 +15,7 @@ pub(super) struct Instance<V> {
     /// The proposal of the first client. It is used if no other proposal may already be decided.
     own_proposal: V,
     /// The clients that wait for the decision.
-    callers: Vec<CallId>,
+    pub(super) callers: Vec<CallId>,
     pub(super) phase: Phase,
     pub(super) block: Block<V>,
     /// The highest ballot seen, including the processor's own.
@@ -62,6 +62,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             let decision = config.rules.known_decision(decision, self.latest_decision());
             return cx.reply(id, Reply::Decided(decision));
         }
+        if self.note_instance(config, number) {
+            return self.on_latest_call(config, id, cx);
+        }
         if let Some(instance) = self.undecided.get_mut(&number) {
             return instance.callers.push(id);
         }
@@ -90,6 +93,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 return;
             }
         }
+        if self.note_instance(config, number) {
+            return self.refresh_latest(config, cx);
+        }
         match self.undecided.get_mut(&number) {
             Some(instance) => instance.own_proposal = proposal,
             None if !self.has_read_latest => {
@@ -98,6 +104,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             }
             None => self.start_instance(config, number, Instance::new(config, proposal), cx),
         }
+        self.retire_instances(config, cx);
     }
 
     fn start_instance(
@@ -146,7 +153,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         );
     }
 
-    /// Starts phase 1 with a ballot above all that were seen.
+    /// Starts phase 1 with a ballot above all that were seen, unless a later instance has taken over the slots.
     fn start_next_ballot(
         &mut self,
         config: &Config<R>,
@@ -154,8 +161,17 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         instance: &mut Instance<V>,
         cx: &mut Context<'_, Self>,
     ) {
+        let reuse = config.slot_reuse();
+        instance.raise_highest_ballot(reuse.ballot_before(number));
+        let user_of_slots = reuse.instance_of(number, instance.highest_ballot);
+        if user_of_slots > number {
+            self.note_instance(config, user_of_slots);
+            return;
+        }
         let ballot = config.rules.next_ballot(instance.highest_ballot, config.me());
-        if ballot.counter == instance.highest_ballot.counter {
+        if ballot.counter == instance.highest_ballot.counter
+            || reuse.instance_of(number, ballot) != number
+        {
             return cx.halt("no ballot is left");
         }
         instance.highest_ballot = ballot;
@@ -236,6 +252,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             && config.rules.must_give_way(phase, block.mbal, highest_other)
         {
             instance.raise_highest_ballot(highest_other);
+            self.note_instance(config, config.slot_reuse().instance_of(number, highest_other));
             return self.give_way(config, number, instance, cx);
         }
         let step = exchange.choose_next_step(&config.rules, phase);
@@ -311,9 +328,13 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         instance: &mut Instance<V>,
         cx: &mut Context<'_, Self>,
     ) {
+        // Blocks may still contain the values of earlier instances that used the same slots.
+        let is_current =
+            |block: &&Block<V>| config.slot_reuse().instance_of(number, block.bal) == number;
+        let own_block = Some(&instance.block).filter(is_current).map_or(Block::NONE, |own| *own);
         let other_blocks =
             instance.completed_exchanges().flat_map(|exchange| &exchange.other_blocks);
-        let adopted = other_blocks.fold(instance.block, |adopted, block| {
+        let adopted = other_blocks.filter(is_current).fold(own_block, |adopted, block| {
             let is_preferred = block.inp.is_some()
                 && (adopted.inp.is_none() || !config.rules.prefers(&adopted, block));
             if is_preferred { *block } else { adopted }
@@ -366,6 +387,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             Self::reply_to_callers(instance, decision, cx);
         }
         self.decided.insert(decision.number, decision.proposal);
+        self.note_instance(config, decision.number);
         self.undecided.retain(|number, instance| {
             let is_abandoned =
                 *number < decision.number && config.rules.is_given_up(!instance.callers.is_empty());

@@ -85,7 +85,8 @@ pub struct Decision<V> {
 /// A request of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub enum Call<V> {
-    /// Proposes a value for an instance. The reply contains the decision, which may be another value.
+    /// Proposes a value for an instance. The reply contains the decision, which may be another value. If the instance is
+    /// retired ([`SlotReuse`](super::SlotReuse)), the reply is [`Reply::Latest`].
     Propose {
         /// The instance for which the value is proposed.
         number: InstanceNumber,

@@ -35,11 +35,12 @@
 //!   `p` wrote its block, `q` would find it blank.
 //! - A restarted processor does not know in which instances it took part. So every instance begins with phase 0, in
 //!   which the processor reads its own blocks.
+//! - Later instances may reuse the slots of earlier ones, whose decisions are then forgotten ([`SlotReuse`]).
 //!
 //! **Limits.** There is no log, and instances are independent of each other. The protocol uses no leases and does not
-//! depend on time. Membership cannot change, and the blocks of old instances are never removed. If a restarted
-//! processor decides an earlier instance than before, its record of the latest decision goes back, and `Latest` may
-//! report the earlier one.
+//! depend on time. Membership cannot change. If a restarted processor decides an earlier instance than before, its
+//! record of the latest decision goes back, and `Latest` may report the earlier one. A processor that reaches no
+//! majority of the disks keeps every call that it receives.
 
 mod config;
 mod display;
@@ -49,6 +50,7 @@ mod instance;
 mod latest;
 mod message;
 pub mod record;
+mod reuse;
 pub mod rules;
 
 pub use config::{Config, ConfigError, Settings};
@@ -56,6 +58,7 @@ pub use message::{
     Ballot, Call, Decision, DiskOperation, InstanceNumber, Proposal, Reply, Ticket, Timer,
 };
 pub use record::{Block, Record};
+pub use reuse::SlotReuse;
 pub use rules::{CorrectRules, Phase, Rules};
 
 use self::instance::Instance;
@@ -82,6 +85,8 @@ pub struct DiskPaxos<V, R> {
     /// The known decisions. The processor takes no further part in these instances, and answers proposals for them with
     /// the decision.
     decided: LiteMap<InstanceNumber, V>,
+    /// The highest instance that is known to have begun.
+    newest_instance: InstanceNumber,
     /// The query for the latest decisions that is in progress.
     latest_query: Option<LatestQuery>,
     /// True once this processor has read the latest decisions since it started.
@@ -101,6 +106,7 @@ impl<V: StableHash, R> StableHash for DiskPaxos<V, R> {
         let Self {
             undecided,
             decided,
+            newest_instance,
             latest_query,
             has_read_latest,
             deferred_proposal,
@@ -108,7 +114,7 @@ impl<V: StableHash, R> StableHash for DiskPaxos<V, R> {
             last_query,
             rules: _,
         } = self;
-        (undecided, decided, latest_query).fold(into);
+        (undecided, decided, newest_instance, latest_query).fold(into);
         (has_read_latest, deferred_proposal).fold(into);
         (last_batches, *last_query).fold(into);
     }
@@ -130,6 +136,7 @@ impl<V: OpaqueValue, R: Rules> Machine for DiskPaxos<V, R> {
         Self {
             undecided,
             decided,
+            newest_instance: InstanceNumber::default(),
             latest_query: None,
             has_read_latest: false,
             deferred_proposal: None,
@@ -156,6 +163,7 @@ impl<V: OpaqueValue, R: Rules> Machine for DiskPaxos<V, R> {
             // The protocol uses neither messages nor notices, and each node has only one process.
             Input::Message { .. } | Input::Notice { .. } | Input::Exited { .. } => {}
         }
+        self.retire_instances(config, cx);
     }
 }
 

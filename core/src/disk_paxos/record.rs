@@ -1,7 +1,8 @@
 //! The records on the shared disks and their places.
 //!
 //! All disks have the same layout: one slot for the format, one for each processor's latest decision, and two for each
-//! instance and processor, for the copies of the block. Slots are never reused for another instance.
+//! instance and processor, for the copies of the block. If slots are reused ([`SlotReuse`](super::SlotReuse)), they
+//! have the number of the first instance that uses them.
 
 use super::message::{Ballot, Decision, InstanceNumber};
 use crate::{DiskPlace, DiskSlot, NodeId, NodeSet, StableHash, Volume};

@@ -1,6 +1,7 @@
 //! K3, K4 and K5: checks of the blocks that processors write to the disks.
 
 use super::properties::{K3, K4, K5};
+use super::recent_instances::SLOT_REUSE;
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
 use interregnum_core::disk_paxos::{Ballot, Block, InstanceNumber, Record};
 use interregnum_core::{
@@ -10,8 +11,9 @@ use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Repo
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
+use std::collections::BTreeMap;
 
-/// The blocks that one processor wrote in one instance. A block has two ballots: the highest one that the processor
+/// The blocks that one processor wrote to the slots of one instance, and of those that reuse them. A block has two ballots: the highest one that the processor
 /// began (`mbal`), and the highest one in which it began phase 2 (`bal`).
 #[derive(Clone, Debug, Default, StableHash)]
 struct BlockWrites {
@@ -32,7 +34,7 @@ pub(super) struct BlockCheck<V> {
     processors: u8,
     disks: u8,
     /// The proposal of each ballot, with its first writer and the time.
-    proposed: LiteMap<(InstanceNumber, Ballot), (Option<V>, NodeId, TrueTime)>,
+    proposed: BTreeMap<(InstanceNumber, Ballot), (Option<V>, NodeId, TrueTime)>,
     writes: LiteMap<(InstanceNumber, NodeId), BlockWrites>,
 }
 
@@ -54,7 +56,8 @@ impl<V: StableHash> StableHash for BlockCheck<V> {
     }
 }
 
-/// Returns the disk, the block and the number of the copy that a place is for.
+/// Returns the disk, the block and the number of the copy that a place is for. The block has the number of the first
+/// instance that uses the place.
 pub(super) fn block_at(
     at: DiskPlace,
     processors: u8,
@@ -75,7 +78,7 @@ impl<V: OpaqueValue> BlockCheck<V> {
             own_blocks_counts: PropertyCounts::new(&K5),
             processors,
             disks,
-            proposed: LiteMap::new(),
+            proposed: BTreeMap::new(),
             writes: LiteMap::new(),
         }
     }
@@ -101,14 +104,17 @@ impl<V: OpaqueValue> BlockCheck<V> {
             return report.fail(failure.because(now, node, format!("writes {block:?} to {at:?}")));
         };
         let writes = self.writes.entry(block_id).or_default();
-        let (ballots, number) = ((block.mbal, block.bal), block_id.0);
+        let instance_of = |ballot| SLOT_REUSE.instance_of(block_id.0, ballot);
+        let (ballots, number) = ((block.mbal, block.bal), instance_of(block.mbal));
         let last_ballots = writes.last_ballots.insert(disk, ballots);
         match last_ballots.is_some() || writes.majority_ballot.is_some() {
             true => self.rising_ballots_counts.exercised(now),
             false => self.rising_ballots_counts.checked(),
         }
-        let has_fallen =
-            last_ballots.is_some_and(|(mbal, bal)| block.mbal < mbal || block.bal < bal);
+        // The next instance in these slots begins with phase 0, which may miss a block on a minority of the disks.
+        let has_fallen = last_ballots.is_some_and(|(mbal, bal)| {
+            block.mbal < mbal || (block.bal < bal && instance_of(mbal) == number)
+        });
         let forgotten_ballot =
             writes.majority_ballot.filter(|majority_ballot| block.bal < *majority_ballot);
         if has_fallen || forgotten_ballot.is_some() {
@@ -153,12 +159,20 @@ impl<V: OpaqueValue> BlockCheck<V> {
             return self.one_proposal_counts.checked();
         }
         self.one_proposal_counts.exercised(now);
+        // The writer carries the ballot of an earlier instance in its blocks only until it begins another phase 2.
+        let number = SLOT_REUSE.instance_of(block_id.0, block.bal);
+        let lower_ballots = (block_id.0, Ballot::NONE)..(block_id.0, block.bal);
+        let replaced =
+            self.proposed.extract_if(lower_ballots, |(first, ballot), (_, writer, _)| {
+                *writer == node && SLOT_REUSE.instance_of(*first, *ballot) < number
+            });
+        replaced.for_each(drop);
         let first_write =
             self.proposed.entry((block_id.0, block.bal)).or_insert((block.inp, node, now));
         let (proposal, first_writer, first_written_at) = *first_write;
         if proposal != block.inp || block.bal > block.mbal {
             self.one_proposal_counts.violated += 1;
-            let summary = format!("{} of {} has two proposals", block.bal, block_id.0);
+            let summary = format!("{} of {number} has two proposals", block.bal);
             let failure = Failure::new(&K3, summary)
                 .because(first_written_at, first_writer, format!("proposes {proposal:?}"))
                 .because(now, node, format!("writes {block:?}"));

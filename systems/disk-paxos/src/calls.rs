@@ -1,6 +1,7 @@
 //! K6: a client gets the decision of the instance that it asked for.
 
 use super::properties::K6;
+use super::recent_instances::SLOT_REUSE;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply};
 use interregnum_core::{CallId, Machine, OpaqueValue, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
@@ -22,11 +23,18 @@ pub(super) struct CallCheck {
     /// The identifier of a call determines the rest in a search, so it need not tell states apart.
     #[stable_hash(skip)]
     open_calls: LiteMap<CallId, OpenCall>,
+    /// The highest instance for which a processor has received a proposal.
+    #[stable_hash(skip)]
+    newest: InstanceNumber,
 }
 
 impl CallCheck {
     pub(super) const fn new() -> Self {
-        Self { counts: PropertyCounts::new(&K6), open_calls: LiteMap::new_vec() }
+        Self {
+            counts: PropertyCounts::new(&K6),
+            open_calls: LiteMap::new_vec(),
+            newest: InstanceNumber(0),
+        }
     }
 }
 
@@ -55,6 +63,7 @@ where
                     Call::Propose { number, .. } => Some(*number),
                     Call::Latest => None,
                 };
+                self.newest = self.newest.max(proposed_for.unwrap_or_default());
                 self.open_calls.insert(id, OpenCall { process, proposed_for });
             }
             Event::Replied { id, reply, .. } => {
@@ -62,7 +71,8 @@ where
                 let is_fitting = match (reply, call.proposed_for) {
                     (Reply::Decided(decision), Some(number)) => decision.number == number,
                     (Reply::Latest(_), None) => true,
-                    _ => false,
+                    (Reply::Latest(_), Some(number)) => SLOT_REUSE.is_retired(number, self.newest),
+                    (Reply::Decided(_), None) => false,
                 };
                 self.counts.exercised(view.now());
                 if !is_fitting {

@@ -1,6 +1,7 @@
 //! The clients. Each one proposes a value for the instance after the last one that it knows, and sometimes asks for
 //! the latest decision.
 
+use crate::recent_instances::KEPT_INSTANCES;
 use interregnum_core::Span;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Proposal, Reply};
 use interregnum_sim::cluster::rng::SeededRng;
@@ -29,7 +30,8 @@ pub struct ProposeLoad {
     /// one, however far the others are.
     pub looks: Ratio,
     /// The share of proposals for an instance whose decision the client should know. The answer must be the old
-    /// decision, also after processors have restarted and disks were damaged.
+    /// decision, also after processors have restarted and disks were damaged. The disks keep 1,000 instances, and a
+    /// proposal for an older one is answered with the latest decision. Clients choose among the last 2,000.
     pub repeats: Ratio,
 }
 
@@ -63,9 +65,25 @@ impl ProposeLoad {
         }
     }
 
-    /// Returns the longest time until a client has an answer from the one processor that can give one.
+    /// Returns true if any client ever proposes a value.
+    pub(super) fn has_proposals(&self) -> bool {
+        self.clients > 0 && self.looks < Ratio::ppm(1_000_000)
+    }
+
+    /// Returns the longest time until a client has made a proposal, and has an answer from the one processor that can
+    /// give one.
     pub(super) fn patience(&self, scenario: &Scenario) -> Span {
-        self.client_settings(scenario).longest_wait(scenario.cluster.nodes.saturating_sub(1))
+        let clients = self.client_settings(scenario);
+        // With a share q of proposals, 21 / q requests contain none with a probability below e^-21, which is 10^-9.
+        let proposal_ppm = 1_000_000_u64.saturating_sub(self.looks.as_ppm().into());
+        let look_count = match self.looks == Ratio::default() {
+            true => 0,
+            false => 21_000_000 / (proposal_ppm * u64::from(clients.roaming_count())).max(1) + 1,
+        };
+        // A question may wait for a query that is in progress, and then for its own.
+        let longest_look = self.pause.0.times(2) + scenario.network.delay.longest().times(6);
+        clients.longest_wait(scenario.cluster.nodes.saturating_sub(1))
+            + longest_look.times(look_count)
     }
 }
 
@@ -78,11 +96,18 @@ pub(super) struct ProposalRequests {
     repeated_share: Ratio,
     /// The last instance whose decision each client knows.
     last_known: LiteMap<Client, InstanceNumber>,
+    /// The instance of each client's last proposal. Any answer ends this instance for the client.
+    last_proposed: LiteMap<Client, InstanceNumber>,
 }
 
 impl ProposalRequests {
     pub(super) const fn new(load: &ProposeLoad) -> Self {
-        Self { latest_share: load.looks, repeated_share: load.repeats, last_known: LiteMap::new() }
+        Self {
+            latest_share: load.looks,
+            repeated_share: load.repeats,
+            last_known: LiteMap::new(),
+            last_proposed: LiteMap::new(),
+        }
     }
 }
 
@@ -96,21 +121,26 @@ impl Requests for ProposalRequests {
         }
         let last_known = self.last_known.get(&client).map_or(0, |last_known| last_known.0);
         let proposal = Proposal(u64::from(client.0) << 32 | number);
-        if let Some(known_count) = NonZeroU64::new(last_known.into())
+        let skipped_count = last_known.saturating_sub(2 * KEPT_INSTANCES);
+        if let Some(known_count) = NonZeroU64::new((last_known - skipped_count).into())
             && self.repeated_share > Ratio::default()
             && rng.chance(self.repeated_share)
         {
-            let number = u32::try_from(rng.below(known_count)).unwrap_or(0) + 1;
+            let number = skipped_count + u32::try_from(rng.below(known_count)).unwrap_or(0) + 1;
             return Call::Propose { number: InstanceNumber(number), proposal };
         }
-        Call::Propose { number: InstanceNumber(last_known + 1), proposal }
+        let number = InstanceNumber(last_known + 1);
+        self.last_proposed.insert(client, number);
+        Call::Propose { number, proposal }
     }
 
     fn meaning(&mut self, client: Client, reply: &Reply<Proposal>) -> ReplyMeaning {
+        let last_known = self.last_known.entry(client).or_default();
         if let Reply::Decided(decision) | Reply::Latest(Some(decision)) = reply {
-            let last_known = self.last_known.entry(client).or_default();
             *last_known = decision.number.max(*last_known);
         }
+        // The instance may be retired although the disks report no later decision, because their records can go back.
+        *last_known = self.last_proposed.remove(&client).unwrap_or_default().max(*last_known);
         ReplyMeaning::Done
     }
 }

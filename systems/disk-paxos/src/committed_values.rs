@@ -5,12 +5,12 @@
 
 use super::blocks::block_at;
 use super::properties::K8;
+use super::recent_instances::{Participant, RecentInstances, SLOT_REUSE};
 use interregnum_core::disk_paxos::{Ballot, Block, Decision, InstanceNumber, Record, Reply};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use litemap::LiteMap;
 
 /// The proposal of a ballot in phase 2.
 #[derive(Clone, Copy, Debug)]
@@ -38,13 +38,20 @@ struct InstanceProposals<V> {
     decision: Option<ReportedDecision<V>>,
 }
 
+impl<V> Default for InstanceProposals<V> {
+    fn default() -> Self {
+        // Most instances need one ballot.
+        Self { by_ballot: Vec::with_capacity(1), decision: None }
+    }
+}
+
 /// Judges decisions by the blocks on the disks.
 #[derive(Debug)]
 pub(super) struct CommittedValueCheck<V> {
     counts: PropertyCounts,
     processors: u8,
     disks: u8,
-    instances: LiteMap<InstanceNumber, InstanceProposals<V>>,
+    instances: RecentInstances<InstanceProposals<V>>,
     first_failure: Option<Failure>,
 }
 
@@ -54,7 +61,7 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
             counts: PropertyCounts::new(&K8),
             processors,
             disks,
-            instances: LiteMap::new(),
+            instances: RecentInstances::new(),
             first_failure: None,
         }
     }
@@ -67,14 +74,14 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
     /// Records a copy of a block that became durable. Only blocks written in phase 2 count. In them, both ballots are
     /// the same.
     fn on_durable(&mut self, now: TrueTime, node: NodeId, at: DiskPlace, block: &Block<V>) {
-        let Some((disk, (number, _), copy)) = block_at(at, self.processors) else { return };
+        let Some((disk, (first, _), copy)) = block_at(at, self.processors) else { return };
         if block.bal.is_none() || block.bal != block.mbal {
             return;
         }
-        let instance = self
-            .instances
-            .entry(number)
-            .or_insert_with(|| InstanceProposals { by_ballot: Vec::new(), decision: None });
+        let number = SLOT_REUSE.instance_of(first, block.bal);
+        let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
+            return;
+        };
         let known = instance.by_ballot.iter_mut().rfind(|known| known.ballot == block.bal);
         if let Some(known) = known {
             known.disks_by_copy[copy].insert(disk);
@@ -96,10 +103,9 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
     fn on_reported(&mut self, now: TrueTime, node: NodeId, decision: &Decision<V>) {
         let Decision { number, proposal } = *decision;
         let majority = u32::from(self.disks) / 2 + 1;
-        let instance = self
-            .instances
-            .entry(number)
-            .or_insert_with(|| InstanceProposals { by_ballot: Vec::new(), decision: None });
+        let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
+            return;
+        };
         if instance.decision.is_some() {
             return;
         }
@@ -170,6 +176,10 @@ where
         if let Some(failure) = self.first_failure.take() {
             report.fail(failure);
         }
+    }
+
+    fn held_back(&self) -> Option<&Failure> {
+        self.first_failure.as_ref()
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -1,11 +1,13 @@
 //! K2 and K6: checks of the decisions that processors answer, and write to the disks for others to read.
 
+use super::blocks::block_at;
 use super::properties::{K2, K6};
-use interregnum_core::disk_paxos::{Call, Decision, InstanceNumber, Record, Reply};
+use super::recent_instances::{Participant, RecentInstances, SLOT_REUSE};
+use interregnum_core::disk_paxos::{Call, Decision, Record, Reply};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::seen::{Client, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
@@ -37,19 +39,59 @@ pub(super) struct DecisionCheck<V> {
     proposed_counts: PropertyCounts,
     /// True if clients make the proposals, and false if a layer above does.
     has_clients: bool,
-    instances: LiteMap<InstanceNumber, InstanceEvidence<V>>,
+    processors: u8,
+    instances: RecentInstances<InstanceEvidence<V>>,
+    /// The last proposal of each client that came after the evidence of its instance was dropped, with its time. The
+    /// instance had decided long before, so this cannot be its decision.
+    #[stable_hash(skip)]
+    late_proposals: LiteMap<Client, (Decision<V>, TrueTime)>,
 }
 
 impl<V: OpaqueValue + Ord> DecisionCheck<V> {
-    pub(super) const fn new() -> Self {
+    pub(super) const fn new(processors: u8) -> Self {
         let one_decision_counts = PropertyCounts::new(&K2);
         let proposed_counts = PropertyCounts::new(&K6);
-        Self { one_decision_counts, proposed_counts, has_clients: true, instances: LiteMap::new() }
+        Self {
+            one_decision_counts,
+            proposed_counts,
+            has_clients: true,
+            processors,
+            instances: RecentInstances::new(),
+            late_proposals: LiteMap::new(),
+        }
     }
 
     /// Returns a check for a layer, whose proposals are not visible. K6 is not judged there.
-    pub(super) fn without_clients() -> Self {
-        Self { has_clients: false, ..Self::new() }
+    pub(super) fn without_clients(processors: u8) -> Self {
+        Self { has_clients: false, ..Self::new(processors) }
+    }
+
+    fn on_proposed(&mut self, now: TrueTime, client: Client, proposed: Decision<V>) {
+        match self.instances.visit(Participant::Client(client), proposed.number) {
+            Some(instance) => drop(instance.proposed.insert(proposed.proposal)),
+            None => drop(self.late_proposals.insert(client, (proposed, now))),
+        }
+    }
+
+    /// Judges a decision of an instance whose evidence was dropped.
+    fn on_reported_late(
+        &mut self,
+        now: TrueTime,
+        node: NodeId,
+        decision: Decision<V>,
+        report: &mut Report,
+    ) {
+        self.one_decision_counts.checked();
+        let mut late_proposals = self.late_proposals.values();
+        if let Some((_, proposed_at)) = late_proposals.find(|(late, _)| *late == decision) {
+            self.one_decision_counts.violated += 1;
+            let Decision { number, proposal } = decision;
+            let asked = format!("is asked for {proposal:?}, long after {number} has decided");
+            let failure = Failure::new(&K2, format!("{number} has two decisions"))
+                .because(*proposed_at, node, asked)
+                .because(now, node, format!("reports {proposal:?}"));
+            report.fail(failure);
+        }
     }
 
     /// Judges a decision that a processor answers or writes to a disk: it must equal the first one reported for its
@@ -62,7 +104,9 @@ impl<V: OpaqueValue + Ord> DecisionCheck<V> {
         report: &mut Report,
     ) {
         let Decision { number, proposal } = decision;
-        let instance = self.instances.entry(number).or_default();
+        let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
+            return self.on_reported_late(now, node, decision, report);
+        };
         if self.has_clients {
             self.proposed_counts.exercised(now);
         }
@@ -103,8 +147,17 @@ where
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let (process, decision) = match *event {
-            Event::Asked { call: Call::Propose { number, proposal }, .. } => {
-                self.instances.entry(*number).or_default().proposed.insert(*proposal);
+            Event::Asked { client, call: &Call::Propose { number, proposal }, .. } => {
+                return self.on_proposed(view.now(), client, Decision { number, proposal });
+            }
+            // Below another layer, a processor may take part in many instances without reporting a decision.
+            Event::Written { process, at, record: Record::Block(block) } => {
+                if !self.has_clients
+                    && let Some((_, (first, _), _)) = block_at(at, self.processors)
+                {
+                    let number = SLOT_REUSE.instance_of(first, block.mbal);
+                    self.instances.visit(Participant::Processor(process.node), number);
+                }
                 return;
             }
             Event::Replied {

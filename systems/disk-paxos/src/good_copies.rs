@@ -6,6 +6,7 @@
 
 use super::blocks::block_at;
 use super::properties::{K10, K11};
+use super::recent_instances::SLOT_REUSE;
 use interregnum_core::disk_paxos::{InstanceNumber, Record};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue, Volume};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
@@ -13,9 +14,6 @@ use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
-
-/// The highest number of blocks that are remembered. Those of the earliest instances are dropped.
-const MAX_BLOCKS: usize = 4_096;
 
 /// A copy of a block on a disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -26,7 +24,7 @@ enum BlockCopy {
     DamagedSince(TrueTime),
 }
 
-/// A block on a disk: the instance, the owner and the disk.
+/// A block on a disk: the first instance that uses its slots, the owner and the disk.
 type StoredBlock = ((InstanceNumber, NodeId), NodeId);
 
 /// Judges which copy of its block a processor overwrites.
@@ -37,8 +35,8 @@ pub(super) struct GoodCopyCheck {
     processors: u8,
     /// Both copies of each block.
     copies: BTreeMap<StoredBlock, [BlockCopy; 2]>,
-    /// The copies whose last write is not yet durable, with the time of that write.
-    unsynced: BTreeMap<StoredBlock, [Option<TrueTime>; 2]>,
+    /// The copies whose last write is not yet durable, with the instance and the time of that write.
+    unsynced: BTreeMap<StoredBlock, [Option<(InstanceNumber, TrueTime)>; 2]>,
     /// The disks that may lose writes, by the number of the fault. Their syncs may succeed although a write is lost.
     failing_disks: LiteMap<u32, NodeSet>,
     started_at: LiteMap<NodeId, TrueTime>,
@@ -64,10 +62,11 @@ impl GoodCopyCheck {
         &mut self,
         now: TrueTime,
         (disk, block, copy): (NodeId, (InstanceNumber, NodeId), usize),
+        number: InstanceNumber,
         report: &mut Report,
     ) {
         let Some(copies) = self.copies.get_mut(&(block, disk)) else { return };
-        let (number, owner) = block;
+        let (_, owner) = block;
         let started_at = self.started_at.get(&owner).copied().unwrap_or_default();
         let earlier_damage = copies.iter().find_map(|copy| match copy {
             BlockCopy::DamagedSince(damaged_at) if *damaged_at < started_at => Some(*damaged_at),
@@ -100,6 +99,7 @@ impl GoodCopyCheck {
         &mut self,
         now: TrueTime,
         (disk, block, copy): (NodeId, (InstanceNumber, NodeId), usize),
+        number: InstanceNumber,
         report: &mut Report,
     ) {
         if self.failing_disks.values().any(|disks| disks.contains(disk)) {
@@ -107,19 +107,17 @@ impl GoodCopyCheck {
         }
         let unsynced = self.unsynced.entry((block, disk)).or_default();
         self.order_counts.exercised(now);
-        unsynced[copy] = Some(now);
-        if let Some(written_at) = unsynced[1 - copy] {
+        unsynced[copy] = Some((number, now));
+        // A write of an earlier instance is durable or lost, because the processor has synced and read both copies.
+        if let Some((_, written_at)) = unsynced[1 - copy].filter(|(other, _)| *other == number) {
             self.order_counts.violated += 1;
-            let (number, owner) = block;
+            let (_, owner) = block;
             let summary = format!("{owner} writes both copies of its block in {number} at once");
             let failure = Failure::new(&K11, summary);
             let failure = failure
                 .because(written_at, disk, format!("copy {} is written", 1 - copy))
                 .because(now, disk, format!("copy {copy} is written, and neither is durable"));
             report.fail(failure);
-        }
-        if self.unsynced.len() > MAX_BLOCKS {
-            self.unsynced.pop_first();
         }
     }
 
@@ -129,9 +127,6 @@ impl GoodCopyCheck {
         if copies.iter().all(|copy| matches!(copy, BlockCopy::DamagedSince(_))) {
             // The disk has lost the block, so no good copy is left to protect.
             *copies = [BlockCopy::Absent; 2];
-        }
-        if self.copies.len() > MAX_BLOCKS {
-            self.copies.pop_first();
         }
     }
 }
@@ -151,10 +146,11 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck 
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         match *event {
-            Event::Written { at, record: Record::Block(_), .. } => {
-                if let Some(place) = block_at(at, self.processors) {
-                    self.judge_write(view.now(), place, report);
-                    self.judge_order(view.now(), place, report);
+            Event::Written { at, record: Record::Block(block), .. } => {
+                if let Some(place @ (_, (first, _), _)) = block_at(at, self.processors) {
+                    let number = SLOT_REUSE.instance_of(first, block.mbal);
+                    self.judge_write(view.now(), place, number, report);
+                    self.judge_order(view.now(), place, number, report);
                 }
             }
             Event::Durable { at, record: Record::Block(_), .. } => {
@@ -162,6 +158,9 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck 
                     self.set_copy((block, disk), copy, BlockCopy::IntactSince(view.now()));
                     if let Some(unsynced) = self.unsynced.get_mut(&(block, disk)) {
                         unsynced[copy] = None;
+                        if *unsynced == [None; 2] {
+                            self.unsynced.remove(&(block, disk));
+                        }
                     }
                 }
             }

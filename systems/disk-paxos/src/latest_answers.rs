@@ -20,9 +20,9 @@ struct LatestQuestion {
     process: ProcessId,
     #[stable_hash(skip)]
     asked_at: TrueTime,
-    /// The number of records that the processor has read since the question, by disk and query. A *query* reads the
-    /// latest decision of every processor from all disks. Its number is the `turn` of the tickets.
-    records_read: LiteMap<(NodeId, u32), u8>,
+    /// The number of reads that all processors had completed before the question.
+    #[stable_hash(skip)]
+    reads_before: u64,
     /// The lowest correct answer: every majority of the disks has recorded this decision or a later one.
     lowest_correct: InstanceNumber,
 }
@@ -36,7 +36,25 @@ pub(super) struct LatestAnswerCheck {
     questions: LiteMap<CallId, LatestQuestion>,
     /// The decisions recorded in each place of each disk.
     recorded: LiteMap<(NodeId, DiskSlot), RecordedDecision>,
+    /// The reads by processor and disk. The clients of a search do not ask for the latest decision.
+    #[stable_hash(skip)]
+    reads: LiteMap<(ProcessId, NodeId), QueryReads>,
+    #[stable_hash(skip)]
+    read_count: u64,
 }
+
+/// The reads of one processor on one disk. A *query* reads the latest decision of every processor from all disks. Its
+/// number is the `turn` of the tickets. Reads are numbered in the order in which they complete.
+#[derive(Clone, Debug, Default)]
+struct QueryReads {
+    /// The first read and the number of reads of each query that is not complete.
+    partial: LiteMap<u32, (u64, u8)>,
+    /// The latest first read of a query that has read all records.
+    complete_from: u64,
+}
+
+/// The number of incomplete queries that are kept. A processor uses only the answers to its last query.
+const MAX_PARTIAL_QUERIES: usize = 16;
 
 /// The decisions recorded in one place of a disk.
 #[derive(Clone, Copy, Debug, Default, StableHash)]
@@ -57,6 +75,23 @@ impl LatestAnswerCheck {
             disks,
             questions: LiteMap::new(),
             recorded: LiteMap::new(),
+            reads: LiteMap::new(),
+            read_count: 0,
+        }
+    }
+
+    fn on_read(&mut self, process: ProcessId, disk: NodeId, query: u32) {
+        self.read_count += 1;
+        let reads = self.reads.entry((process, disk)).or_default();
+        let (first_read, count) = reads.partial.entry(query).or_insert((self.read_count, 0));
+        *count += 1;
+        if *count >= self.processors {
+            reads.complete_from = reads.complete_from.max(*first_read);
+            reads.partial.remove(&query);
+        } else if reads.partial.len() > MAX_PARTIAL_QUERIES
+            && let Some((&oldest, _)) = reads.partial.first()
+        {
+            reads.partial.remove(&oldest);
         }
     }
 
@@ -104,20 +139,13 @@ impl LatestAnswerCheck {
         latest: InstanceNumber,
         report: &mut Report,
     ) {
-        let LatestQuestion { process, asked_at, records_read, lowest_correct } = question;
+        let LatestQuestion { process, asked_at, reads_before, lowest_correct } = question;
         self.counts.exercised(now);
         // A disk counts if one query read the records of all processors there.
-        let mut completely_read: Vec<_> = records_read
-            .into_iter()
-            .filter(|(_, records_read)| *records_read >= self.processors)
-            .collect();
-        completely_read.dedup_by_key(|((disk, _), _)| *disk);
-        let summary = if completely_read.len() <= usize::from(self.disks) / 2 {
-            format!(
-                "{} of {} disks were read for the latest decision",
-                completely_read.len(),
-                self.disks
-            )
+        let own_reads = self.reads.iter().filter(|((reader, _), _)| *reader == process);
+        let read_count = own_reads.filter(|(_, reads)| reads.complete_from > reads_before).count();
+        let summary = if read_count <= usize::from(self.disks) / 2 {
+            format!("{read_count} of {} disks were read for the latest decision", self.disks)
         } else if latest < lowest_correct {
             format!(
                 "{latest} is reported as the latest decision, but every majority of the disks has {lowest_correct}"
@@ -163,7 +191,7 @@ where
                 let question = LatestQuestion {
                     process,
                     asked_at: now,
-                    records_read: LiteMap::new(),
+                    reads_before: self.read_count,
                     lowest_correct: self.latest_on_every_majority(),
                 };
                 self.questions.insert(id, question);
@@ -172,13 +200,7 @@ where
                 process,
                 ticket: Ticket::Look { disk, turn: query },
                 end: DiskResult::Read,
-            } => {
-                for (_, question) in
-                    self.questions.iter_mut().filter(|(_, question)| question.process == process)
-                {
-                    *question.records_read.entry((*disk, *query)).or_default() += 1;
-                }
-            }
+            } => self.on_read(process, *disk, *query),
             Event::Replied { id, reply, .. } => {
                 let latest = match reply {
                     Reply::Latest(Some(decision)) => decision.number,
@@ -204,6 +226,7 @@ where
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 self.questions.retain(|_, question| question.process != process);
+                self.reads.retain(|(reader, _), _| *reader != process);
             }
             _ => {}
         }

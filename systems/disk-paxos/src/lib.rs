@@ -10,6 +10,7 @@
 //! | `latest_answers` | a check of answers about the latest decision: K7 |
 //! | `recorded_decisions` | a check that processors record their decisions on all disks: K9 |
 //! | `calls` | a check that clients get the decisions that they asked for: K6 |
+//! | `recent_instances` | the number of instances that disks and checks keep |
 //! | `disks` | the effects of damaged disks |
 //! | `stack` | functions for systems that contain Disk Paxos as a layer |
 //! | `planted_bugs` | the planted bugs |
@@ -31,6 +32,7 @@ mod good_copies;
 mod latest_answers;
 mod planted_bugs;
 pub mod properties;
+mod recent_instances;
 mod recorded_decisions;
 mod settings;
 pub mod stack;
@@ -140,21 +142,23 @@ impl System for DiskPaxosSystem {
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
-        let clients_served = ClientsServed::new(&properties::V6, self.calm_bound(setup));
-        let clients_served = clients_served.counting(Self::is_answer);
         let blocks = blocks::BlockCheck::new(setup.scenario.cluster.nodes, setup.settings.disks);
         let decision_bound = setup.settings.decision_bound(setup.scenario);
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(decisions::DecisionCheck::new()),
+            Box::new(decisions::DecisionCheck::new(setup.scenario.cluster.nodes)),
             Box::new(blocks),
             Box::new(latest_answers::LatestAnswerCheck::new(
                 setup.scenario.cluster.nodes,
                 setup.settings.disks,
             )),
-            Box::new(clients_served),
             Box::new(CallsAnswered::new(&properties::V13, decision_bound).with_earlier_calls()),
             Box::new(calls::CallCheck::new()),
         ];
+        if setup.load.has_proposals() {
+            let clients_served = ClientsServed::new(&properties::V6, self.calm_bound(setup));
+            // If no call is answered, V6 explains more than V13, so it comes first.
+            checks.insert(3, Box::new(clients_served.counting(Self::is_answer)));
+        }
         // In a search, every history of the disks would be another state.
         if setup.scenario.explore.is_none() {
             let (processors, disks) = (setup.scenario.cluster.nodes, setup.settings.disks);
@@ -180,6 +184,11 @@ impl System for DiskPaxosSystem {
         // A minority of the disks may be damaged.
         let damaged_copies = u32::from(setup.settings.disks.saturating_sub(1) / 2);
         Tolerance { damaged_copies, ..Tolerance::of(TOLERATED_FAULTS) }
+    }
+
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        let mistake = setup.settings.too_short_backoff(setup.scenario);
+        mistake.filter(|_| setup.load.has_proposals()).into_iter().collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

@@ -38,7 +38,7 @@ pub const K6: Property = Property::invariant(
     "K6",
     "clients get a proposed decision of their instance",
     "the decision of an instance is a value that some client proposed for that instance; each client gets the decision \
-     of the instance that it asked for",
+     of the instance that it asked for, or the latest one if its instance is 1,000 or more behind the newest",
 );
 
 /// Answers about the latest decision come from the disks.
@@ -86,8 +86,9 @@ pub const V6: Property = Property::liveness(
     "V6",
     "one processor and a majority of the disks decide",
     "after the faults, with one healed processor and a healed majority of the disks, some client's proposal leads to a \
-     decision within (20 W + 96 R)/(1 - rho), plus the time that a client waits for an answer. W: longest wait after a \
-     processor met a higher ballot, R: time after which it retries a disk, or the longest time of an \
+     decision within (20 W + 96 R)/(1 - rho), plus the time until a client makes a proposal and gets an answer. W: \
+     longest wait after a processor met a higher ballot, or its default if that is longer, R: \
+     time after which it retries a disk, or the longest time of an \
      exchange with it if that is longer, rho: clock rate error. The bound allows for \
      20 ballots in a row that other processors disturb; each is disturbed with a probability of at most 1/4",
 );
@@ -104,7 +105,8 @@ pub(super) const NOTATION: &[(&str, &str)] = &[
     ("i7", "instance 7, which decides one proposal"),
     (
         "b3.n1",
-        "ballot 3 of processor n1, which no other uses; a higher ballot supersedes it; b- is none",
+        "ballot 3 of processor n1, which no other uses; a higher ballot supersedes it; b- is none; the \
+         ballots of i1000 to i1999 begin with b10001, those of i2000 to i2999 with b20001",
     ),
     ("v4294967297", "a proposal: the client's number, times 2^32, and the number of its request"),
     (

@@ -1,5 +1,6 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
+use crate::recent_instances::SLOT_REUSE;
 use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::{Duration, Mistake, Scenario, decode_settings};
@@ -66,19 +67,41 @@ impl DiskPaxosSettings {
     }
 
     /// Returns the range of the waiting time after a higher ballot.
+    fn backoff_range(&self, scenario: &Scenario) -> Window {
+        let default = Window { min: Span::ZERO, max: Self::default_backoff(scenario) };
+        self.backoff.map_or(default, |Pause { min, max }| Window { min: min.0, max: max.0 })
+    }
+
+    /// Returns the longest waiting time after a higher ballot, if the scenario names none.
     ///
     /// Two processors disturb each other if one begins its ballot while the other is in phase 1 or 2. Call the average
     /// time of both phases w: six batches of requests with their answers, and four syncs. Another processor disturbs a
     /// ballot only if it begins at most w before or after it. So with m processors and a range of 8 (m - 1) w, the
     /// probability of a disturbance is at most 1/4.
-    fn backoff_range(&self, scenario: &Scenario) -> Window {
-        if let Some(Pause { min, max }) = self.backoff {
-            return Window { min: min.0, max: max.0 };
-        }
+    fn default_backoff(scenario: &Scenario) -> Span {
         let (delay, sync) = (scenario.network.delay.mean.0, scenario.disks.sync.mean.0);
         let average_ballot = delay.times(12) + sync.times(4) + Span::nanos(1);
         let other_nodes = u64::from(scenario.cluster.nodes.saturating_sub(1)).max(1);
-        Window { min: Span::ZERO, max: average_ballot.times(8 * other_nodes) }
+        average_ballot.times(8 * other_nodes)
+    }
+
+    /// Returns a mistake if competing processors wait too briefly to let one of them decide.
+    ///
+    /// A processor that gives way needs half of a ballot's time to notice the higher ballot and to write its next one.
+    /// If it waits for less than the other half, it ends the higher ballot in turn, and this can go on forever.
+    #[must_use]
+    pub fn too_short_backoff(&self, scenario: &Scenario) -> Option<Mistake> {
+        let half_ballot =
+            scenario.network.delay.min.0.times(6) + scenario.disks.sync.min.0.times(2);
+        let longest = self.backoff?.max.0;
+        (scenario.cluster.nodes > 1 && longest < half_ballot).then(|| {
+            let message = format!(
+                "a processor waits for at most {longest}, but another needs at least {half_ballot} more to decide, so \
+                 competing processors may end each other's ballots forever"
+            );
+            let help = format!("make `max` at least {}, or leave `backoff` out", half_ballot.times(4));
+            Mistake::new("settings.backoff", message).with_help(help)
+        })
     }
 
     /// Returns the configuration of one processor.
@@ -110,6 +133,7 @@ impl DiskPaxosSettings {
             backoff: self.backoff_range(scenario),
         };
         Config::new(me, settings, rules)
+            .map(|config| config.with_slot_reuse(SLOT_REUSE))
             .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])
     }
 
@@ -133,8 +157,10 @@ impl DiskPaxosSettings {
     pub fn decision_bound(&self, scenario: &Scenario) -> Span {
         // If the first timeouts are too short for an exchange, they take less time together than two exchanges.
         let retry_after = self.retry_after(scenario).max(Self::longest_exchange(scenario));
+        // With a shorter wait than the default, more ballots are disturbed, so a decision comes no sooner.
+        let backoff = self.backoff_range(scenario).max.max(Self::default_backoff(scenario));
         // Phases 0, 1 and 2 take at most one exchange each. The fourth one is a margin.
-        let longest_ballot = self.backoff_range(scenario).max + retry_after.times(4);
+        let longest_ballot = backoff + retry_after.times(4);
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
         // At first, a processor may still use the long timeouts that slow disks caused before.
         clock_error.longest_real_time(

@@ -24,7 +24,8 @@ where
     V: OpaqueValue + Ord,
     R: Rules,
 {
-    let decisions = LayerCheck::new(Box::new(DecisionCheck::<V>::without_clients()));
+    let decisions =
+        LayerCheck::new(Box::new(DecisionCheck::<V>::without_clients(scenario.cluster.nodes)));
     let blocks =
         LayerCheck::new(Box::new(BlockCheck::<V>::new(scenario.cluster.nodes, settings.disks)));
     vec![Box::new(decisions), Box::new(blocks)]

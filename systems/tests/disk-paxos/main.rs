@@ -1,21 +1,31 @@
 //! Tests of Disk Paxos in the simulator: reductions do not change the results of a search, and nodes share the same
 //! disks.
 
+// The library itself has no tests, so this file is compiled here with its own.
+#[expect(dead_code, reason = "only the library uses the other items")]
+#[path = "../../disk-paxos/src/recent_instances.rs"]
+mod recent_instances;
+mod runs;
+
 use interregnum_sim::explore::NoWatcher;
 use interregnum_sim::explore::cluster::{SearchOptions, SearchReport};
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::scenario::search::{ExploreSettings, Reductions};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// Searches a cluster with one disk, in which two clients propose different values for the same instance.
 fn search(processors: u8, crashes: u8, reductions: Reductions) -> SearchReport {
+    search_within(processors, json!({ "clients": 2, "calls": 1, "crashes": crashes }), reductions)
+}
+
+fn search_within(processors: u8, bounds: Value, reductions: Reductions) -> SearchReport {
     let scenario: Scenario = serde_json::from_value(json!({
         "version": 1,
         "title": "Some processors, one disk",
         "system": "disk-paxos",
         "cluster": { "nodes": processors },
         "settings": { "disks": 1 },
-        "explore": { "bounds": { "clients": 2, "calls": 1, "crashes": crashes } },
+        "explore": { "bounds": bounds },
     }))
     .expect("a scenario");
     let explore = ExploreSettings { reductions, ..scenario.explore.clone().expect("bounds") };
@@ -48,7 +58,7 @@ fn reductions_do_not_change_decisions() {
 
 #[test]
 fn all_nodes_must_use_the_same_disks() {
-    let prepare = |own: serde_json::Value| {
+    let prepare = |own: Value| {
         let scenario: Scenario = serde_json::from_value(json!({
             "version": 1,
             "title": "One node has another setting",
@@ -62,4 +72,10 @@ fn all_nodes_must_use_the_same_disks() {
     let paths: Vec<_> = mistakes.iter().map(|mistake| mistake.path.as_str()).collect();
     assert_eq!(paths, ["node_settings[0].settings.disks"], "{mistakes:?}");
     assert_eq!(prepare(json!({ "retry": "2s" })), []);
+}
+
+#[test]
+fn a_result_gives_the_calls_that_were_searched() {
+    let report = search_within(1, json!({ "clients": 1, "calls": 9 }), Reductions::ALL);
+    assert_eq!((report.bounds.clients, report.bounds.calls), (1, 4));
 }

@@ -1,0 +1,90 @@
+//! The reuse of slots, which keeps the disks and the memory of processors from growing with the number of instances.
+//!
+//! Instances take turns in the same slots, and each turn is a *generation*. All ballots of a generation are above those
+//! of the earlier ones. So a processor that is still at an earlier instance finds a higher ballot in the slot and cannot
+//! decide, and nothing has to be erased. In phase 1, a processor ignores the values of earlier generations.
+//!
+//! A processor *retires* an instance when it learns of one that may use the same slots. It forgets the decision, and
+//! answers proposals for this instance as it answers [`Call::Latest`](super::Call::Latest).
+
+use super::message::{Ballot, InstanceNumber, Timer};
+use super::{Config, DiskPaxos, Rules};
+use crate::{Context, OpaqueValue, StableHash};
+use core::num::NonZeroU32;
+
+/// The number of ballot counters of each generation. The counters of generation 3 are 30,001 to 39,999.
+const BALLOTS_PER_GENERATION: u32 = 10_000;
+
+/// The assignment of instances to slots. All processors must use the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+pub struct SlotReuse {
+    /// The number of instances in a generation, or 0 if slots are not reused.
+    period: u32,
+}
+
+impl SlotReuse {
+    /// Each instance has its own slots, and no instance is retired.
+    pub const NEVER: Self = Self { period: 0 };
+
+    /// Lets each instance use the slots of the one that is `period` instances earlier. An instance then has 9,999
+    /// ballots, and there are 429,496 generations. A processor that needs more halts.
+    #[must_use]
+    pub const fn after(period: NonZeroU32) -> Self {
+        Self { period: period.get() }
+    }
+
+    /// Returns the first instance that uses the same slots as this one.
+    #[must_use]
+    pub fn first_in_slots(self, number: InstanceNumber) -> InstanceNumber {
+        InstanceNumber(number.0.checked_rem(self.period).unwrap_or(number.0))
+    }
+
+    /// Returns the instance that a ballot in the slots of `number` belongs to.
+    #[must_use]
+    pub fn instance_of(self, number: InstanceNumber, ballot: Ballot) -> InstanceNumber {
+        let earlier_count = (ballot.counter / BALLOTS_PER_GENERATION).saturating_mul(self.period);
+        InstanceNumber(self.first_in_slots(number).0.saturating_add(earlier_count))
+    }
+
+    /// Returns true if a processor that knows of the instance `newest` has retired `number`.
+    #[must_use]
+    pub const fn is_retired(self, number: InstanceNumber, newest: InstanceNumber) -> bool {
+        self.period > 0 && newest.0.saturating_sub(number.0) >= self.period
+    }
+
+    /// Returns a ballot below those of an instance, and above those of earlier instances in its slots.
+    pub(super) fn ballot_before(self, number: InstanceNumber) -> Ballot {
+        let generation = number.0.checked_div(self.period).unwrap_or(0);
+        Ballot { counter: generation.saturating_mul(BALLOTS_PER_GENERATION), ..Ballot::NONE }
+    }
+}
+
+impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
+    /// Records that an instance has begun. Returns true if it is retired.
+    pub(super) fn note_instance(&mut self, config: &Config<R>, number: InstanceNumber) -> bool {
+        self.newest_instance = self.newest_instance.max(number);
+        config.slot_reuse().is_retired(number, self.newest_instance)
+    }
+
+    /// Forgets the retired instances, except the latest decision. This must happen before the next input, because two
+    /// instances of a processor must never write to the same slots at once.
+    pub(super) fn retire_instances(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        let (reuse, newest) = (config.slot_reuse(), self.newest_instance);
+        while let Some((&number, _)) = self.decided.first()
+            && reuse.is_retired(number, newest)
+            && self.decided.len() > 1
+        {
+            self.decided.remove(&number);
+        }
+        while let Some((&number, _)) = self.undecided.first()
+            && reuse.is_retired(number, newest)
+            && let Some(instance) = self.undecided.remove(&number)
+        {
+            cx.probe("disk-paxos/retired");
+            cx.cancel(Timer::Try(number));
+            instance.callers.into_iter().for_each(|id| self.on_latest_call(config, id, cx));
+            // A layer above has no call, and needs the latest decision as well.
+            self.refresh_latest(config, cx);
+        }
+    }
+}
