@@ -23,6 +23,7 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, StableHash};
 use litemap::LiteMap;
+use std::collections::VecDeque;
 use std::fmt::Debug;
 
 /// The number of attempts of one operation that are tracked individually.
@@ -72,6 +73,9 @@ struct LatestOperation<O, R> {
     attempts: Vec<CallId>,
     /// True if there were more attempts than are tracked.
     has_more_attempts: bool,
+    /// True if an attempt was answered without a known result.
+    #[stable_hash(skip)]
+    was_given_up: bool,
     /// The checker's id of the operation. `None` while no attempt can have had an effect, and after an answer.
     operation_id: Option<OperationId>,
     answer: Option<R>,
@@ -83,6 +87,11 @@ pub struct Linearizability<S: Sequential> {
     counts: PropertyCounts,
     checker: Checker<S>,
     latest: LiteMap<Client, LatestOperation<S::Op, S::Output>>,
+    /// The highest length of each list in `abandoned`. `None` if only the budget limits the operations of each key.
+    max_abandoned: Option<usize>,
+    /// The operations without a result that may change a state, oldest first: those without any answer, and those that
+    /// a process has given up. The second kind is frequent, and must not displace a call that is still under way.
+    abandoned: [VecDeque<(S::Key, OperationId)>; 2],
 }
 
 impl<S: Sequential> Linearizability<S> {
@@ -90,7 +99,39 @@ impl<S: Sequential> Linearizability<S> {
     #[must_use]
     pub const fn new(property: &'static Property, spec: S, budget: CheckerBudget) -> Self {
         let checker = Checker::new(spec, budget);
-        Self { counts: PropertyCounts::new(property), checker, latest: LiteMap::new_vec() }
+        Self {
+            counts: PropertyCounts::new(property),
+            checker,
+            latest: LiteMap::new_vec(),
+            max_abandoned: None,
+            abandoned: [VecDeque::new(), VecDeque::new()],
+        }
+    }
+
+    /// Remembers only the last `count` operations that were never answered, and as many with the answer
+    /// [`CallOutcome::Unknown`], for all keys together. Once one is dropped, a wrong result on its key makes the
+    /// property unknown and not violated. So use this beside a check that drops nothing, such as
+    /// [`StrictLinearizability`](super::StrictLinearizability).
+    #[must_use]
+    pub fn remembering(self, count: usize) -> Self {
+        Self { max_abandoned: Some(count), ..self }
+    }
+
+    /// Ends an operation whose client has made its next request. If it has no result, it may still take effect.
+    fn abandon(&mut self, previous: &LatestOperation<S::Op, S::Output>) -> Judgement<S> {
+        let Some(operation_id) = previous.operation_id else { return Ok(()) };
+        if let Some(max_count) = self.max_abandoned
+            && let Some(key) = self.checker.changed_key(&previous.op)
+        {
+            let abandoned = &mut self.abandoned[usize::from(previous.was_given_up)];
+            abandoned.push_back((key, operation_id));
+            if abandoned.len() > max_count
+                && let Some((key, oldest)) = abandoned.pop_front()
+            {
+                self.checker.drop_abandoned(&key, oldest);
+            }
+        }
+        self.checker.abandoned(operation_id)
     }
 
     /// Processes a call of a client. It is either another attempt of the client's latest operation, or the beginning of
@@ -127,11 +168,12 @@ impl<S: Sequential> Linearizability<S> {
             first_call,
             attempts,
             has_more_attempts,
+            was_given_up: false,
             operation_id,
             answer,
         };
-        let abandoned = self.latest.insert(client, next).and_then(|previous| previous.operation_id);
-        let judged = abandoned.map_or(Ok(()), |operation_id| self.checker.abandoned(operation_id));
+        let previous = self.latest.insert(client, next);
+        let judged = previous.map_or(Ok(()), |previous| self.abandon(&previous));
         self.record_judgement(judged)
     }
 
@@ -161,7 +203,10 @@ impl<S: Sequential> Linearizability<S> {
                 failed.map_or(Ok(()), |operation_id| self.checker.failed(operation_id))
             }
             // An answer to another attempt may still give the result.
-            CallOutcome::Unknown => return None,
+            CallOutcome::Unknown => {
+                latest.was_given_up = true;
+                return None;
+            }
         };
         self.record_judgement(judged)
     }
@@ -255,7 +300,8 @@ fn client_evidence<S: Sequential>(operation: ObservedOperation<S>) -> Vec<Eviden
 
 impl<S: CopyableObject> StableHash for Linearizability<S> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        let Self { counts, checker, latest } = self;
+        // A search is too short to drop an operation.
+        let Self { counts, checker, latest, max_abandoned: _, abandoned: _ } = self;
         counts.fold(into);
         checker.fold(into);
         latest.as_slice().fold(into);

@@ -13,7 +13,8 @@ use interregnum_core::{Machine, NodeId, OpaqueValue};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A coordinator's request to the bricks.
 #[derive(Clone, Copy, Debug)]
@@ -42,12 +43,20 @@ impl Request {
     }
 }
 
-/// The number of requests that are remembered. When there are more, all are forgotten, and answers to them are not
-/// judged.
-const MAX_REQUESTS: usize = 1 << 12;
+/// The number of latest requests that are always remembered. Answers to older ones may not be judged.
+const MIN_REQUESTS: usize = 1 << 12;
 
-/// The number of values that are remembered. Reads of later values are not judged.
-const MAX_VALUES: usize = 1 << 16;
+/// The number of latest values that are always remembered.
+const MIN_VALUES: u64 = 1 << 12;
+
+/// The first durable record with a value.
+#[derive(Clone, Copy, Debug)]
+struct FirstWrite {
+    block: BlockId,
+    timestamp: Timestamp,
+    /// The number of values that were stored before this one.
+    number: u64,
+}
 
 /// Judges the answers of bricks.
 #[derive(Debug)]
@@ -55,10 +64,14 @@ pub(super) struct BrickAnswerCheck {
     counts: PropertyCounts,
     read_counts: PropertyCounts,
     bricks: u8,
-    /// The block of each value, and the timestamp with which it was first stored. Clients write no value twice.
-    first_writes: BTreeMap<u64, (BlockId, Timestamp)>,
+    /// The first write of each value. Clients write no value twice.
+    first_writes: BTreeMap<u64, FirstWrite>,
+    value_count: u64,
+    /// The value in each copy of a block on each brick.
+    stored_values: BTreeMap<(BlockId, NodeId, u8), u64>,
     durable_blocks: BTreeMap<(BlockId, NodeId), DurableBlock>,
-    requests: BTreeMap<(NodeId, Round), Request>,
+    /// The latest requests, and those before them.
+    requests: [BTreeMap<(NodeId, Round), Request>; 2],
     first_failure: Option<Failure>,
 }
 
@@ -69,17 +82,20 @@ impl BrickAnswerCheck {
             read_counts: PropertyCounts::new(&RI8),
             bricks,
             first_writes: BTreeMap::new(),
+            value_count: 0,
+            stored_values: BTreeMap::new(),
             durable_blocks: BTreeMap::new(),
-            requests: BTreeMap::new(),
+            requests: [BTreeMap::new(), BTreeMap::new()],
             first_failure: None,
         }
     }
 
     fn on_request(&mut self, coordinator: NodeId, round: Round, request: Request) {
-        if self.requests.len() == MAX_REQUESTS {
-            self.requests.clear();
+        let [latest, earlier] = &mut self.requests;
+        if latest.len() == MIN_REQUESTS {
+            *earlier = std::mem::take(latest);
         }
-        self.requests.insert((coordinator, round), request);
+        latest.insert((coordinator, round), request);
     }
 
     fn fail(&mut self, failure: Failure) {
@@ -87,21 +103,49 @@ impl BrickAnswerCheck {
         self.first_failure.get_or_insert(failure);
     }
 
-    fn on_first_write(&mut self, value: u64, block: BlockId, timestamp: Timestamp) {
-        if self.first_writes.len() < MAX_VALUES {
-            self.first_writes.entry(value).or_insert((block, timestamp));
+    fn on_value_stored(
+        &mut self,
+        brick: NodeId,
+        (block, copy): (BlockId, u8),
+        timestamp: Timestamp,
+        value: u64,
+    ) {
+        self.stored_values.insert((block, brick, copy), value);
+        let Entry::Vacant(entry) = self.first_writes.entry(value) else { return };
+        entry.insert(FirstWrite { block, timestamp, number: self.value_count });
+        self.value_count += 1;
+        if self.value_count.is_multiple_of(MIN_VALUES) {
+            self.drop_old_values();
         }
+    }
+
+    /// Drops the old values that no read can violate RI8 with, because a majority has them or newer ones. A value that
+    /// a brick still has is kept, since a reader may store it again, and this must not count as its first write.
+    fn drop_old_values(&mut self) {
+        let stored: BTreeSet<u64> = self.stored_values.values().copied().collect();
+        let mut first_writes = std::mem::take(&mut self.first_writes);
+        first_writes.retain(|value, write| {
+            write.number + MIN_VALUES >= self.value_count
+                || stored.contains(value)
+                || self.holders(*write).len() * 2 <= usize::from(self.bricks)
+        });
+        self.first_writes = first_writes;
+    }
+
+    /// Returns the bricks that have had this write, or a newer one, in both copies.
+    fn holders(&self, write: FirstWrite) -> Vec<NodeId> {
+        let has_value = |brick: &NodeId| {
+            let durable = self.durable_blocks.get(&(write.block, *brick));
+            durable.is_some_and(|durable| durable.in_both_copies.written >= write.timestamp)
+        };
+        NodeId::first(self.bricks).filter(has_value).collect()
     }
 
     /// Judges a value that a client reads: a majority of the bricks has it, or a newer one.
     fn on_read(&mut self, now: TrueTime, coordinator: NodeId, value: u64) {
-        let Some((block, timestamp)) = self.first_writes.get(&value).copied() else { return };
+        let Some(write) = self.first_writes.get(&value).copied() else { return };
         self.read_counts.exercised(now);
-        let has_value = |brick: &NodeId| {
-            let durable = self.durable_blocks.get(&(block, *brick));
-            durable.is_some_and(|durable| durable.in_both_copies.written >= timestamp)
-        };
-        let holders: Vec<_> = NodeId::first(self.bricks).filter(has_value).collect();
+        let (block, holders) = (write.block, self.holders(write));
         if holders.len() * 2 > usize::from(self.bricks) {
             return;
         }
@@ -124,7 +168,8 @@ impl BrickAnswerCheck {
         ok: bool,
         state: &BlockState<V>,
     ) {
-        let Some(request) = self.requests.get(&(coordinator, round)).copied() else { return };
+        let request = self.requests.iter().find_map(|known| known.get(&(coordinator, round)));
+        let Some(request) = request.copied() else { return };
         self.counts.exercised(now);
         let block = request.block();
         let durable = self.durable_blocks.get(&(block, brick)).copied().unwrap_or_default();
@@ -195,7 +240,7 @@ where
                 if let Some(place) = record::block_at(at.slot.0) {
                     self.on_stored(now, *node, place, HighestTimestamps::of(state));
                     if let Some(value) = state.value {
-                        self.on_first_write(value, place.0, state.written);
+                        self.on_value_stored(*node, place, state.written, value);
                     }
                 }
             }
@@ -212,6 +257,10 @@ where
         if let Some(failure) = self.first_failure.take() {
             report.fail(failure);
         }
+    }
+
+    fn held_back(&self) -> Option<&Failure> {
+        self.first_failure.as_ref()
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

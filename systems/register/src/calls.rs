@@ -113,7 +113,8 @@ impl CallCheck {
     /// Judges the calls that a process leaves without an answer.
     fn on_stopped(&mut self, process: ProcessId, report: &mut Report) {
         let was_paused = self.paused.remove(&process).is_some();
-        let oldest = self.open_calls.values().find(|call| call.process == process).copied();
+        let calls = self.open_calls.values().filter(|call| call.process == process);
+        let oldest = calls.min_by_key(|call| call.due_since).copied();
         if let Some(call) = oldest.filter(|_| !was_paused) {
             self.judge_time(call, report);
         }
@@ -194,12 +195,9 @@ where
 
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
         self.now = view.now();
-        let is_late = |call: &&OpenCall| {
-            self.now.since(call.due_since) > self.bound && !self.paused.contains_key(&call.process)
-        };
-        if let Some(call) = self.open_calls.values().find(is_late).copied() {
-            self.judge_time(call, report);
-        }
+        let calls = self.open_calls.values().copied();
+        let calls: Vec<_> = calls.filter(|call| !self.paused.contains_key(&call.process)).collect();
+        calls.into_iter().for_each(|call| self.judge_time(call, report));
     }
 
     /// After the time in which nodes restart, each client makes a call within the time of another one. The answer to it

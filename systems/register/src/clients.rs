@@ -62,8 +62,26 @@ impl BlockLoad {
             nodes: scenario.cluster.nodes,
             pause: self.pause.0,
             answer: answer_time,
-            timeout: answer_time.max(Span::millis(50)),
+            timeout: answer_time.max(Span::millis(50)).max(self.timeout_in_crowd(scenario)),
         }
+    }
+
+    /// Returns the timeout with which many clients still let each other write.
+    ///
+    /// A write is aborted if another one begins between its two phases. Clients repeat an aborted write, so they gather
+    /// at one block, and with a fixed pause between attempts enough of them abort each other forever. Their average
+    /// pause is 3/32 of the timeout. With this one, at most 5 other attempts begin between the phases of a write.
+    fn timeout_in_crowd(&self, scenario: &Scenario) -> Span {
+        if self.writes == Ratio::default() && self.swaps == Ratio::default() {
+            return Span::ZERO;
+        }
+        let between_phases =
+            scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0.times(3);
+        // With more blocks than clients, few of them meet.
+        let clients = u64::from(self.clients);
+        let crowd = clients.min(clients * clients / u64::from(self.blocks.max(1)));
+        // An attempt itself takes about three times as long as the time between its phases.
+        between_phases.times(crowd.saturating_sub(5 * 3)).mul_div_ceil(32, 5 * 3)
     }
 
     pub(super) fn mistakes(&self) -> Vec<Mistake> {
@@ -71,6 +89,18 @@ impl BlockLoad {
             return Vec::new();
         }
         vec![Mistake::new("workload.blocks", "found `0`, expected at least 1")]
+    }
+
+    /// Returns a limit for the number of calls that a coordinator begins while it works on one. It is eight times the
+    /// average number of calls of all clients in that time, because clocks may be slow and pauses are random.
+    pub(super) fn most_overlapping_calls(
+        &self,
+        settings: &RegisterSettings,
+        scenario: &Scenario,
+    ) -> u64 {
+        let period = self.pause.0 + scenario.network.delay.mean.0.times(2) + Span::micros(1);
+        let calls_each = settings.call_bound(scenario).as_nanos() / period.as_nanos() + 1;
+        calls_each.saturating_mul(8 * u64::from(self.clients)).min(1 << 15)
     }
 
     /// Returns the time within which some client is served after the faults. `V5` explains the formula.

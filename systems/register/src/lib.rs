@@ -150,20 +150,20 @@ impl System for RegisterSystem {
             sequential_blocks::SequentialBlocks,
             CheckerBudget::default(),
         );
+        // RI2 drops no operation, and fails whenever RI1 does.
+        let linearizability = linearizability.remembering(2_048 + 16 * setup.load.clients as usize);
         let strict_linearizability = StrictLinearizability::new(
             &properties::RI2,
             sequential_blocks::SequentialBlocks,
             CheckerBudget::default(),
         );
-        let clients_served = ClientsServed::new(&properties::V5, self.calm_bound(setup));
-        let clients_served = clients_served.counting(Self::is_answer);
+        let overlap = setup.load.most_overlapping_calls(setup.settings, setup.scenario);
         // Evidence from disks and messages explains more than that from clients, so those checks come first.
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(timestamps::TimestampCheck::default()),
+            Box::new(timestamps::TimestampCheck::new(overlap)),
             Box::new(bricks::BrickCheck::new(bricks)),
             Box::new(linearizability),
             Box::new(strict_linearizability),
-            Box::new(clients_served),
             Box::new(calls::CallCheck::new(
                 bricks,
                 setup.settings.tries,
@@ -172,6 +172,11 @@ impl System for RegisterSystem {
             )),
             Box::new(counts::OutcomeCounts::default()),
         ];
+        if setup.load.clients > 0 {
+            let clients_served = ClientsServed::new(&properties::V5, self.calm_bound(setup));
+            // If no call is answered, V5 explains more than V12, so it comes first.
+            checks.insert(4, Box::new(clients_served.counting(Self::is_answer)));
+        }
         // In a search, every history of the disks would be another state.
         if setup.scenario.explore.is_none() {
             checks.push(Box::new(brick_answers::BrickAnswerCheck::new(bricks)));

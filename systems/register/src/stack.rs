@@ -22,7 +22,8 @@ where
     V: OpaqueValue,
     R: Rules,
 {
-    let timestamps = LayerCheck::new(Box::new(TimestampCheck::<V>::default()));
+    // The layer above has one call at a time.
+    let timestamps = LayerCheck::new(Box::new(TimestampCheck::<V>::new(0)));
     let bricks = LayerCheck::new(Box::new(BrickCheck::<V>::new(scenario.cluster.nodes)));
     vec![Box::new(timestamps), Box::new(bricks.without(&["RI5"]))]
 }

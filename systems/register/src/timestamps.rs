@@ -20,11 +20,13 @@ struct TimestampUse<V> {
     /// The time of the first evidence of this value, and its node.
     #[stable_hash(skip)]
     first_seen: (TrueTime, NodeId),
+    /// The number of timestamps of its node, up to this one.
+    #[stable_hash(skip)]
+    number: u64,
 }
 
-/// The number of timestamps that are always kept for each node. A coordinator has answered or given up a call long
-/// before it has used this many others.
-const MIN_USES_KEPT: usize = 1 << 15;
+/// The lowest number of timestamps that are kept for each node.
+const MIN_USES_KEPT: u64 = 1 << 11;
 
 /// Judges timestamps.
 #[derive(Clone, Debug, StableHash)]
@@ -37,25 +39,28 @@ pub(super) struct TimestampCheck<V> {
     /// The highest timestamp with which each block was stored.
     #[stable_hash(skip)]
     newest_by_block: LiteMap<BlockId, Timestamp>,
-    /// The number of uses at which old ones are dropped.
+    /// The number of timestamps of each node so far.
     #[stable_hash(skip)]
-    capacity: usize,
+    use_counts: LiteMap<NodeId, u64>,
+    /// The number of latest timestamps that are kept for each node.
+    #[stable_hash(skip)]
+    kept_count: u64,
 }
 
-impl<V> Default for TimestampCheck<V> {
-    fn default() -> Self {
+impl<V: OpaqueValue> TimestampCheck<V> {
+    /// Creates a check for coordinators that begin at most `overlap` other calls while they work on one.
+    pub(super) fn new(overlap: u64) -> Self {
         Self {
             one_value_counts: PropertyCounts::new(&RI3),
             used_once_counts: PropertyCounts::new(&RI4),
             uses: LiteMap::new(),
             latest_by_node: LiteMap::new(),
             newest_by_block: LiteMap::new(),
-            capacity: 2 * MIN_USES_KEPT,
+            use_counts: LiteMap::new(),
+            kept_count: overlap.max(MIN_USES_KEPT),
         }
     }
-}
 
-impl<V: OpaqueValue> TimestampCheck<V> {
     /// Judges a request that a coordinator sends with this timestamp: the same request as before, or a new timestamp
     /// of its own.
     fn on_requested(
@@ -74,9 +79,11 @@ impl<V: OpaqueValue> TimestampCheck<V> {
             });
         }
         let previous = self.latest_by_node.insert(coordinator, timestamp);
-        self.uses
-            .insert(timestamp, TimestampUse { block, value: None, first_seen: (now, coordinator) });
-        if self.uses.len() > self.capacity {
+        let use_count = self.use_counts.entry(timestamp.node).or_default();
+        *use_count += 1;
+        let (number, first_seen) = (*use_count, (now, coordinator));
+        self.uses.insert(timestamp, TimestampUse { block, value: None, first_seen, number });
+        if number.is_multiple_of(self.kept_count) {
             self.drop_old_uses();
         }
         match previous {
@@ -104,18 +111,11 @@ impl<V: OpaqueValue> TimestampCheck<V> {
     /// Drops each node's oldest uses, unless the value is the latest of its block. No message or record of a correct
     /// node can refer to them any more.
     fn drop_old_uses(&mut self) {
-        let mut newer_counts: LiteMap<NodeId, usize> = LiteMap::new();
-        for timestamp in self.uses.keys() {
-            *newer_counts.entry(timestamp.node).or_default() += 1;
-        }
-        // Timestamps come in ascending order, so each one leaves fewer newer ones of its node.
-        let newest_by_block = &self.newest_by_block;
         self.uses.retain(|timestamp, known_use| {
-            let newer_count = newer_counts.entry(timestamp.node).or_default();
-            *newer_count = newer_count.saturating_sub(1);
-            *newer_count < MIN_USES_KEPT || newest_by_block.get(&known_use.block) == Some(timestamp)
+            let use_count = self.use_counts.get(&timestamp.node).copied().unwrap_or(0);
+            use_count - known_use.number < self.kept_count
+                || self.newest_by_block.get(&known_use.block) == Some(timestamp)
         });
-        self.capacity = 2 * self.uses.len().max(MIN_USES_KEPT);
     }
 
     fn foreign_timestamp_failure(
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn reuse_is_detected_although_old_uses_are_dropped() {
-        let mut timestamps = TimestampCheck::default();
+        let mut timestamps = TimestampCheck::new(0);
         let now = TrueTime::ZERO;
         let mut write = |counter, block, value| {
             let requested = timestamps.on_requested(now, ME, timestamp(counter), BlockId(block));
@@ -228,15 +228,15 @@ mod tests {
             (failure.map(|failure| failure.property.id), timestamps.uses.len())
         };
         assert_eq!(write(1, 7, Some(1)), (None, 1));
-        for counter in 2..200_000 {
+        for counter in 2..20_000 {
             let (failure, known_uses) = write(counter, 0, Some(0));
             assert!(
-                failure.is_none() && known_uses <= 3 * MIN_USES_KEPT,
+                failure.is_none() && known_uses as u64 <= 3 * MIN_USES_KEPT,
                 "{failure:?}, {known_uses}"
             );
         }
-        assert_eq!(write(199_000, 0, Some(0)).0, None, "a repeated request");
-        assert_eq!(write(199_000, 0, Some(9)).0, Some("RI3"));
+        assert_eq!(write(19_000, 0, Some(0)).0, None, "a repeated request");
+        assert_eq!(write(19_000, 0, Some(9)).0, Some("RI3"));
         assert_eq!(write(1, 7, Some(9)).0, Some("RI3"), "block 7 still has this value");
         assert_eq!(write(2, 0, Some(0)).0, Some("RI4"), "used long ago");
     }

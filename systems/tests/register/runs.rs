@@ -1,6 +1,7 @@
-//! Tests of mistakes in settings, and of the cost of operations.
+//! Tests of mistakes in settings, of the cost of operations, and of the reports of failures.
 
 use interregnum_register::register;
+use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::scenario::{Mistake, Scenario};
 use serde_json::{Value, json};
@@ -76,5 +77,65 @@ fn a_failure_and_the_time_line_number_faults_alike() {
         let (number, _) = fault.split_once(": ").expect("a number");
         let is_same = |what: &str| what.starts_with(&format!("{number}: crash"));
         assert!(outcome.highlights.iter().any(|highlight| is_same(&highlight.what)), "{fault}");
+    }
+}
+
+/// RI7 and RI8 are reported when the run ends, because a worse failure may follow.
+#[test]
+fn a_failure_that_was_held_back_has_its_own_moment() {
+    for (text, property, faults) in [
+        (include_str!("../../../scenarios/audit/register/reads-before-sync.json"), "RI7", &[][..]),
+        (
+            include_str!("../../../scenarios/audit/register/no-write-back.json"),
+            "RI8",
+            &["fault 0: crash (n1) at 1.004526s, ended shortly before"],
+        ),
+    ] {
+        let scenario: Scenario = serde_json::from_str(text).expect("a scenario");
+        let prepared = register().prepare(&scenario).expect("no mistakes");
+        let outcome = prepared.run(scenario.seed.map_or(1, |seed| seed.0));
+        let violation = outcome.violation.expect("the planted bug shows");
+        assert_eq!(violation.invariant, property);
+        assert_eq!(Some(violation.at_ns), violation.evidence.last().map(|last| last.at_ns));
+        assert!(violation.event < outcome.events / 2, "{}", violation.event);
+        assert_eq!(violation.faults, faults);
+        assert!(outcome.highlights.is_sorted_by_key(|highlight| highlight.at_ns));
+        let mark = outcome.highlights.iter().find(|mark| mark.kind == HighlightKind::Violated);
+        assert_eq!(mark.map(|mark| mark.at_ns), Some(violation.at_ns));
+    }
+}
+
+#[test]
+fn later_events_neither_change_nor_hide_a_failure_that_was_held_back() {
+    let text = include_str!("../../../scenarios/audit/register/reads-before-sync.json");
+    let run_with = |field: &str, value: Value| {
+        let mut file: Value = serde_json::from_str(text).expect("JSON");
+        file[field] = value;
+        run(&serde_json::from_value(file).expect("a scenario"))
+    };
+    let expected = run_with("title", json!("Unchanged")).violation.expect("RI7 fails");
+    for (field, value) in [
+        ("max_events", json!(2_048)),
+        ("faults", json!([{ "at": "2s", "crash": { "target": { "node": 0 } } }])),
+        // The register claims nothing after a stale read or a lost write.
+        ("faults", json!([{ "at": "2s", "lost_write": { "target": "all", "ratio": "100%" } }])),
+    ] {
+        let outcome = run_with(field, value.clone());
+        assert_eq!(outcome.observed, Observed::Violated, "{value}");
+        assert_eq!(outcome.violation.as_ref(), Some(&expected), "{value}");
+    }
+}
+
+#[test]
+fn clients_are_served_in_any_number() {
+    for clients in [0, 32] {
+        let mut crowd =
+            scenario(json!({}), json!({ "clients": clients, "blocks": 1, "writes": "50%" }));
+        crowd.network.delay.min = crowd.network.delay.mean;
+        crowd.network.delay.max = Some(crowd.network.delay.mean);
+        crowd.disks.sync.min = crowd.disks.sync.mean;
+        crowd.disks.sync.max = Some(crowd.disks.sync.mean);
+        let outcome = run(&crowd);
+        assert_eq!(outcome.observed, Observed::Held, "{clients}: {:?}", outcome.violation);
     }
 }

@@ -211,8 +211,14 @@ impl<S: Sequential> KeyHistory<S> {
 
     /// Drops the oldest deferred operation. Returns false if there is none.
     pub(super) fn drop_oldest_deferred(&mut self, spec: &S) -> bool {
-        let Some((id, operation)) = self.deferred.operations.iter().next() else { return false };
-        let (id, change) = (*id, operation.change(spec, &self.configs[0].state));
+        let oldest = self.deferred.operations.iter().next().map(|(id, _)| *id);
+        oldest.is_some_and(|id| self.drop_deferred(id, spec))
+    }
+
+    /// Drops an operation. Returns false if it is not deferred.
+    pub(super) fn drop_deferred(&mut self, id: OperationId, spec: &S) -> bool {
+        let Some(operation) = self.deferred.operations.get(id) else { return false };
+        let change = operation.change(spec, &self.configs[0].state);
         self.deferred.has_dropped = true;
         change.is_some_and(|change| self.deferred.remove(&change, id).is_some())
     }
