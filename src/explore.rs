@@ -21,6 +21,7 @@ use interregnum_sim::scenario::search::{ExploreSettings, Reductions};
 use interregnum_sim::scenario::{Scenario, to_formatted_json};
 use rayon::ThreadPool;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 /// The subfolder of `--out` for the histories that were found.
@@ -33,14 +34,31 @@ const UNCOUNTED_GROWTH: u64 = 4 << 20;
 /// Watches a search and the memory of the process.
 struct SearchMonitor {
     progress: SearchProgress,
-    /// Up to this number of bytes, the memory of the process does not count. An allocator may have kept the
-    /// memory of an earlier search, and will use it again.
-    uncounted_bytes: u64,
+    /// The memory of the process before the search. It does not count, because an allocator may have kept the memory of
+    /// an earlier search, and will use it again.
+    initial_bytes: u64,
+    /// The most memory that the process had used before the search.
+    earlier_peak_bytes: u64,
+    /// The most memory that was seen during the search.
+    seen_peak_bytes: AtomicU64,
 }
 
 impl SearchMonitor {
     fn new(progress: SearchProgress) -> Self {
-        Self { progress, uncounted_bytes: resident_bytes().unwrap_or(0) + UNCOUNTED_GROWTH }
+        Self {
+            progress,
+            initial_bytes: memory_bytes(RESIDENT).unwrap_or(0),
+            earlier_peak_bytes: memory_bytes(PEAK).unwrap_or(0),
+            seen_peak_bytes: AtomicU64::new(0),
+        }
+    }
+
+    /// Returns the most bytes by which the process has grown, or 0 if its memory is unknown. The peak that the kernel
+    /// records is exact, but may be that of an earlier search.
+    fn growth_bytes(&self) -> u64 {
+        let new_peak = memory_bytes(PEAK).filter(|peak| *peak > self.earlier_peak_bytes);
+        let peak = new_peak.unwrap_or(0).max(self.seen_peak_bytes.load(Ordering::Relaxed));
+        peak.saturating_sub(self.initial_bytes)
     }
 }
 
@@ -50,14 +68,20 @@ impl SearchWatcher for SearchMonitor {
     }
 
     fn process_bytes(&self) -> Option<u64> {
-        resident_bytes().filter(|bytes| *bytes > self.uncounted_bytes)
+        let bytes = memory_bytes(RESIDENT)?;
+        self.seen_peak_bytes.fetch_max(bytes, Ordering::Relaxed);
+        (bytes > self.initial_bytes + UNCOUNTED_GROWTH).then_some(bytes)
     }
 }
 
-/// Returns the main memory that this process uses, in bytes. Only Linux has this file.
-fn resident_bytes() -> Option<u64> {
+/// The fields of the status of a process with the main memory that it uses now, and the most that it has used.
+const RESIDENT: &str = "VmRSS:";
+const PEAK: &str = "VmHWM:";
+
+/// Returns a field of the status of this process, in bytes. Only Linux has this file.
+fn memory_bytes(field: &str) -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let kibibytes = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    let kibibytes = status.lines().find_map(|line| line.strip_prefix(field))?;
     kibibytes.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kibibytes| kibibytes << 10)
 }
 
@@ -186,7 +210,6 @@ fn search_one(
     }
     args.without.iter().for_each(|reduction| disable(*reduction, &mut bounds.reductions));
     bounds.depth = args.depth.or(bounds.depth);
-    let memory_bytes = args.memory << 20;
     let progress = SearchProgress::new(io, &path.display().to_string(), args.quiet);
     // The memory of the previous search returns to the operating system. Each thread holds a part of it.
     #[cfg(feature = "mimalloc")]
@@ -200,12 +223,13 @@ fn search_one(
         explore: &bounds,
         deep: args.deep,
         decisions: false,
-        memory_bytes,
+        memory_bytes: args.memory << 20,
         pool,
         watch: &monitor,
     });
     monitor.progress.clear();
-    let (report, took) = (result?, started.elapsed());
+    let (mut report, took) = (result?, started.elapsed());
+    report.peak_bytes = report.peak_bytes.max(monitor.growth_bytes());
     let (verdict, reason) =
         report.judge(&expected_scenario(scenario, &bounds, &report), expected_states);
     let command = reproduce_command(program, args, path, loaded, &bounds, &report, io);
@@ -310,5 +334,7 @@ mod tests {
         let states = vec![1_u8; 64 << 20];
         let counted = monitor.process_bytes();
         assert!(counted.is_some_and(|bytes| bytes > states.len() as u64), "{counted:?}");
+        drop(states);
+        assert!(monitor.growth_bytes() > 48 << 20, "the peak counts after the memory is free");
     }
 }

@@ -17,6 +17,7 @@ mod fuzz;
 mod installed;
 mod interrupted;
 mod live;
+mod memory;
 mod new;
 mod pipeline;
 mod process;

@@ -19,7 +19,8 @@ pub struct SearchBounds {
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub crashes: u8,
-    /// The largest number of power failures. The node restarts, and any subset of its unsynced writes is lost.
+    /// The largest number of power failures. The node restarts, and any subset of its unsynced writes is lost. If
+    /// it has more than 8, those after the eighth are always lost.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub power_losses: u8,
@@ -28,8 +29,8 @@ pub struct SearchBounds {
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub torn_writes: u8,
-    /// The largest number of effects after which a crash or a pause may interrupt a step. With 0, processes crash only
-    /// between steps.
+    /// The number of points in a step at which a crash or a pause may interrupt it: before each of its first effects.
+    /// So with N, a step is interrupted after 0 to N - 1 effects. With 0, processes crash only between steps.
     #[schemars(range(max = 64))]
     #[serde(skip_serializing_if = "is_zero")]
     pub effects: u8,
@@ -48,11 +49,13 @@ pub struct SearchBounds {
     /// all nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unsteady: Option<u8>,
-    /// The number of clients.
+    /// The largest number of clients. The system and its workload may have fewer. The result gives the number that was
+    /// searched.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub clients: u8,
-    /// The number of calls of each client.
+    /// The largest number of calls of each client. The system may have fewer. The result gives the number that was
+    /// searched.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub calls: u8,
@@ -61,28 +64,31 @@ pub struct SearchBounds {
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub drops: u8,
-    /// The largest number of messages that arrive twice.
+    /// The largest number of additional arrivals of messages. Several of them may repeat the same message.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub duplicates: u8,
-    /// The largest number of pauses within a step. The process pauses after at most `effects` effects. The others
+    /// The largest number of pauses within a step. The process pauses after fewer than `effects` effects. The others
     /// follow when it continues.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub pauses: u8,
-    /// The largest number of partitions. The nodes are split into two groups until the partition ends. Partitions
-    /// cannot violate further invariants, because messages may also travel that long.
+    /// The largest number of partitions. The nodes are split into two groups until the partition ends. Nodes after
+    /// the eighth are in the group of the first. Partitions cannot violate further invariants, because messages may
+    /// also travel that long.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub partitions: u8,
-    /// The largest number of failed syncs. Any subset of the writes that such a sync covers is durable.
+    /// The largest number of failed syncs. Any subset of the writes that such a sync covers is durable. If it covers
+    /// more than 8, those after the eighth are always lost.
     #[schemars(range(max = 31))]
     #[serde(skip_serializing_if = "is_zero")]
     pub disk_errors: u8,
-    /// The passing of time. Without this field no time passes, and machines that read a clock cannot be searched.
+    /// The passing of time. Without this field no time passes, each timer may fire at once, and machines
+    /// that read a clock cannot be searched.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<PassingTime>,
-    /// The largest number of combinations of random values to try in one step.
+    /// The largest number of combinations of random values to try in one step. At least one is tried.
     #[schemars(range(max = 1024))]
     #[serde(skip_serializing_if = "is_one")]
     pub picks: MaxCombinations,

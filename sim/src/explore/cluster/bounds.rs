@@ -45,7 +45,7 @@ pub(super) const BOUNDS: &[&str] = &[
 
 /// A client has made all its calls.
 pub(super) const CALLS_BOUND: usize = 10;
-/// A step has more effects than the bound for crashes and pauses within a step.
+/// A step was interrupted at the last point that `effects` allows. It may have later ones.
 pub(super) const EFFECTS_BOUND: usize = 11;
 /// A step has more combinations of random values than may be tried.
 pub(super) const COMBINATIONS_BOUND: usize = 12;

@@ -165,6 +165,13 @@ impl<'s, S: ExplorableSystem> ClusterModel<'s, S> {
         state.nodes.iter().map(|node| node.machine.as_deref())
     }
 
+    /// Returns the bounds, with the numbers of clients and calls that the system really has.
+    fn searched_bounds(&self) -> SearchBounds {
+        let to_bound = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
+        let calls = self.script.iter().map(Vec::len).max().unwrap_or(0);
+        SearchBounds { clients: to_bound(self.script.len()), calls: to_bound(calls), ..self.bounds }
+    }
+
     /// Returns true if timers of this node can fire and clients can call it.
     fn is_active(&self, node_index: usize) -> bool {
         let active_count = self.bounds.active.map_or(self.computer_count, usize::from);

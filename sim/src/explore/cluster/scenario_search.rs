@@ -149,9 +149,10 @@ pub struct SearchReport {
     pub cuts: Vec<ExclusionCount>,
     /// The number of times that each invariant could have been false, in all steps together.
     pub exercised: Vec<ExerciseCount>,
-    /// The bounds of the search.
+    /// The bounds of the search. `clients` and `calls` are lower than in the scenario if the system has fewer.
     pub bounds: SearchBounds,
-    /// The largest number of bytes used for states.
+    /// The largest number of bytes used for states. It is an estimate that leaves out most of the memory to which
+    /// machines and checks point. The command replaces it by the growth of its process, where that is known.
     pub peak_bytes: u64,
     /// The decisions of the machines in all states, if they were requested.
     pub decided: BTreeSet<Fingerprint>,
@@ -259,7 +260,7 @@ fn search_scenario<S: ExplorableSystem>(
         cut_by_depth: result.cut_by_depth,
         cuts: result.cuts.into_iter().filter(|cut| cut.times > 0).collect(),
         exercised: result.exercised,
-        bounds,
+        bounds: model.searched_bounds(),
         peak_bytes: result.peak_bytes,
         decided,
         violated,

@@ -1,0 +1,63 @@
+//! Tests of the memory of the command, as Linux measures it.
+
+#![cfg(target_os = "linux")]
+
+use serde_json::{Value, json};
+use std::fs;
+use std::process::{Command, Stdio};
+
+/// Runs a command on a scenario that must pass. Returns the peak memory of the process in bytes, and its JSON result.
+fn peak_bytes(command: &str, scenario: &Value) -> (u64, Value) {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, result) = (folder.path().join("scenario.json"), folder.path().join("result"));
+    fs::write(&path, scenario.to_string()).unwrap();
+    let mut child = Command::new(env!("CARGO_BIN_EXE_interregnum"))
+        .args([command, "--jobs", "1", "--format", "json"])
+        .arg(path)
+        .env_remove("INTERREGNUM_SEED")
+        // Huge pages would make the process grow in steps of 2 MiB.
+        .env("MIMALLOC_ALLOW_THP", "0")
+        .stdout(fs::File::create(&result).unwrap())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    // Linux keeps the peak, but only while the process lives.
+    let mut peak_kib = 0;
+    while child.try_wait().unwrap().is_none() {
+        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        peak_kib = peak.map_or(peak_kib, |kib| kib.trim().parse::<u64>().unwrap());
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    }
+    assert!(child.wait().unwrap().success(), "{scenario}");
+    (peak_kib << 10, serde_json::from_slice(&fs::read(result).unwrap()).unwrap())
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn memory_does_not_grow_with_the_length_of_a_run() {
+    for (system, workload) in [
+        ("disk-paxos", json!({ "repeats": "10%" })),
+        ("register", json!({ "blocks": 2, "writes": "80%" })),
+    ] {
+        let [short, long] = ["15m", "75m"].map(|duration| {
+            let scenario = json!({
+                "version": 1, "title": "t", "system": system, "workload": workload,
+                "duration": duration, "max_events": 1_000_000_000
+            });
+            peak_bytes("run", &scenario).0
+        });
+        assert!(long < short + (3 << 20), "{system}: {short} bytes, and then {long}");
+    }
+}
+
+#[test]
+#[ignore = "takes half a minute"]
+fn bytes_per_state_is_the_memory_of_the_process() {
+    let text = include_str!("../scenarios/explore/register/write-and-read.json");
+    let (peak, result) = peak_bytes("explore", &serde_json::from_str(text).unwrap());
+    let number = |field: &str| result["models"][0][field].as_u64().unwrap();
+    let reported = number("bytes_per_state") * number("states");
+    // The process needs up to 40 MiB without a search.
+    assert!((peak - (40 << 20)..=peak).contains(&reported), "{reported} of {peak} bytes");
+}
