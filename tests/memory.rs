@@ -36,14 +36,15 @@ fn peak_bytes(command: &str, scenario: &Value) -> (u64, Value) {
 #[test]
 #[ignore = "takes minutes"]
 fn memory_does_not_grow_with_the_length_of_a_run() {
-    for (system, workload) in [
-        ("disk-paxos", json!({ "repeats": "10%" })),
-        ("register", json!({ "blocks": 2, "writes": "80%" })),
+    let hung_disk = json!({ "at": "1s", "hung_disk": { "target": { "node": 0 } } });
+    for (system, workload, faults) in [
+        ("disk-paxos", json!({ "repeats": "10%" }), json!([])),
+        ("register", json!({ "blocks": 2, "writes": "80%" }), json!([hung_disk])),
     ] {
         let [short, long] = ["15m", "75m"].map(|duration| {
             let scenario = json!({
                 "version": 1, "title": "t", "system": system, "workload": workload,
-                "duration": duration, "max_events": 1_000_000_000
+                "faults": faults, "duration": duration, "max_events": 1_000_000_000
             });
             peak_bytes("run", &scenario).0
         });

@@ -9,6 +9,10 @@ use crate::{Context, DiskImage, NodeId, OpaqueValue, StableHash};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+/// The highest number of answers that wait for the disk, for all blocks together. If a disk hangs, further answers are
+/// dropped like lost messages.
+const MAX_PENDING_ANSWERS: u32 = 1 << 14;
+
 /// The state of a block in a brick.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub(super) struct StoredBlock<V> {
@@ -98,7 +102,8 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let awaits_sync =
             config.rules.awaits_sync() && (!is_read || config.rules.awaits_sync_for_reads());
         let can_answer = is_at_least_as_new(&stored.copies.kept, state) || !awaits_sync;
-        if !can_answer {
+        if !can_answer && self.pending_answer_count < MAX_PENDING_ANSWERS {
+            self.pending_answer_count += 1;
             stored.pending_answers.push(answer);
         }
         self.store_block(block, cx);
@@ -152,6 +157,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let is_durable =
             |answer: &mut PendingAnswer<V>| is_at_least_as_new(&durable_state, &answer.state);
         let durable_answers: Vec<_> = stored.pending_answers.extract_if(.., is_durable).collect();
+        self.pending_answer_count -= u32::try_from(durable_answers.len()).unwrap_or(u32::MAX);
         match next_write {
             Some((copy, state)) => write_copy(block, copy, state, cx),
             None => self.store_block(block, cx),

@@ -10,8 +10,16 @@ use crate::{
 
 impl<V: StableHash, R: Rules> StableHash for Register<V, R> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        let Self { starts, blocks, operations, highest_counter, last_round, upper_value, rules: _ } =
-            self;
+        let Self {
+            starts,
+            blocks,
+            pending_answer_count: _,
+            operations,
+            highest_counter,
+            last_round,
+            upper_value,
+            rules: _,
+        } = self;
         starts.fold(into);
         blocks.fold(into);
         operations.fold(into);

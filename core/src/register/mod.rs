@@ -75,6 +75,8 @@ pub struct Register<V, R> {
     /// nor serves clients.
     starts: StartCounter,
     blocks: BTreeMap<BlockId, StoredBlock<V>>,
+    /// The number of answers in `blocks` that wait for the disk.
+    pending_answer_count: u32,
     /// The calls in progress, oldest first.
     operations: Vec<Operation<V>>,
     /// The highest timestamp counter that this node has used or received since it started.
@@ -105,6 +107,7 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
         Self {
             starts,
             blocks: brick::read_blocks(image),
+            pending_answer_count: 0,
             operations: Vec::new(),
             highest_counter: 0,
             last_round: 0,
