@@ -9,8 +9,10 @@
 //! A *session* is the right of a node's clients to lead. The node keeps it open by renewals, which are entries in the
 //! log. If it misses them for too long, the session *lapses* on this node, and *expires* in the table.
 
+mod backlog;
 mod sessions;
 
+use self::backlog::Backlog;
 use super::client_state::{ClientState, LeaderAction, missing_change};
 use super::message::{
     Call, Change, Command, Epoch, Message, Notice, Reply, RoleId, RoleKey, SessionId, Status,
@@ -35,6 +37,8 @@ use litemap::LiteMap;
 #[derive(Clone, Debug, StableHash)]
 pub struct Service<R: Rules, N: RoleKey = RoleId> {
     log: Box<Log<R, N>>,
+    /// The changes for which the log has no room yet. It is empty unless this node leads the log.
+    backlog: Backlog<N>,
     starts: StartCounter,
     /// The number of sessions that have lapsed since this start.
     lapse_count: u32,
@@ -86,6 +90,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
         Self {
             log: Box::new(log),
+            backlog: Backlog::new(),
             starts,
             lapse_count: 0,
             last_renewal: 0,
@@ -165,6 +170,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         let (applied_before, leader_before) =
             (self.log.applied(), self.log.leader_hint(&config.log));
         cx.layer(|cx| self.log.step(&config.log, input, cx));
+        self.propose_backlog(config, cx);
         let new_leader =
             self.log.leader_hint(&config.log).filter(|leader| Some(*leader) != leader_before);
         if new_leader.is_some() {
@@ -264,7 +270,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         let mut changes = Vec::new();
         self.renew_session(config, me, now, true, &mut changes);
         self.expire_sessions(config, now, &mut changes);
-        self.reclaim_home_roles(config, me, now, &mut changes);
+        changes.extend(self.home_moves(config, me, now));
         self.delete_unused_roles(config, now, &mut changes);
         for change in changes {
             self.propose(config, change, cx);
@@ -393,18 +399,12 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         }
     }
 
-    /// Proposes to move roles to this node, their home, if a client here waits for them and no user had them moved
+    /// Returns the moves of roles to this node, their home, if a client here waits for them and no user had them moved
     /// away.
-    fn reclaim_home_roles(
-        &self,
-        config: &Config<R>,
-        me: NodeId,
-        now: LocalTime,
-        changes: &mut Vec<Change<N>>,
-    ) {
-        let Some(reclaim_after) = self.reclaim_after else { return };
-        if !config.rules.may_go_home(reclaim_after.is_passed(now)) {
-            return;
+    fn home_moves(&self, config: &Config<R>, me: NodeId, now: LocalTime) -> Vec<Change<N>> {
+        let mut changes = Vec::new();
+        if !self.reclaim_after.is_some_and(|after| config.rules.may_go_home(after.is_passed(now))) {
+            return changes;
         }
         for (id, role) in self.log.app().roles().filter(|(id, _)| config.home_of(*id) == me) {
             let is_away = role.holder.is_some_and(|holder| holder.client.node != me);
@@ -419,6 +419,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
                 changes.push(Change::Move { role, epoch, to: me, goes_home: true });
             }
         }
+        changes
     }
 
     /// Proposes to delete the roles that no client has led or wanted for the duration of a session. Only the leader of the
@@ -488,7 +489,8 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         }
     }
 
-    /// Proposes a command, unless this node has proposed it already and it is not applied yet.
+    /// Proposes a command, unless this node has proposed it already and it is not applied yet. If the log is full, the
+    /// command waits in the backlog.
     ///
     /// Services repeat their commands in each beat, and several nodes may pass on the same one. If the log is slower than
     /// that, the repetitions would fill it and make it even slower.
@@ -501,7 +503,32 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         if self.log.is_in_progress(command) {
             return Ok(());
         }
-        cx.layer(|cx| self.log.propose(&config.log, command.clone(), cx))
+        let result = cx.layer(|cx| self.log.propose(&config.log, command.clone(), cx));
+        if let Err(ProposeError::Overloaded) = result {
+            self.backlog.push(command.change);
+        }
+        result
+    }
+
+    /// Proposes waiting changes until the log is full. A node that no longer leads the log drops them.
+    fn propose_backlog(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+    ) {
+        while let Some(change) = self.backlog.next() {
+            // Since this service asked for one of its home roles, its session may have lapsed or its clients ended.
+            let is_void = matches!(change, Change::Move { to, goes_home: true, .. } if to == cx.me().node)
+                && !self.home_moves(config, cx.me().node, cx.now()).contains(&change);
+            let command = Command { rules: config.rules.clone(), change };
+            if !is_void
+                && let Err(ProposeError::Overloaded) =
+                    cx.layer(|cx| self.log.propose(&config.log, command, cx))
+            {
+                return;
+            }
+            self.backlog.remove(change);
+        }
     }
 }
 

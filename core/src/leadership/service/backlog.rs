@@ -1,0 +1,65 @@
+//! The changes for which the log's leader has no room yet.
+//!
+//! Services repeat their changes in each beat, and always in the same order. If a full log dropped them, the same ones
+//! would be dropped each time. So they wait for their turn.
+
+use crate::leadership::message::{Change, RoleKey};
+use crate::{ProcessId, StableHash};
+use alloc::collections::VecDeque;
+use core::mem::{Discriminant, discriminant};
+
+/// The waiting changes. Renewals and other changes take turns, so that neither can keep the other out of the log.
+#[derive(Clone, Debug, StableHash)]
+pub(super) struct Backlog<N: RoleKey> {
+    /// The changes in the order of their arrival, at most one of each kind for each node, client and role.
+    changes: VecDeque<Change<N>>,
+    is_turn_of_renewals: bool,
+}
+
+impl<N: RoleKey> Backlog<N> {
+    pub(super) const fn new() -> Self {
+        Self { changes: VecDeque::new(), is_turn_of_renewals: false }
+    }
+
+    /// Adds a change. If one with the same subject waits, the later of the two takes its place.
+    pub(super) fn push(&mut self, change: Change<N>) {
+        match self.changes.iter_mut().find(|waiting| subject(waiting) == subject(&change)) {
+            Some(waiting) => *waiting = change.max(*waiting),
+            None => self.changes.push_back(change),
+        }
+    }
+
+    /// Returns the change whose turn it is.
+    pub(super) fn next(&self) -> Option<Change<N>> {
+        let has_turn = |change: &&Change<N>| is_renewal(change) == self.is_turn_of_renewals;
+        self.changes.iter().find(has_turn).or(self.changes.front()).copied()
+    }
+
+    /// Removes a change that has had its turn.
+    pub(super) fn remove(&mut self, change: Change<N>) {
+        self.changes.retain(|waiting| *waiting != change);
+        self.is_turn_of_renewals = !is_renewal(&change) && !self.changes.is_empty();
+    }
+}
+
+const fn is_renewal<N>(change: &Change<N>) -> bool {
+    matches!(change, Change::Open { .. } | Change::Renew { .. })
+}
+
+/// Returns the kind of a change, and the process and the role that it concerns.
+fn subject<N: RoleKey>(
+    change: &Change<N>,
+) -> (Discriminant<Change<N>>, Option<ProcessId>, Option<N>) {
+    let (process, role) = match *change {
+        Change::Open { node, .. } | Change::Renew { node, .. } | Change::Expire { node, .. } => {
+            (Some(ProcessId::main(node)), None)
+        }
+        Change::Want { client, role, .. } | Change::Withdraw { client, role, .. } => {
+            (Some(client), Some(role))
+        }
+        Change::Leave { role, .. } | Change::Move { role, .. } | Change::Delete { role, .. } => {
+            (None, Some(role))
+        }
+    };
+    (discriminant(change), process, role)
+}
