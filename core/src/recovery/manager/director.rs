@@ -10,7 +10,7 @@ use crate::leadership::{self, CorrectRules, LeadershipProcess, Priority, RoleNam
 use crate::machine::forward_all_but_emit;
 use crate::recovery::message::{Message, Record, Ticket, Timer};
 use crate::recovery::rules::Rules;
-use crate::recovery::{Config, Cx, ROLE_VOLUMES, Recovery, RoleService};
+use crate::recovery::{Config, Cx, ROLE_VOLUMES, Recovery, RoleService, Settings};
 use crate::{
     Context, DiskImage, DiskOutcome, DiskPlace, Effect, Host, Input, Layers, LocalTime, Machine,
     SlotContent, Volume,
@@ -96,8 +96,8 @@ impl Director {
 }
 
 /// The number of beats without a change of the table after which a waiting director gives up its role. The log may have
-/// no leader for some of them.
-const MAX_STUCK_BEATS: u8 = 50;
+/// no leader for some of them. If beats are short, the director waits at least as long as for any other node.
+const MAX_STUCK_BEATS: u64 = 50;
 
 impl Manager {
     /// See [`Recovery::term`].
@@ -130,7 +130,9 @@ impl Manager {
             || !self.missing_commands(config).is_empty();
         let is_stuck = self.term(now).is_some() && is_waiting && self.stuck.0 == changes;
         self.stuck = (changes, if is_stuck { self.stuck.1.saturating_add(1) } else { 0 });
+        let Settings { beat, patience, .. } = *config.settings();
         if self.stuck.1 >= MAX_STUCK_BEATS
+            && beat.times(self.stuck.1) >= patience
             && config.rules.steps_aside()
             && let (Some(director), Some(roles)) = (&mut self.director, config.roles())
         {

@@ -39,6 +39,7 @@ use crate::{
     NodeId, NodeMap, NodePart, NodeSet,
 };
 use alloc::boxed::Box;
+use alloc::collections::VecDeque;
 use core::fmt;
 
 /// The service of one node.
@@ -46,6 +47,8 @@ use core::fmt;
 pub(super) struct Manager {
     /// The log, if this node keeps a copy.
     pub(super) log: Option<Log>,
+    /// The commands for which the log has no room yet, in the order of their arrival.
+    backlog: VecDeque<Command>,
     /// The election of the director, if the recovery follows a role and this node can direct it.
     director: Option<Director>,
     /// The newest table of epochs that this node knows.
@@ -77,7 +80,7 @@ pub(super) struct Manager {
     failed_request_count: u8,
     /// The number of changes to the table at the last regular check, and the number of checks since then at which this
     /// director waited for the next one.
-    stuck: (u64, u8),
+    stuck: (u64, u64),
     coordinator: Coordinator,
 }
 
@@ -133,6 +136,7 @@ impl Manager {
         let now = cx.now();
         Self {
             log,
+            backlog: VecDeque::new(),
             director,
             table: Epochs::default(),
             handled_changes: 0,
@@ -165,6 +169,7 @@ impl Manager {
                 if let (Some(log), Some(config)) = (&mut self.log, config.log()) {
                     cx.layer(|cx| log.step(config, input, cx));
                 }
+                self.propose_backlog(config, cx);
             }
             Err(input) => match (&mut self.director, config.roles()) {
                 (Some(director), Some(roles)) => {

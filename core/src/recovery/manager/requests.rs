@@ -2,12 +2,13 @@
 
 use super::Manager;
 use crate::NodeId;
-use crate::consensus::Consensus;
+use crate::consensus::{Consensus, ProposeError};
 use crate::recovery::epochs::{Command, JobResult};
 use crate::recovery::message::{Message, Report};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, MANAGER, send};
 use alloc::vec::Vec;
+use core::mem::discriminant;
 
 impl Manager {
     /// Returns the commands from this node that the log has not applied yet.
@@ -91,16 +92,44 @@ impl Manager {
     }
 
     /// Proposes a command to this node's copy of the log. The command may be lost; the requesting node repeats it.
+    ///
+    /// If the log is full, the command waits for its turn. Nodes repeat their commands in the same order, so the same
+    /// ones would be lost each time.
     pub(super) fn propose<R: Rules>(
         &mut self,
         config: &Config<R>,
         command: Command,
         cx: &mut Cx<'_, R>,
     ) {
-        if let (Some(log), Some(config)) = (&mut self.log, config.log())
-            && cx.layer(|cx| log.propose(config, command, cx)).is_err()
-        {
+        match self.backlog.iter_mut().find(|waiting| have_same_subject(waiting, &command)) {
+            Some(waiting) if *waiting < command => *waiting = command,
+            Some(_) => {}
+            None => self.backlog.push_back(command),
+        }
+        self.propose_backlog(config, cx);
+        if !self.backlog.is_empty() {
             cx.probe("recovery/log-is-busy");
         }
+    }
+
+    /// Proposes waiting commands until the log is full. A node that no longer leads the log drops them.
+    pub(super) fn propose_backlog<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        let (Some(log), Some(config)) = (&mut self.log, config.log()) else { return };
+        while let Some(command) = self.backlog.front().cloned() {
+            if let Err(ProposeError::Overloaded) = cx.layer(|cx| log.propose(config, command, cx)) {
+                return;
+            }
+            self.backlog.pop_front();
+        }
+    }
+}
+
+/// Returns true if the later one of these commands makes the other unnecessary.
+fn have_same_subject(one: &Command, other: &Command) -> bool {
+    match (one, other) {
+        (Command::Join(one), Command::Join(other)) => one.node == other.node,
+        (Command::Ready { rank: one, .. }, Command::Ready { rank: other, .. }) => one == other,
+        (Command::Accuse { by: one, .. }, Command::Accuse { by: other, .. }) => one == other,
+        _ => discriminant(one) == discriminant(other),
     }
 }
