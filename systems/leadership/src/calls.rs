@@ -2,6 +2,7 @@
 //!
 //! Users repeat calls that get no answer, and watchers do, too. So a lost answer would otherwise go unnoticed.
 
+use crate::forgetting::KEPT_CALLS;
 use crate::planted_bugs::Planted;
 use crate::properties::SI9;
 use interregnum_core::leadership::{
@@ -57,6 +58,9 @@ impl OpenCalls {
     }
 
     fn on_call(&mut self, id: CallId, call: Call) {
+        if self.waiting.len() >= KEPT_CALLS {
+            self.waiting.drain(..KEPT_CALLS / 2);
+        }
         match call {
             Call::Want { role, .. } | Call::WantFor { role, .. } => {
                 self.waiting.push((id, AwaitedEvent::Election(role)));

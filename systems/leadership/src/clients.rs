@@ -9,14 +9,15 @@ use interregnum_core::leadership::{
     STORE,
 };
 use interregnum_core::{CallId, Layers, NodeId, NodePart, ProcessId, Span, paxos};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::Client;
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{ClientContext, Workload};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
-use std::ops::RangeInclusive;
 
+use crate::LeadershipSettings;
 use crate::planted_bugs::Planted;
 
 /// The probability that the next call of a leader's user renews its period.
@@ -69,14 +70,15 @@ impl Default for Users {
 impl Users {
     /// Returns the longest time until a user repeats a request that is still open. A pause lasts at most twice the
     /// average.
-    pub(super) fn longest_retry(&self) -> Span {
-        self.answer_timeout() + self.pause.0.times(2)
+    pub(super) fn longest_retry(&self, scenario: &Scenario) -> Span {
+        self.answer_timeout(scenario) + self.pause.0.times(2)
     }
 
     /// Returns the time that a user waits for an answer. After this it asks again, because the process may have
-    /// restarted.
-    fn answer_timeout(&self) -> Span {
-        Span::millis(500).max(self.pause.0.times(4))
+    /// restarted. An action takes four messages and a sync, and a fifth message is the margin.
+    fn answer_timeout(&self, scenario: &Scenario) -> Span {
+        let action = scenario.network.delay.longest().times(5) + scenario.disks.sync.longest();
+        Span::millis(500).max(self.pause.0.times(4)).max(action)
     }
 
     pub(super) fn mistakes(&self) -> Vec<Mistake> {
@@ -106,6 +108,11 @@ impl Users {
 pub(super) struct UsersAndWatchers {
     settings: Users,
     nodes: u8,
+    answer_timeout: Span,
+    session: Span,
+    /// The beginning of the calm phase, until a user is served in it. Two sessions later, users no longer give up
+    /// waiting: the service owes no leader to users that always give up sooner than its bound.
+    unserved_since: Option<TrueTime>,
     users: Vec<User>,
     /// The watchers. Their client numbers follow those of the users.
     watchers: Vec<Watcher>,
@@ -134,9 +141,8 @@ struct User {
 }
 
 impl UsersAndWatchers {
-    /// `parts` are the client processes of each node.
-    pub(super) fn new(settings: &Users, scenario: &Scenario, parts: RangeInclusive<u8>) -> Self {
-        let parts = parts.map(NodePart);
+    pub(super) fn new(settings: &Users, service: &LeadershipSettings, scenario: &Scenario) -> Self {
+        let parts = service.client_parts(scenario).map(NodePart);
         let nodes = NodeId::first(scenario.cluster.nodes);
         let processes =
             nodes.flat_map(|node| parts.clone().map(move |part| ProcessId { node, part }));
@@ -156,7 +162,15 @@ impl UsersAndWatchers {
         for (role, watcher) in (0..settings.roles).cycle().zip(&mut watchers) {
             watcher.role = RoleId(role);
         }
-        Self { settings: settings.clone(), nodes: scenario.cluster.nodes, users, watchers }
+        Self {
+            settings: settings.clone(),
+            nodes: scenario.cluster.nodes,
+            answer_timeout: settings.answer_timeout(scenario),
+            session: service.session_terms(scenario).session,
+            unserved_since: None,
+            users,
+            watchers,
+        }
     }
 
     /// Returns the watcher with this client number, or None if it is a user.
@@ -171,7 +185,7 @@ impl UsersAndWatchers {
         caller: Client,
         clients: &mut ClientContext<'_, LeadershipProcess<Planted>>,
     ) {
-        let timeout = self.settings.answer_timeout();
+        let timeout = self.answer_timeout;
         let Some(watcher) = self.watcher(caller) else { return };
         let call = Call::Watch { role: watcher.role, after: watcher.last_known };
         watcher.pending = Some(clients.call(caller, watcher.process, Layers::Upper(call)));
@@ -209,24 +223,28 @@ impl UsersAndWatchers {
             None => Call::Want { role, priority },
             Some(period) => Call::WantFor { role, priority, period },
         };
-        let call =
-            if (user.is_leading || has_timed_out) && clients.rng().chance(self.settings.leaves) {
-                Call::Leave { role }
-            } else if user.is_leading
-                && self.settings.moves > Ratio::ppm(0)
-                && clients.rng().chance(self.settings.moves)
-            {
-                let others = NodeId::first(self.nodes).filter(|node| *node != user.process.node);
-                let others: Vec<_> = others.collect();
-                let to = clients.rng().choose(&others).copied().unwrap_or(user.process.node);
-                Call::HandOver { role, to }
-            } else if user.is_leading && period.is_some() && clients.rng().chance(RENEWALS) {
-                want
-            } else if user.is_leading {
-                Call::Act { role }
-            } else {
-                want
-            };
+        let may_give_up = has_timed_out
+            && self
+                .unserved_since
+                .is_none_or(|since| clients.now().since(since) < self.session.times(2));
+        let call = if (user.is_leading || may_give_up) && clients.rng().chance(self.settings.leaves)
+        {
+            Call::Leave { role }
+        } else if user.is_leading
+            && self.settings.moves > Ratio::ppm(0)
+            && clients.rng().chance(self.settings.moves)
+        {
+            let others = NodeId::first(self.nodes).filter(|node| *node != user.process.node);
+            let others: Vec<_> = others.collect();
+            let to = clients.rng().choose(&others).copied().unwrap_or(user.process.node);
+            Call::HandOver { role, to }
+        } else if user.is_leading && period.is_some() && clients.rng().chance(RENEWALS) {
+            want
+        } else if user.is_leading {
+            Call::Act { role }
+        } else {
+            want
+        };
         let receiver = match call {
             // Every other user asks the service of the target node instead, as an operator does.
             Call::HandOver { to, .. } if user.process.part > STORE && caller.0 % 2 == 1 => {
@@ -235,7 +253,7 @@ impl UsersAndWatchers {
             _ => user.process,
         };
         user.pending = Some(clients.call(caller, receiver, Layers::Upper(call)));
-        clients.set_alarm(caller, self.settings.answer_timeout());
+        clients.set_alarm(caller, self.answer_timeout);
     }
 
     /// Chooses a role for a user at random, and a priority if the workload has several.
@@ -275,6 +293,10 @@ impl Workload<LeadershipProcess<Planted>> for UsersAndWatchers {
         }
     }
 
+    fn on_calm(&mut self, clients: &mut ClientContext<'_, LeadershipProcess<Planted>>) {
+        self.unserved_since = Some(clients.now());
+    }
+
     fn on_wake(
         &mut self,
         caller: Client,
@@ -309,6 +331,9 @@ impl Workload<LeadershipProcess<Planted>> for UsersAndWatchers {
             reply,
             Reply::Elected { .. } | Reply::Acted { accepted: true, .. } | Reply::PassedOn
         );
+        // An earlier answer may belong to a call from before the calm phase.
+        self.unserved_since
+            .take_if(|since| user.is_leading && clients.now().since(*since) > self.answer_timeout);
         if *reply == Reply::Left {
             self.choose_role(caller, clients);
         }

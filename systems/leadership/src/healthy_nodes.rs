@@ -13,7 +13,7 @@ use interregnum_sim::scenario::Ratio;
 const CONSTANT_FAULTS: [&str; 5] = ["crash", "power_loss", "pause", "partition", "clock_rate"];
 
 /// The highest `network.loss` at which healthy nodes must recover within their bounds.
-const MAX_HEALTHY_LOSS: Ratio = Ratio::ppm(20_000);
+pub(super) const MAX_HEALTHY_LOSS: Ratio = Ratio::ppm(20_000);
 
 /// The events that change which nodes are healthy.
 pub(super) const CHANGES: EventKinds = EventKinds::of(&[
@@ -80,16 +80,19 @@ impl HealthyNodes {
         !self.is_network_lossy && self.varying_faults.is_empty()
     }
 
-    /// Returns the time since which the healthy nodes have been undisturbed for `recovery_bound`, if they have.
-    pub(super) fn recovered_at(&self, recovery_bound: Span, now: TrueTime) -> Option<TrueTime> {
+    /// Returns the time at which the healthy nodes will have been undisturbed for `recovery_bound`, if nothing changes.
+    /// Returns `None` while they are disturbed.
+    pub(super) fn recovers_at(&self, recovery_bound: Span) -> Option<TrueTime> {
         // No event reports `network.loss`, which lasts until the calm phase. If it is high, a correct protocol may lose
         // so many messages in a row that it exceeds its bounds.
         let is_disturbed = self.is_network_lossy && self.healed.is_none();
-        if is_disturbed || !self.varying_faults.is_empty() {
-            return None;
-        }
-        let recovered_at = self.unchanged_since.after(recovery_bound);
-        (now > recovered_at).then_some(recovered_at)
+        (!is_disturbed && self.varying_faults.is_empty())
+            .then(|| self.unchanged_since.after(recovery_bound))
+    }
+
+    /// Returns the time since which the healthy nodes have been undisturbed for `recovery_bound`, if they have.
+    pub(super) fn recovered_at(&self, recovery_bound: Span, now: TrueTime) -> Option<TrueTime> {
+        self.recovers_at(recovery_bound).filter(|recovered_at| now > *recovered_at)
     }
 
     /// Returns the healthy nodes.

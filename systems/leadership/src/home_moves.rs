@@ -2,6 +2,7 @@
 //!
 //! The evidence is what services send, write and are told.
 
+use crate::forgetting::role_entry;
 use crate::planted_bugs::Planted;
 use crate::properties::V4;
 use interregnum_core::consensus::LogEntry;
@@ -55,6 +56,15 @@ impl HomeMoveCheck {
         }
     }
 
+    fn moves_in(&mut self, role: RoleId, epoch: Epoch) -> &mut ProposedMoves {
+        role_entry(
+            &mut self.proposed_moves,
+            (role, epoch),
+            |epoch| epoch.0,
+            ProposedMoves::default(),
+        )
+    }
+
     /// Handles a change that a process proposes, forwards or writes to its log.
     fn on_change(
         &mut self,
@@ -72,12 +82,11 @@ impl HomeMoveCheck {
                 }
             }
             Change::Move { role, epoch, to, goes_home: false } => {
-                self.proposed_moves.entry((role, epoch)).or_default().by_users.insert(to);
+                self.moves_in(role, epoch).by_users.insert(to);
             }
             // The service of the home node proposes this move, but another node may write it to its log first.
             Change::Move { role, epoch, to, goes_home: true } => {
-                let is_new =
-                    self.proposed_moves.entry((role, epoch)).or_default().to_home.insert(to);
+                let is_new = self.moves_in(role, epoch).to_home.insert(to);
                 if is_new && process.node == to {
                     self.on_move_home(process, (role, epoch), view, report);
                 }
@@ -189,10 +198,10 @@ impl Check<LeadershipProcess<Planted>> for HomeMoveCheck {
             }
             Event::Notified { from, notice: Layers::Upper(notice), .. } => match notice {
                 Notice::Elected { role, epoch, .. } => {
-                    self.epoch_nodes.insert((*role, *epoch), from.node);
+                    role_entry(&mut self.epoch_nodes, (*role, *epoch), |epoch| epoch.0, from.node);
                 }
                 Notice::Yield { role, epoch, .. } => {
-                    self.proposed_moves.entry((*role, *epoch)).or_default().was_agreed = true;
+                    self.moves_in(*role, *epoch).was_agreed = true;
                 }
                 _ => {}
             },

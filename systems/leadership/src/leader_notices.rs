@@ -77,7 +77,23 @@ impl LeaderNoticeCheck {
             {
                 latest.1.remove(&oldest);
             }
+            if self.has_silent_leader(node, view) {
+                self.silence_counts.exercised(view.now());
+            }
         }
+    }
+
+    /// Returns true if a leader on this node has been silent for so long that a renewal must not extend its time.
+    fn has_silent_leader(&self, node: NodeId, view: SystemView<'_>) -> bool {
+        let Some(config) = view.config(ProcessId { node, part: SERVICE }) else { return false };
+        let clock = view.local_time(node);
+        let mut silent = self.heard_at.iter().filter(|(client, heard_at)| {
+            client.node == node && clock.since(**heard_at) > config.terms.silence()
+        });
+        silent.any(|(silent, _)| {
+            let mut told = self.told.iter();
+            told.any(|((_, client), told)| client == silent && !told.deadline.is_passed(clock))
+        })
     }
 
     /// Records if the session of this node has expired according to its service.
@@ -167,8 +183,9 @@ impl LeaderNoticeCheck {
 
         let Some(terms) = view.config(service).map(|config| config.terms) else { return };
         if let Some(heard_at) = self.heard_at.get(&client).filter(|_| is_later) {
-            self.silence_counts.exercised(now);
+            self.silence_counts.checked();
             if Deadline::after(*heard_at, terms.silence()).is_passed(clock) {
+                self.silence_counts.exercised(now);
                 let summary = format!(
                     "the service extends the time of {client} in {role}, but has not heard from it for {}",
                     clock.since(*heard_at)

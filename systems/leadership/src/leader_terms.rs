@@ -18,8 +18,7 @@ pub(super) enum EndReason {
     ProcessEnded,
     /// The deadline passed before the client heard of a later one.
     DeadlinePassed,
-    /// The deadline passed because the node's service had ended. The restarted service cannot extend a promise of its
-    /// previous life.
+    /// The deadline passed, and the node's service had ended since the client last heard of it.
     ServiceEnded,
     /// The client gave the role up.
     Left,
@@ -37,9 +36,7 @@ impl EndReason {
         match self {
             Self::ProcessEnded => "its process ended",
             Self::DeadlinePassed => "its deadline passed without a renewal",
-            Self::ServiceEnded => {
-                "its node's service had ended, and the restarted one could not extend its deadline"
-            }
+            Self::ServiceEnded => "its deadline passed after its node's service had ended",
             Self::Left => "it gave the role up",
             Self::LeftWhileCutOff => "it gave the role up while it was cut off",
             Self::Moved => "it was asked to hand the role over",
@@ -50,7 +47,7 @@ impl EndReason {
     const fn label(self) -> &'static str {
         match self {
             Self::ProcessEnded => "died",
-            Self::DeadlinePassed => "cut off",
+            Self::DeadlinePassed => "deadline passed",
             Self::ServiceEnded => "service ended",
             Self::Left => "left",
             Self::LeftWhileCutOff => "left while cut off",
@@ -92,6 +89,11 @@ impl LeaderTerms {
             let ended = Some((at, EndReason::NotReached));
             self.unheard_elections.insert(role, RoleTerm { client, epoch, began_at: at, ended });
         }
+    }
+
+    /// Records that a client wants a role. The role has a lane even if it never gets a leader.
+    pub(super) fn record_wanted(&mut self, role: RoleId) {
+        self.terms.entry(role).or_default();
     }
 
     /// Records that a client has heard that it leads.

@@ -6,16 +6,17 @@
 //! that the client has heard. Its right ends earlier if the client reports that it has left, or crashes. The check does
 //! not rely on what services or the log say about leaders.
 
+use crate::forgetting::role_entry;
 use crate::leader_terms::{EndReason, LeaderTerms};
 use crate::planted_bugs::Planted;
 use crate::properties::{SI1, SI2, SI3, V2};
+use crate::role_liveness::RoleLiveness;
 use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
 };
 use interregnum_core::{
-    Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, NodeSet, ProcessId, Span,
-    StableHash,
+    Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, ProcessId, Span, StableHash,
 };
 use interregnum_sim::check::{
     Check, CopyableCheck, Failure, HighlightKind, Property, PropertyCounts, Report, RoleLane, View,
@@ -24,6 +25,9 @@ use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
+
+/// The time between two searches for overdue terms. A run that fails ends at once, and its lanes must show them, too.
+const TERM_CHECK_INTERVAL: Span = Span::millis(100);
 
 /// A client that has heard that it leads a role.
 #[derive(Clone, Copy, Debug)]
@@ -58,6 +62,8 @@ pub(super) struct LeaderCheck {
     service_ended_at: LiteMap<NodeId, TrueTime>,
     /// The terms of all leaders, for reports.
     terms: LeaderTerms,
+    /// The time at which overdue terms were last ended.
+    terms_checked_at: TrueTime,
     liveness: RoleLiveness,
     one_leader_counts: PropertyCounts,
     epoch_counts: PropertyCounts,
@@ -65,23 +71,9 @@ pub(super) struct LeaderCheck {
     election_count: u64,
 }
 
-/// The state of the liveness check V2.
-#[derive(Clone, Debug)]
-struct RoleLiveness {
-    counts: PropertyCounts,
-    bound: Span,
-    healed: NodeSet,
-    /// The time at which the calm phase began, in which liveness must hold.
-    calm_since: Option<TrueTime>,
-    /// The roles that are wanted but have no leader, and since when.
-    leaderless: LiteMap<RoleId, TrueTime>,
-    /// The healed clients that want each role.
-    wanted_by: BTreeSet<(RoleId, ProcessId)>,
-    was_wanted: bool,
-}
-
 impl LeaderCheck {
-    pub(super) fn new(bound: Span) -> Self {
+    /// `bound` is that of V2, and `calm_length` the longest duration of the calm phase.
+    pub(super) fn new(bound: Span, calm_length: Span) -> Self {
         Self {
             leaders: LiteMap::new(),
             last_left_epochs: LiteMap::new(),
@@ -92,15 +84,8 @@ impl LeaderCheck {
             resumed: BTreeSet::new(),
             service_ended_at: LiteMap::new(),
             terms: LeaderTerms::default(),
-            liveness: RoleLiveness {
-                counts: PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V2) },
-                bound,
-                healed: NodeSet::EMPTY,
-                calm_since: None,
-                leaderless: LiteMap::new(),
-                wanted_by: BTreeSet::new(),
-                was_wanted: false,
-            },
+            terms_checked_at: TrueTime::ZERO,
+            liveness: RoleLiveness::new(bound, calm_length),
             one_leader_counts: PropertyCounts::new(&SI1),
             epoch_counts: PropertyCounts::new(&SI2),
             deadline_counts: PropertyCounts::new(&SI3),
@@ -169,6 +154,31 @@ impl LeaderCheck {
         report.fail(failure);
     }
 
+    /// Checks SI2 when a client hears that it leads: no other client, and no other life, has heard of this epoch.
+    fn check_epoch(
+        &mut self,
+        (client, life): (ProcessId, Life),
+        (role, epoch): (RoleId, Epoch),
+        now: TrueTime,
+        report: &mut Report,
+    ) {
+        self.epoch_counts.exercised(now);
+        let (owner, owner_life) =
+            *role_entry(&mut self.epoch_leaders, (role, epoch), |epoch| epoch.0, (client, life));
+        if (owner, owner_life) != (client, life) {
+            self.epoch_counts.violated += 1;
+            let summary = format!(
+                "{client} in its life {} hears that it leads {role} in {epoch}, the epoch of {owner} in its life {}",
+                life.0, owner_life.0
+            );
+            report.fail(Failure::new(&SI2, summary).because(
+                now,
+                client.node,
+                "the client hears of its election",
+            ));
+        }
+    }
+
     /// Handles the notice that `client` leads a role until `deadline`. This is either a new election or a renewal.
     ///
     /// A notice can arrive late. It gives no right to lead if it was meant for an earlier life of the client, if the
@@ -182,21 +192,7 @@ impl LeaderCheck {
         report: &mut Report,
     ) {
         let now = view.now();
-        self.epoch_counts.exercised(now);
-        let (owner, owner_life) =
-            *self.epoch_leaders.entry((role, epoch)).or_insert((client, life));
-        if (owner, owner_life) != (client, life) {
-            self.epoch_counts.violated += 1;
-            let summary = format!(
-                "{client} in its life {} hears that it leads {role} in {epoch}, the epoch of {owner} in its life {}",
-                life.0, owner_life.0
-            );
-            report.fail(Failure::new(&SI2, summary).because(
-                now,
-                client.node,
-                "the client hears of its election",
-            ));
-        }
+        self.check_epoch((client, life), (role, epoch), now, report);
         let has_left =
             self.last_left_epochs.get(&(role, client)).is_some_and(|last_left| epoch <= *last_left);
         let is_deadline_passed = deadline.is_passed(view.local_time(client.node));
@@ -206,11 +202,17 @@ impl LeaderCheck {
         let known = self.leaders.get(&(role, client)).filter(|leader| leader.epoch >= epoch);
         let leader = match known {
             Some(known) if known.epoch > epoch => return,
-            Some(known) => KnownLeader {
-                deadline: known.deadline.max(deadline),
-                deadline_heard_at: now,
-                ..*known
-            },
+            Some(&known) => {
+                if known.deadline.is_passed(view.local_time(client.node)) {
+                    self.end_term((role, client), EndReason::DeadlinePassed, view);
+                    self.terms.begin(role, client, epoch, now);
+                }
+                KnownLeader {
+                    deadline: known.deadline.max(deadline),
+                    deadline_heard_at: now,
+                    ..known
+                }
+            }
             None => {
                 self.election_count += 1;
                 let summary = format!("{} leads {role} in {epoch}", crate::process_name(client));
@@ -266,6 +268,9 @@ impl LeaderCheck {
                 self.on_left((role, client), wish, view, report);
             }
             let is_wanted = wish.wants.is_some() && wish.number > WishNumber::default();
+            if is_wanted {
+                self.terms.record_wanted(role);
+            }
             if is_wanted && self.liveness.is_promised_a_leader(client) {
                 let has_willing_leader = self.has_willing_leader(role, view);
                 self.liveness.on_wanted((role, client), has_willing_leader, view.now(), report);
@@ -293,10 +298,9 @@ impl LeaderCheck {
         }
         let was_asked_to_leave = self.yield_epochs.get(&(role, client)) == Some(&wish.left);
         let reason = match wish.wants {
-            None if is_cut_off(client.node, view) => EndReason::LeftWhileCutOff,
-            None => EndReason::Left,
             Some(_) if was_asked_to_leave => EndReason::Moved,
-            Some(_) => EndReason::DeadlinePassed,
+            _ if is_cut_off(client.node, view) => EndReason::LeftWhileCutOff,
+            _ => EndReason::Left,
         };
         let reason = self.end_term((role, client), reason, view).clause();
         self.leaders.remove(&(role, client));
@@ -359,6 +363,7 @@ impl LeaderCheck {
     /// Ends the terms of leaders after their deadline. Such leaders report nothing themselves: the process hangs, or no
     /// renewal has reached it.
     fn end_overdue_terms(&mut self, view: View<'_, LeadershipProcess<Planted>>) {
+        self.terms_checked_at = view.now();
         let is_overdue = |client: ProcessId, leader: &KnownLeader| {
             leader.deadline.is_passed(view.local_time(client.node))
         };
@@ -380,69 +385,11 @@ impl LeaderCheck {
         for role_client in ended {
             self.end_term(role_client, EndReason::ProcessEnded, view);
         }
-        let wanted = self.liveness.wanted_by.iter().filter(|(_, client)| *client == process);
-        let wanted: Vec<_> = wanted.map(|(role, _)| *role).collect();
-        wanted.into_iter().for_each(|role| self.liveness.on_withdrawn(role, process));
+        self.liveness.on_ended(process);
         self.leaders.retain(|(_, client), _| *client != process);
         self.last_left_epochs.retain(|(_, client), _| *client != process);
         self.declined.retain(|(_, client)| *client != process);
         self.resumed.remove(&process);
-    }
-}
-
-impl RoleLiveness {
-    /// Returns true if V2 promises a leader to this client: it is on a healed node in the calm phase.
-    fn is_promised_a_leader(&self, client: ProcessId) -> bool {
-        self.calm_since.is_some() && self.healed.contains(client.node)
-    }
-
-    /// Handles a status in which a healed client wants a role. The role's time without a leader begins here, or ends if
-    /// the role has a leader.
-    fn on_wanted(
-        &mut self,
-        (role, client): (RoleId, ProcessId),
-        has_willing_leader: bool,
-        now: TrueTime,
-        report: &mut Report,
-    ) {
-        self.was_wanted = true;
-        self.wanted_by.insert((role, client));
-        if has_willing_leader {
-            return self.on_led(role, now);
-        }
-        let since = *self.leaderless.entry(role).or_insert(now);
-        if now.since(since) > self.bound {
-            self.report_late(role, now, since, report);
-        }
-    }
-
-    /// Records that a client no longer wants a role. Without any client that wants it, the role needs no leader.
-    fn on_withdrawn(&mut self, role: RoleId, client: ProcessId) {
-        if self.wanted_by.remove(&(role, client))
-            && !self.wanted_by.iter().any(|(wanted_role, _)| *wanted_role == role)
-        {
-            self.leaderless.remove(&role);
-        }
-    }
-
-    /// Records that a role has a leader that wants it. This ends the role's time without a leader.
-    fn on_led(&mut self, role: RoleId, now: TrueTime) {
-        let Some(calm_since) = self.calm_since else { return };
-        if self.leaderless.remove(&role).is_some() || self.counts.took.is_none() {
-            self.counts.exercised(now);
-            self.counts.took = self.counts.took.max(Some(now.since(calm_since)));
-        }
-    }
-
-    fn report_late(&mut self, role: RoleId, now: TrueTime, since: TrueTime, report: &mut Report) {
-        let took = now.since(since);
-        self.counts.exercised(now);
-        self.counts.violated += 1;
-        let summary = format!(
-            "{role} is wanted and has had no leader for {took}; the bound is {}",
-            self.bound
-        );
-        report.fail(Failure::new(&V2, summary));
     }
 }
 
@@ -502,12 +449,18 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
             } if crate::is_library(from, view) => {
                 self.on_elected(from, *life, (*role, *epoch, *until), view, report);
             }
-            Event::Noticed {
-                to, notice: Layers::Upper(Notice::Yield { role, epoch, .. }), ..
+            Event::Notified {
+                from,
+                to,
+                notice: Layers::Upper(Notice::Yield { role, epoch, .. }),
             } => {
-                self.yield_epochs.insert((*role, to), *epoch);
+                let part = if crate::is_library(from, view) { from.part } else { to };
+                self.yield_epochs.insert((*role, ProcessId { part, ..from }), *epoch);
             }
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
+                if view.now().since(self.terms_checked_at) >= TERM_CHECK_INTERVAL {
+                    self.end_overdue_terms(view);
+                }
                 self.record_elected(from, status, view);
                 self.on_status(from, status, view, report);
             }
@@ -521,28 +474,18 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
                 self.on_ended(process, view)
             }
             Event::Resumed { process } => drop(self.resumed.insert(process)),
-            Event::Calm { core } => {
-                (self.liveness.calm_since, self.liveness.healed) = (Some(view.now()), core);
-            }
+            Event::Calm { core } => self.liveness.on_calm(core, view.now()),
             _ => {}
         }
     }
 
     fn finish(&mut self, view: View<'_, LeadershipProcess<Planted>>, report: &mut Report) {
         self.end_overdue_terms(view);
-        let now = view.now();
-        let overdue = self
-            .liveness
-            .leaderless
-            .iter()
-            .find(|(_, since)| now.since(**since) >= self.liveness.bound);
-        if let Some((&role, &since)) = overdue {
-            self.liveness.report_late(role, now, since, report);
-        }
+        self.liveness.finish(view.now(), report);
     }
 
     fn settled(&self) -> bool {
-        self.liveness.was_wanted && self.liveness.leaderless.is_empty()
+        self.liveness.is_settled()
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -15,10 +15,13 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
-//! | `leaders` | checks that a role has one leader at a time, and gets one after faults: SI1, SI2, SI3, V2 |
+//! | `leaders` | checks that a role has one leader at a time: SI1, SI2, SI3 |
+//! | `role_liveness` | checks that a role gets a leader after faults: V2 |
 //! | `watchers` | checks the answers to watchers of a role: SI7 |
 //! | `role_table` | checks that the log decides who leads, and that healthy nodes take part: SI8, V15, V16, V17, V22 |
 //! | `unused_roles` | checks that roles without clients are deleted: V23 |
+//! | `ended_waits` | counts the waits that have put a liveness property to the test |
+//! | `forgetting` | limits the memory of checks in long runs |
 //! | `expected_roles` | the table of roles that follows from the agreed changes |
 //! | `healthy_nodes` | the nodes whose clients must be served while faults last |
 //! | `service_restarts` | the services that restart while nothing else is disturbed |
@@ -43,9 +46,11 @@
 
 mod calls;
 mod clients;
+mod ended_waits;
 mod expected_roles;
 mod explore;
 mod fault_targets;
+mod forgetting;
 mod healthy_nodes;
 mod home_moves;
 mod leader_notices;
@@ -57,6 +62,7 @@ mod priorities;
 pub mod properties;
 mod release;
 mod replies;
+mod role_liveness;
 mod role_table;
 mod service_restarts;
 mod settings;
@@ -199,23 +205,26 @@ impl System for LeadershipSystem {
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
         let mistakes = setup.load.mistakes();
-        let parts = setup.settings.client_parts(setup.scenario);
         if mistakes.is_empty() {
-            Ok(Box::new(clients::UsersAndWatchers::new(setup.load, setup.scenario, parts)))
+            Ok(Box::new(clients::UsersAndWatchers::new(setup.load, setup.settings, setup.scenario)))
         } else {
             Err(mistakes)
         }
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
-        let leader_bound = setup.settings.leader_bound(setup.scenario);
-        let clients_served = ClientsServed::new(&properties::V2, self.calm_bound(setup));
+        let leader_bound = setup.settings.leader_bound(setup.load, setup.scenario);
+        let calm_bound = self.calm_bound(setup);
+        let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
         let mut checks: Vec<Box<dyn Check<Process>>> = vec![
-            Box::new(leaders::LeaderCheck::new(leader_bound)),
-            Box::new(clients_served.counting(Self::is_answer)),
+            Box::new(leaders::LeaderCheck::new(leader_bound, calm_length)),
             Box::new(release::ReleaseCheck::new()),
             Box::new(stores::StoreCheck::new()),
         ];
+        if setup.load.users > 0 {
+            let clients_served = ClientsServed::new(&properties::V2, calm_bound);
+            checks.push(Box::new(clients_served.counting(Self::is_answer)));
+        }
         if setup.load.watchers > 0 {
             checks.push(Box::new(watchers::WatcherCheck::new()));
         }
@@ -237,6 +246,10 @@ impl System for LeadershipSystem {
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let clock_rate_ppm = setup.settings.log.clock_rate_bound_ppm;
         Tolerance { clock_rate_ppm, ..Tolerance::of(TOLERATED_FAULTS) }
+    }
+
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        setup.settings.unworkable(setup.scenario).into_iter().collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {
@@ -261,8 +274,12 @@ impl System for LeadershipSystem {
         stack::chunk::<Process, RoleTable, paxos::CorrectRules>(place).unwrap_or(Chunk::Identity)
     }
 
+    /// A request shows when its user repeats it, and with the next status of its client.
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
-        setup.settings.leader_bound(setup.scenario) + setup.load.longest_retry()
+        let Setup { settings, load, scenario, .. } = *setup;
+        let beat = settings.session_terms(scenario).beat;
+        let next_status = settings::clock_error(scenario).longest_real_time(beat);
+        settings.leader_bound(load, scenario) + load.longest_retry(scenario).max(next_status)
     }
 
     fn is_answer(reply: &<Process as Machine>::Reply) -> bool {
@@ -413,8 +430,13 @@ fn real_time_checks(
     // A moved role goes to a client of the new node, whatever its priority.
     let may_roles_move = has_homes || setup.load.moves > Ratio::ppm(0);
     if setup.load.priorities > 1 && !may_roles_move && has_notices {
-        let request_bound = setup.settings.request_bound(setup.scenario);
-        checks.push(Box::new(priorities::PriorityCheck::new(request_bound, leader_bound)));
+        let request_bound = setup.settings.request_bound(setup.load, setup.scenario);
+        let is_lossy = setup.scenario.network.loss > healthy_nodes::MAX_HEALTHY_LOSS;
+        checks.push(Box::new(priorities::PriorityCheck::new(
+            is_lossy,
+            request_bound,
+            leader_bound,
+        )));
     }
     checks
 }
@@ -427,7 +449,7 @@ fn role_table_check(
     // The bounds follow from the settings that all nodes share. If nodes have other settings, only SI8 is judged.
     let has_bounds = setup.scenario.node_settings.is_empty();
     let recovery_bound = if has_bounds { leader_bound } else { Span::secs(1_000_000) };
-    let request_bound = setup.settings.request_bound(setup.scenario);
+    let request_bound = setup.settings.request_bound(setup.load, setup.scenario);
     let awaits_requests = has_bounds && setup.load.users > 0;
     let healthy = HealthyNodes::new(setup.scenario.network.loss);
     let Terms { session, beat, .. } = setup.settings.session_terms(setup.scenario);

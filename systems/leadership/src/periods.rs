@@ -2,6 +2,7 @@
 //!
 //! The evidence is what users ask for, and when the client answers that it leads.
 
+use crate::forgetting::insert_call;
 use crate::planted_bugs::Planted;
 use crate::properties::SI14;
 use interregnum_core::leadership::{
@@ -61,7 +62,8 @@ impl PeriodCheck {
                 self.requests.entry((role, client)).or_default().is_endless = true;
             }
             Call::WantFor { role, period, .. } => {
-                self.requests.entry((role, client)).or_default().open_calls.insert(id, period);
+                let requests = self.requests.entry((role, client)).or_default();
+                insert_call(&mut requests.open_calls, id, period);
             }
             Call::Leave { role } => drop(self.requests.remove(&(role, client))),
             _ => {}

@@ -35,6 +35,8 @@ pub(super) struct PriorityCheck {
     request_bound: Span,
     /// The longest time after a fault until every node has a session again.
     recovery_bound: Span,
+    /// True if the network loses so many messages that a request may exceed its bound.
+    is_network_lossy: bool,
     /// The faults in effect.
     faults: BTreeSet<u32>,
     /// The time at which the last fault ended or the last process crashed.
@@ -49,10 +51,15 @@ pub(super) struct PriorityCheck {
 }
 
 impl PriorityCheck {
-    pub(super) const fn new(request_bound: Span, recovery_bound: Span) -> Self {
+    pub(super) const fn new(
+        is_network_lossy: bool,
+        request_bound: Span,
+        recovery_bound: Span,
+    ) -> Self {
         Self {
             request_bound,
             recovery_bound,
+            is_network_lossy,
             faults: BTreeSet::new(),
             quiet_since: TrueTime::ZERO,
             is_calm_phase: false,
@@ -96,7 +103,7 @@ impl PriorityCheck {
         let is_election = epoch > *last_epoch;
         *last_epoch = epoch.max(*last_epoch);
         let has_recovered = now.since(self.quiet_since) > self.recovery_bound;
-        if is_election && self.faults.is_empty() && has_recovered {
+        if is_election && self.faults.is_empty() && has_recovered && !self.is_network_lossy {
             self.judge_election(client, (role, epoch), now, report);
         }
         if let Some(request) = self.requests.get_mut(&(role, client)) {
@@ -189,7 +196,10 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
                     report,
                 );
             }
-            Event::Crashed { .. } | Event::Halted { .. } => self.quiet_since = now,
+            Event::Crashed { process, .. } | Event::Halted { process, .. } => {
+                self.requests.retain(|(_, client), _| *client != process);
+                self.quiet_since = now;
+            }
             Event::FaultBegan { index, .. } => drop(self.faults.insert(index)),
             Event::FaultEnded { index, .. } => {
                 self.faults.remove(&index);

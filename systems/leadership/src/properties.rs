@@ -57,8 +57,8 @@ pub const V14: Property = Property::invariant(
     "V14",
     "the client with the highest priority is elected",
     "no client is elected to a role that another client has wanted with a higher priority for long: for 24 beats and \
-     the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, and if the \
-     scenario moves no roles",
+     the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, if the network \
+     loses at most 2 % of the messages, and if the scenario moves no roles",
 );
 
 /// SI4: leaders that have ended or are unwilling free their roles.
@@ -132,7 +132,9 @@ pub const V15: Property = Property::liveness(
     "requests of clients on healthy nodes reach the log, and watchers there get news",
     "once no node and no link has changed for the bound of V2, each request of a client is in the table within 12 beats \
      and their exchanges, and each watcher is told of a newer change within the same time. This holds on all nodes that \
-     run, if a majority runs and at most one link between them is cut",
+     run, if a majority runs, at most one link between them is cut, and the network loses at most 2 % of the messages. \
+     If the log's window is smaller than the number of possible requests, the time for these is added. \
+     If the network loses any messages, so is the log's bound for a leader",
 );
 
 /// V16: healthy leaders stay.

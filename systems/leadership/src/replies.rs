@@ -2,6 +2,7 @@
 //!
 //! The evidence is what the client processes have heard: elections from their service, and results from stores.
 
+use crate::forgetting::insert_call;
 use crate::planted_bugs::Planted;
 use crate::properties::SI5;
 use interregnum_core::leadership::{
@@ -115,7 +116,7 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
             Event::Called { process, id, call } => {
                 self.resumed.remove(&process);
                 if let Layers::Upper(Call::Want { role, .. } | Call::WantFor { role, .. }) = *call {
-                    self.open_calls.insert(id, (process, role));
+                    insert_call(&mut self.open_calls, id, (process, role));
                 }
             }
             Event::Noticed { to, notice: Layers::Upper(notice), .. } => {

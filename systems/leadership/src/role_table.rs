@@ -4,6 +4,7 @@
 //! The evidence is what processes write to the log, and what users and clients ask for. [`ExpectedRoles`] gives the
 //! state that follows from the agreed changes.
 
+use crate::ended_waits::EndedWaits;
 use crate::expected_roles::{Ended, ExpectedRole, ExpectedRoles};
 use crate::healthy_nodes::{CHANGES, HealthyNodes};
 use crate::planted_bugs::Planted;
@@ -13,10 +14,10 @@ use crate::unused_roles::UnusedRoles;
 use interregnum_core::consensus::{Consensus, LogEntry, LogSlot};
 use interregnum_core::leadership::{
     Call, Change, Epoch, LastKnownChange, LeadershipProcess, News, Notice, RoleId, Roles, SERVICE,
-    STORE, Status, Wish, WishNumber,
+    STORE, Status, Timer, Wish, WishNumber,
 };
 use interregnum_core::paxos::{self, Ballot};
-use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, Ppm, ProcessId, Span};
+use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -58,17 +59,17 @@ pub(super) struct RoleTableCheck {
     open_watches: LiteMap<(RoleId, ProcessId, LastKnownChange), TrueTime>,
     /// The roles that are led elsewhere although a client of their home waits for them, and since when.
     away_from_home: LiteMap<RoleId, TrueTime>,
-    /// The epoch of each role whose leader is to give it up for a move, and since when.
-    open_moves: LiteMap<RoleId, (Epoch, TrueTime)>,
+    /// The epoch and the leader of each role that is to be given up for a move, and since when.
+    open_moves: LiteMap<RoleId, (Epoch, ProcessId, TrueTime)>,
     /// The nodes whose session was renewed in the calm phase, which follows the faults.
     renewed_nodes: NodeSet,
     /// The clients on healthy nodes none of whose requests was found in the table in the calm phase. `None` before it.
     unheard_clients: Option<BTreeSet<ProcessId>>,
     table_counts: PropertyCounts,
-    request_counts: PropertyCounts,
+    request_waits: EndedWaits,
     term_counts: PropertyCounts,
-    home_counts: PropertyCounts,
-    move_counts: PropertyCounts,
+    home_waits: EndedWaits,
+    move_waits: EndedWaits,
 }
 
 /// The properties that this check covers.
@@ -85,10 +86,6 @@ impl RoleTableCheck {
         request_bound: Span,
         awaits_requests: bool,
     ) -> Self {
-        let counts_of = |property| PropertyCounts {
-            bound: Some(recovery_bound),
-            ..PropertyCounts::new(property)
-        };
         Self {
             entries: BTreeMap::new(),
             applied: LogSlot::ZERO,
@@ -109,10 +106,13 @@ impl RoleTableCheck {
             renewed_nodes: NodeSet::EMPTY,
             unheard_clients: None,
             table_counts: PropertyCounts::new(&SI8),
-            request_counts: counts_of(&V15),
-            term_counts: counts_of(&V16),
-            home_counts: counts_of(&V17),
-            move_counts: counts_of(&V22),
+            request_waits: EndedWaits::new(&V15, Some(request_bound)),
+            term_counts: PropertyCounts {
+                bound: Some(recovery_bound),
+                ..PropertyCounts::new(&V16)
+            },
+            home_waits: EndedWaits::new(&V17, None),
+            move_waits: EndedWaits::new(&V22, Some(request_bound)),
         }
     }
 
@@ -126,6 +126,23 @@ impl RoleTableCheck {
         let part = if self.has_library { SERVICE } else { client.part };
         let process = ProcessId { part, ..client };
         view.is_up(process) && !view.is_stopped(process)
+    }
+
+    /// Returns the time from which faults are no excuse on this node, if nothing changes. Returns `None` if the node is
+    /// not healthy.
+    fn judged_from(&mut self, node: NodeId, view: SystemView<'_>) -> Option<TrueTime> {
+        let recovers_at = self.healthy.recovers_at(self.recovery_bound)?;
+        self.healthy.nodes(view).contains(node).then_some(recovers_at)
+    }
+
+    /// Judges the table of a node, if the node has applied new entries.
+    fn judge_table(&mut self, node: NodeId, view: SystemView<'_>, report: &mut Report) {
+        if self.compare_table(node, view, report) {
+            self.check_homes(view, report);
+            self.check_moves(view, report);
+            let recovers_at = self.healthy.recovers_at(self.recovery_bound);
+            self.unused_roles.check(&self.expected.roles, recovers_at, node, view.now(), report);
+        }
     }
 
     /// Records an entry that a node accepts, or has heard to be chosen.
@@ -217,7 +234,9 @@ impl RoleTableCheck {
         if let Change::Renew { node, .. } = change {
             if self.healthy.healed.is_some() {
                 self.renewed_nodes.insert(*node);
-            } else if has_recovered || self.service_restarts.is_only_change(*node) {
+            } else if (has_recovered || self.service_restarts.is_only_change(*node))
+                && self.healthy.nodes(view).contains(*node)
+            {
                 self.term_counts.exercised(now);
             }
         }
@@ -234,12 +253,7 @@ impl RoleTableCheck {
                     .get(&(role, client))
                     .is_some_and(|left_at| now.since(*left_at) <= self.request_bound.times(2));
                 let has_period = self.wanted_for_period.contains(&(role, client));
-                if is_move
-                    || has_left
-                    || has_period
-                    || !view.is_up(client)
-                    || view.is_stopped(client)
-                {
+                if is_move || has_left || has_period || !self.runs(client, view) {
                     return self.term_counts.checked();
                 }
                 (client.node, format!("{client} loses {role} in {epoch}"))
@@ -250,7 +264,11 @@ impl RoleTableCheck {
             return self.term_counts.checked();
         }
         self.term_counts.violated += 1;
-        let summary = format!("{summary}, although nothing has disturbed it");
+        let summary = if has_recovered {
+            format!("{summary}, although nothing has changed for {}", self.recovery_bound)
+        } else {
+            format!("{summary}, although only the service of {node} has restarted")
+        };
         let why = "the change is agreed".to_owned();
         report.fail(Failure::new(&V16, summary).because(now, node, why));
     }
@@ -264,9 +282,8 @@ impl RoleTableCheck {
         report: &mut Report,
     ) {
         let now = view.now();
-        let recovered_at = self.healthy.recovered_at(self.recovery_bound, now);
         let healthy = self.healthy.nodes(view);
-        let is_judged = recovered_at.is_some() && healthy.contains(client.node);
+        let judged_from = self.judged_from(client.node, view);
         if self.healthy.healed.is_some() && self.unheard_clients.is_none() {
             let is_client = |process: &ProcessId| {
                 process.part > STORE || self.has_library && process.part == SERVICE
@@ -276,16 +293,24 @@ impl RoleTableCheck {
             self.unheard_clients =
                 Some(healthy_clients.map(|client| self.client_of(client)).collect());
         }
-        if is_judged {
-            self.request_counts.exercised(now);
-        }
+        self.request_waits.on_judged(now);
+        let deadline =
+            |since: TrueTime| judged_from.map(|at| at.max(since.after(self.request_bound)));
         for (id, role) in &self.expected.roles {
             let wish = status.roles.get(id).copied().unwrap_or_default();
             let key = (*id, client);
             if is_in_table(role, client, wish) {
-                self.open_requests.remove(&key);
-                if wish.wants.is_some() && self.renewed_nodes.contains(client.node) {
-                    self.unheard_clients.as_mut().map(|clients| clients.remove(&client));
+                if let Some(deadline) =
+                    self.open_requests.remove(&key).and_then(|open| deadline(open.1))
+                {
+                    self.request_waits.on_event(deadline);
+                }
+                let is_heard = wish.wants.is_some()
+                    && self.renewed_nodes.contains(client.node)
+                    && self.unheard_clients.as_mut().is_some_and(|clients| clients.remove(&client));
+                // Without this request, the calm phase would have lasted beyond the bound.
+                if is_heard && self.awaits_requests {
+                    self.request_waits.counts.exercised(now);
                 }
                 continue;
             }
@@ -293,8 +318,8 @@ impl RoleTableCheck {
             if open.0 != wish.number {
                 *open = (wish.number, now);
             }
-            if is_judged && now.since(open.1) > self.request_bound {
-                self.request_counts.violated += 1;
+            if deadline(open.1).is_some_and(|deadline| now > deadline) {
+                self.request_waits.on_late(now);
                 let wants = if wish.wants.is_some() { "wants" } else { "does not want" };
                 let took = now.since(open.1);
                 let summary = format!(
@@ -306,21 +331,27 @@ impl RoleTableCheck {
                 return;
             }
         }
-        self.on_watches(client, status, recovered_at.filter(|_| is_judged), now, report);
+        self.on_watches(client, status, judged_from, now, report);
     }
 
-    /// Finds watchers of a client that have not been told of a newer change for too long. `recovered_at` is `None` if
-    /// faults may be the reason.
+    /// Finds watchers of a client that have not been told of a newer change for too long. `judged_from` is `None`
+    /// while faults may be the reason.
     fn on_watches(
         &mut self,
         client: ProcessId,
         status: &Status,
-        recovered_at: Option<TrueTime>,
+        judged_from: Option<TrueTime>,
         now: TrueTime,
         report: &mut Report,
     ) {
-        self.open_watches.retain(|(role, watcher, after), _| {
-            *watcher != client || status.watches.contains(&(*role, *after))
+        let deadline =
+            |since: TrueTime| judged_from.map(|at| since.max(at).after(self.request_bound));
+        self.open_watches.retain(|(role, watcher, after), since| {
+            let is_open = *watcher != client || status.watches.contains(&(*role, *after));
+            if let Some(deadline) = deadline(*since).filter(|_| !is_open) {
+                self.request_waits.on_event(deadline);
+            }
+            is_open
         });
         for &(id, after) in &status.watches {
             let latest = self.expected.roles.get(&id).map_or(0, |role| role.change_count);
@@ -328,15 +359,14 @@ impl RoleTableCheck {
                 continue;
             }
             let open_since = *self.open_watches.entry((id, client, after)).or_insert(now);
-            let Some(recovered_at) = recovered_at else { continue };
-            if now.since(open_since.max(recovered_at)) > self.request_bound {
-                self.request_counts.violated += 1;
+            if deadline(open_since).is_some_and(|deadline| now > deadline) {
+                self.request_waits.on_late(now);
                 let took = now.since(open_since);
                 let summary = format!(
                     "a watcher of {id} at {client} is not told of change {latest} for {took}; the bound is {}",
                     self.request_bound
                 );
-                let why = "the change is agreed".to_owned();
+                let why = "the client waits for a change that is agreed".to_owned();
                 report.fail(Failure::new(&V15, summary).because(open_since, client.node, why));
                 return;
             }
@@ -346,29 +376,29 @@ impl RoleTableCheck {
     /// Finds agreed moves whose role has not been given up for too long.
     fn check_moves(&mut self, view: SystemView<'_>, report: &mut Report) {
         let now = view.now();
-        let recovered_at = self.healthy.recovered_at(self.recovery_bound, now);
-        let healthy = recovered_at.map_or(NodeSet::EMPTY, |_| self.healthy.nodes(view));
-        for (id, role) in &self.expected.roles {
-            let Some(leader) = role.leader.filter(|_| role.planned_move.is_some()) else {
-                self.open_moves.remove(id);
-                continue;
-            };
-            let can_give_up = healthy.contains(leader.node) && self.runs(leader, view);
-            let open = self.open_moves.entry(*id).or_insert((role.epoch, now));
-            if open.0 != role.epoch {
-                *open = (role.epoch, now);
+        self.move_waits.on_judged(now);
+        for (&id, role) in &self.expected.roles {
+            if let Some(leader) = role.leader.filter(|_| role.planned_move.is_some()) {
+                self.open_moves.entry(id).or_insert((role.epoch, leader, now));
             }
-            let Some(recovered_at) = recovered_at.filter(|_| can_give_up) else { continue };
-            self.move_counts.exercised(now);
-            if now.since(open.1.max(recovered_at)) > self.request_bound {
-                self.move_counts.violated += 1;
+        }
+        for (id, (epoch, leader, since)) in self.open_moves.clone() {
+            let judged_from =
+                self.judged_from(leader.node, view).filter(|_| self.runs(leader, view));
+            let deadline = judged_from.map(|at| since.max(at).after(self.request_bound));
+            let role = self.expected.roles.get(&id);
+            if role.is_none_or(|role| (role.epoch, role.leader) != (epoch, Some(leader))) {
+                self.open_moves.remove(&id);
+                deadline.into_iter().for_each(|deadline| self.move_waits.on_event(deadline));
+            } else if deadline.is_some_and(|deadline| now > deadline) {
+                self.move_waits.on_late(now);
                 let summary = format!(
                     "{leader} has not given up {id} for {}, although the role is to move; the bound is {}",
-                    now.since(open.1),
+                    now.since(since),
                     self.request_bound
                 );
                 let why = "the move is agreed".to_owned();
-                return report.fail(Failure::new(&V22, summary).because(open.1, leader.node, why));
+                return report.fail(Failure::new(&V22, summary).because(since, leader.node, why));
             }
         }
     }
@@ -376,34 +406,37 @@ impl RoleTableCheck {
     /// Finds roles that have not returned to their home node for too long, although a client there waits for them.
     fn check_homes(&mut self, view: SystemView<'_>, report: &mut Report) {
         let now = view.now();
-        let recovered_at = self.healthy.recovered_at(self.recovery_bound, now);
-        let healthy = recovered_at.map_or(NodeSet::EMPTY, |_| self.healthy.nodes(view));
+        let recovers_at = self.healthy.recovers_at(self.recovery_bound);
+        let healthy = recovers_at.map_or(NodeSet::EMPTY, |_| self.healthy.nodes(view));
+        self.home_waits.on_judged(now);
         for (id, role) in &self.expected.roles {
             let any_node = ProcessId { node: NodeId(0), part: SERVICE };
             let Some(home) = view.config(any_node).map(|config| config.home_of(*id)) else {
                 return;
             };
             let config = view.config(ProcessId { node: home, part: SERVICE });
-            let Some((settling_time, Ppm(rate))) =
+            let Some((settling_time, rate)) =
                 config.and_then(|config| Some((config.homes?, config.terms.rate)))
             else {
                 continue;
             };
+            // The time of the slowest clock, and a request each to plan the move and to give up the role.
+            let bound = rate.longest_real_time(settling_time) + self.request_bound.times(2);
+            self.home_waits.counts.bound = Some(bound);
+            let judged_from = recovers_at.filter(|_| healthy.contains(home));
+            let deadline = |since: TrueTime| judged_from.map(|at| since.max(at).after(bound));
             let is_away = role.leader.is_some_and(|leader| leader.node != home);
             if !is_away || !role.is_wanted_on(home) || role.was_moved_by_user {
-                self.away_from_home.remove(id);
+                let has_returned = role.leader.is_some() && !is_away;
+                let deadline = self.away_from_home.remove(id).and_then(deadline);
+                if let Some(deadline) = deadline.filter(|_| has_returned) {
+                    self.home_waits.on_event(deadline);
+                }
                 continue;
             }
             let since = *self.away_from_home.entry(*id).or_insert(now);
-            let Some(recovered_at) = recovered_at.filter(|_| healthy.contains(home)) else {
-                continue;
-            };
-            self.home_counts.exercised(now);
-            // The time of the slowest clock, and a request each to plan the move and to give up the role.
-            let settling_time = settling_time.mul_div_ceil(1_000_000, 1_000_000 - u64::from(rate));
-            let bound = settling_time + self.request_bound.times(2);
-            if now.since(since.max(recovered_at)) > bound {
-                self.home_counts.violated += 1;
+            if deadline(since).is_some_and(|deadline| now > deadline) {
+                self.home_waits.on_late(now);
                 let summary = format!(
                     "{id} has not returned to {home} for {}, although a client there waits for it; the bound is {bound}",
                     now.since(since)
@@ -432,7 +465,9 @@ fn is_in_table(role: &ExpectedRole, client: ProcessId, wish: Wish) -> bool {
 
 impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
     fn interest(&self) -> EventKinds {
-        CHANGES.union(EventKinds::of(&[EventKind::Written, EventKind::Notified, EventKind::Called]))
+        let kinds = EventKinds::of(&[EventKind::Written, EventKind::Notified, EventKind::Called]);
+        let timers = EventKinds::of(if self.has_library { &[EventKind::Fired] } else { &[] });
+        CHANGES.union(kinds).union(timers)
     }
 
     fn observe(
@@ -441,20 +476,19 @@ impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
         view: SystemView<'_>,
         report: &mut Report,
     ) {
+        // A program that contains the service sends its status in the middle of a step, when its table cannot be read.
+        // So the table is read before each input that may cause a status.
+        if let Event::Called { process, .. }
+        | Event::Fired { process, timer: Layers::Upper(Timer::Beat) } = *event
+            && self.has_library
+        {
+            self.judge_table(process.node, view, report);
+        }
         match *event {
             Event::Written { record: Layers::Lower(record), .. } => self.on_record(record),
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
-                // A program that contains the service sends this in the middle of a step, so its table cannot be read now.
-                let node_count = u8::try_from(view.nodes().len()).unwrap_or(1).max(1);
-                let next_node = NodeId((from.node.0 + 1) % node_count);
-                let judged_node = if self.has_library { next_node } else { from.node };
-                if self.compare_table(judged_node, view, report) {
-                    self.check_homes(view, report);
-                    self.check_moves(view, report);
-                    let now = view.now();
-                    let recovered_at = self.healthy.recovered_at(self.recovery_bound, now);
-                    let roles = &self.expected.roles;
-                    self.unused_roles.check(roles, recovered_at, from.node, now, report);
+                if !self.has_library {
+                    self.judge_table(from.node, view, report);
                 }
                 self.on_status(self.client_of(from), status, view, report);
             }
@@ -470,8 +504,19 @@ impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
                     self.left_at.insert((*role, self.client_of(process)), view.now());
                 }
             }
-            Event::Written { .. } | Event::Notified { .. } | Event::Called { .. } => {}
+            Event::Written { .. }
+            | Event::Notified { .. }
+            | Event::Called { .. }
+            | Event::Fired { .. } => {}
             _ => {
+                for waits in [
+                    &mut self.request_waits,
+                    &mut self.home_waits,
+                    &mut self.move_waits,
+                    &mut self.unused_roles.waits,
+                ] {
+                    waits.on_change();
+                }
                 self.healthy.on_change(event, view.now());
                 self.service_restarts.on_change(event, self.healthy.is_steady(), view);
                 if let Event::Crashed { process, .. } | Event::Halted { process, .. } = *event {
@@ -493,11 +538,11 @@ impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
     fn tallies(&self) -> Vec<PropertyCounts> {
         [
             &self.table_counts,
-            &self.request_counts,
+            &self.request_waits.counts,
             &self.term_counts,
-            &self.home_counts,
-            &self.move_counts,
-            &self.unused_roles.counts,
+            &self.home_waits.counts,
+            &self.move_waits.counts,
+            &self.unused_roles.waits.counts,
         ]
         .map(PropertyCounts::clone)
         .into()

@@ -1,10 +1,11 @@
 //! The settings of a scenario, the configurations made from them, and the bounds that follow.
 
+use crate::Users;
 use crate::planted_bugs::Planted;
 use interregnum_core::leadership::{Config, ProcessLayout, SERVICE, STORE, Terms};
 use interregnum_core::{NodeId, Ppm, Span, paxos};
 use interregnum_paxos::{PaxosSettings, stack};
-use interregnum_sim::scenario::{Duration, Mistake, Scenario};
+use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -137,24 +138,65 @@ impl LeadershipSettings {
         mistakes
     }
 
+    /// Returns a warning if the log's window is too small to renew all sessions in time. Renewals take turns with
+    /// requests.
+    pub(super) fn unworkable(&self, scenario: &Scenario) -> Option<Mistake> {
+        let (terms, nodes) = (self.session_terms(scenario), u64::from(scenario.cluster.nodes));
+        let window_time = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
+        let needed =
+            window_time.times((2 * nodes).div_ceil(self.log.window.max(1)) + 1) + terms.beat;
+        (needed > terms.hold()).then(|| {
+            let message = format!(
+                "with a window of {}, the log needs {needed} to renew the sessions of {nodes} nodes beside their \
+                 requests, but a node may rely on its session only for {}",
+                self.log.window,
+                terms.hold()
+            );
+            let help = format!("make it at least {}, or `settings.session` longer", 2 * nodes);
+            Mistake::new("settings.log.window", message).with_help(help)
+        })
+    }
+
     /// Returns the time after the faults within which every wanted role must have a leader. The formula of `V2`
     /// explains the sum.
-    pub(super) fn leader_bound(&self, scenario: &Scenario) -> Span {
+    pub(super) fn leader_bound(&self, load: &Users, scenario: &Scenario) -> Span {
         let log_bounds = stack::bounds(&self.log, scenario);
         log_bounds.leader.max(log_bounds.catch_up.within)
             + clock_error(scenario).longest_real_time(self.session_terms(scenario).session.times(3))
-            + self.request_bound(scenario)
+            + self.attempts_bound(load, scenario)
     }
 
-    /// Returns the longest time until a client's request is in the log, if the only faults are lost messages. The
+    /// Returns the longest time until a client's request is in the log, if the only faults are lost messages. The log
+    /// repeats its own messages only once in a heartbeat round, and a few lost ones may cost it its leader.
+    pub(super) fn request_bound(&self, load: &Users, scenario: &Scenario) -> Span {
+        let is_lossy = scenario.network.loss > Ratio::ppm(0);
+        let log_delay = if is_lossy { self.log_election_bound(scenario) } else { Span::ZERO };
+        self.attempts_bound(load, scenario) + log_delay
+    }
+
+    /// Returns the longest time until a client's request is in the log, if the log loses no messages. The
     /// client and its service repeat a request in each beat. The bound allows for twelve attempts. Each takes a round
     /// trip to the log's leader, one to the acceptors, and three syncs.
-    pub(super) fn request_bound(&self, scenario: &Scenario) -> Span {
+    ///
+    /// If more changes may be open than fit into the log's window, each full window before the request takes as long as
+    /// an attempt.
+    fn attempts_bound(&self, load: &Users, scenario: &Scenario) -> Span {
         const MAX_ATTEMPTS: u64 = 12;
         let attempt =
             scenario.network.delay.longest().times(4) + scenario.disks.sync.longest().times(3);
         let beats = self.session_terms(scenario).beat.times(MAX_ATTEMPTS);
-        clock_error(scenario).longest_real_time(beats) + attempt.times(MAX_ATTEMPTS)
+        let full_windows = self.longest_backlog(load, scenario) / self.log.window.max(1);
+        clock_error(scenario).longest_real_time(beats)
+            + attempt.times(MAX_ATTEMPTS)
+            + attempt.times(full_windows)
+    }
+
+    /// Returns the highest number of changes that may reach the log before a request: one for each client and role,
+    /// three for each role, one expiry for each node, and a renewal after each of these.
+    fn longest_backlog(&self, load: &Users, scenario: &Scenario) -> u64 {
+        let nodes = u64::from(scenario.cluster.nodes);
+        let clients = nodes * self.client_parts(scenario).count() as u64;
+        2 * ((clients + 3) * u64::from(load.roles) + nodes)
     }
 }
 

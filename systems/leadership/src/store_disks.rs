@@ -21,6 +21,8 @@ pub(super) struct StoreDiskCheck {
     started_at: LiteMap<ProcessId, TrueTime>,
     /// The stores that have received an action for which they were ready, and have not answered since.
     silent_stores: LiteMap<ProcessId, TrueTime>,
+    /// The deadline of an answer that each store has given. A later action would have shown that it was missing.
+    met_deadlines: LiteMap<ProcessId, TrueTime>,
     healthy: HealthyNodes,
     /// The longest time until every node works again after a change. The calm phase heals the nodes at once.
     recovery_bound: Span,
@@ -41,6 +43,7 @@ impl StoreDiskCheck {
             durable_epochs: LiteMap::new(),
             started_at: LiteMap::new(),
             silent_stores: LiteMap::new(),
+            met_deadlines: LiteMap::new(),
             healthy,
             recovery_bound,
             answer_bound,
@@ -67,12 +70,16 @@ impl StoreDiskCheck {
         if !is_ready || !(is_calm || self.healthy.nodes(view).contains(store.node)) {
             return;
         }
-        self.answer_counts.exercised(now);
+        if self.met_deadlines.get(&store).is_some_and(|deadline| now > *deadline) {
+            self.met_deadlines.remove(&store);
+            self.answer_counts.exercised(now);
+        }
         let since = *self.silent_stores.entry(store).or_insert(now);
         let took = now.since(since);
         if took <= self.answer_bound {
-            return;
+            return self.answer_counts.checked();
         }
+        self.answer_counts.exercised(now);
         self.answer_counts.violated += 1;
         let summary = format!(
             "the store {store} has not answered any action for {took}; the bound is {}",
@@ -124,7 +131,9 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
                 message: &Layers::Upper(Message::Acted { role, epoch, accepted, .. }),
                 ..
             } => {
-                self.silent_stores.remove(&from);
+                if let Some(since) = self.silent_stores.remove(&from) {
+                    self.met_deadlines.entry(from).or_insert(since.after(self.answer_bound));
+                }
                 if accepted {
                     self.on_accepted(from, (role, epoch), view.now(), report);
                 }
@@ -138,6 +147,7 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
             Event::Sent { .. } | Event::Delivered { .. } | Event::Durable { .. } => {}
             _ => {
                 self.healthy.on_change(event, view.now());
+                self.met_deadlines.clear();
                 if let Event::Crashed { process, .. }
                 | Event::Halted { process, .. }
                 | Event::Booted { process, .. }

@@ -1,10 +1,11 @@
 //! Checks V23: the table does not keep roles that no client uses.
 
+use crate::ended_waits::EndedWaits;
 use crate::expected_roles::ExpectedRole;
 use crate::properties::V23;
 use interregnum_core::leadership::{Epoch, RoleId};
 use interregnum_core::{NodeId, Span};
-use interregnum_sim::check::{Failure, PropertyCounts, Report};
+use interregnum_sim::check::{Failure, Report};
 use interregnum_sim::cluster::clock::TrueTime;
 use litemap::LiteMap;
 
@@ -15,34 +16,36 @@ pub(super) struct UnusedRoles {
     unused_since: LiteMap<RoleId, (Epoch, TrueTime)>,
     /// The longest time until an unused role is deleted.
     bound: Span,
-    pub(super) counts: PropertyCounts,
+    pub(super) waits: EndedWaits,
 }
 
 impl UnusedRoles {
     pub(super) const fn new(bound: Span) -> Self {
-        let counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V23) };
-        Self { unused_since: LiteMap::new(), bound, counts }
+        Self { unused_since: LiteMap::new(), bound, waits: EndedWaits::new(&V23, Some(bound)) }
     }
 
-    /// Judges the roles in the table. `recovered_at` is the time since which faults cannot be the reason for a late
-    /// deletion. `None` if they may be. `node` is the node whose table is judged.
+    /// Judges the roles in the table. `recovers_at` is the time from which faults cannot be the reason for a late
+    /// deletion. `None` while they last. `node` is the node whose table is judged.
     pub(super) fn check(
         &mut self,
         roles: &LiteMap<RoleId, ExpectedRole>,
-        recovered_at: Option<TrueTime>,
+        recovers_at: Option<TrueTime>,
         node: NodeId,
         now: TrueTime,
         report: &mut Report,
     ) {
-        self.unused_since.retain(|id, (epoch, _)| {
+        let deadline = |since: TrueTime| recovers_at.map(|at| since.max(at).after(self.bound));
+        self.waits.on_judged(now);
+        self.unused_since.retain(|id, (epoch, since)| {
+            if let Some(deadline) = deadline(*since).filter(|_| !roles.contains_key(id)) {
+                self.waits.on_event(deadline);
+            }
             roles.get(id).is_some_and(|role| role.is_unused() && role.epoch == *epoch)
         });
         for (&id, role) in roles.iter().filter(|(_, role)| role.is_unused()) {
             let (_, since) = *self.unused_since.entry(id).or_insert((role.epoch, now));
-            let Some(recovered_at) = recovered_at else { continue };
-            self.counts.exercised(now);
-            if now.since(since.max(recovered_at)) > self.bound {
-                self.counts.violated += 1;
+            if deadline(since).is_some_and(|deadline| now > deadline) {
+                self.waits.on_late(now);
                 let unused_for = now.since(since);
                 let summary =
                     format!("no client has used {id} for {unused_for}, and it still exists");

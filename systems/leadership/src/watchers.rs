@@ -1,5 +1,6 @@
 //! Checks SI7: a watcher of a role misses no change of its leader.
 
+use crate::forgetting::{insert_call, role_entry};
 use crate::planted_bugs::Planted;
 use crate::properties::SI7;
 use interregnum_core::leadership::{
@@ -9,15 +10,15 @@ use interregnum_core::{CallId, FingerprintHasher, Layers, ProcessId, StableHash}
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 /// The check of SI7.
 #[derive(Clone, Debug)]
 pub(super) struct WatcherCheck {
     /// The open calls of watchers: the process asked, the role, and the last change known.
-    open_calls: BTreeMap<CallId, (ProcessId, RoleId, LastKnownChange)>,
+    open_calls: LiteMap<CallId, (ProcessId, RoleId, LastKnownChange)>,
     /// The first answer about each change.
-    first_answers: BTreeMap<(RoleId, u64), ChangeAnswer>,
+    first_answers: LiteMap<(RoleId, u64), ChangeAnswer>,
     counts: PropertyCounts,
 }
 
@@ -32,8 +33,8 @@ struct ChangeAnswer {
 impl WatcherCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: BTreeMap::new(),
-            first_answers: BTreeMap::new(),
+            open_calls: LiteMap::new(),
+            first_answers: LiteMap::new(),
             counts: PropertyCounts::new(&SI7),
         }
     }
@@ -72,7 +73,7 @@ impl WatcherCheck {
             );
         }
         let answer = ChangeAnswer { epoch, leader, at: now, by: process };
-        let first = *self.first_answers.entry((role, number)).or_insert(answer);
+        let first = *role_entry(&mut self.first_answers, (role, number), |number| number, answer);
         if (first.epoch, first.leader) != (epoch, leader) {
             let summary = format!(
                 "change {number} of {role} is reported as {} in {epoch}, but was first reported as {} in {}",
@@ -120,7 +121,7 @@ impl Check<LeadershipProcess<Planted>> for WatcherCheck {
     ) {
         match *event {
             Event::Asked { id, to, call: &Layers::Upper(Call::Watch { role, after }), .. } => {
-                self.open_calls.insert(id, (to, role, after));
+                insert_call(&mut self.open_calls, id, (to, role, after));
             }
             Event::Answered { id, reply: &Layers::Upper(Reply::News(news)), .. } => {
                 let Some(watch) = self.open_calls.remove(&id) else { return };

@@ -1,8 +1,10 @@
 //! Tests the reasons that reports give for the time in which a role had no leader.
 
+use super::run;
 use interregnum_leadership::register;
 use interregnum_sim::run::outcome::Observed;
 use interregnum_sim::scenario::Scenario;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 const CUT_OFF: &str = include_str!("../../../scenarios/leadership/watcher-cut-off.json");
@@ -29,4 +31,36 @@ fn reports_name_elected_clients_that_were_not_reached() {
     let reasons = leaderless_seconds(CUT_OFF);
     let not_reached = reasons.get("elected but not reached").copied();
     assert!(not_reached > Some(5), "{reasons:?}");
+}
+
+#[test]
+fn a_program_with_the_library_gives_up_a_moved_role_for_that_reason() {
+    let fields = json!({
+        "settings": { "library": true },
+        "workload": { "roles": 1, "moves": "10%", "leaves": "0%" },
+        "duration": "4s",
+    });
+    let outcome = run(&fields, 1);
+    let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
+    let reasons: Vec<_> = role.terms.iter().filter_map(|term| term.ended.as_ref()).collect();
+    assert!(reasons.len() > 3 && reasons.iter().all(|(_, why)| why == "moved"), "{reasons:?}");
+}
+
+/// The leader of the role is paused for good, and the run spends its events before the role has another leader.
+#[test]
+fn a_run_that_ends_early_shows_that_a_deadline_has_passed() {
+    let holder = json!({ "target": { "holder": { "role": 0 } } });
+    let fields = json!({
+        "workload": { "roles": 1, "leaves": "0%" },
+        "faults": [{ "at": "2s", "pause": holder }, { "at": "2s", "loss": { "ratio": "100%" } }],
+        "duration": "60s",
+        "max_events": 5_000,
+    });
+    let outcome = run(&fields, 1);
+    assert!((8..60).contains(&(outcome.virtual_ns / 1_000_000_000)), "{}", outcome.virtual_ns);
+    let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
+    assert!(
+        role.time_without_holder(outcome.virtual_ns).contains_key("deadline passed"),
+        "{role:?}"
+    );
 }

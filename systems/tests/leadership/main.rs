@@ -1,5 +1,7 @@
 //! Tests of the system in the simulator, and of the table of roles by itself.
 
+mod conditions;
+mod exercised;
 mod lanes;
 mod renewals;
 mod search;

@@ -1,0 +1,104 @@
+//! Tests that the service passes under unusual conditions: one node, a small window, a slow or lossy network.
+
+use super::{run, scenario};
+use interregnum_leadership::register;
+use interregnum_sim::run::outcome::Observed;
+use serde_json::{Value, json};
+
+fn assert_holds(fields: &Value, seeds: std::ops::Range<u64>) {
+    for seed in seeds {
+        let outcome = run(fields, seed);
+        assert_eq!(outcome.observed, Observed::Held, "seed {seed}: {:?}", outcome.violation);
+    }
+}
+
+fn constant(time: &str) -> Value {
+    json!({ "min": time, "mean": time, "max": time })
+}
+
+#[test]
+fn the_library_works_on_one_node() {
+    let pause = json!({ "target": { "node": 0 }, "after_effects": 1 });
+    let fields = json!({
+        "cluster": { "nodes": 1 },
+        "settings": { "library": true },
+        "faults": [{ "at": "5s", "for": "500ms", "pause": pause }],
+        "duration": "60s",
+    });
+    assert_holds(&fields, 0..3);
+}
+
+#[test]
+fn renewals_leave_room_for_requests_in_a_window_of_one() {
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "settings": { "log": { "window": 1 } },
+        "duration": "40s",
+    });
+    assert_holds(&fields, 0..3);
+}
+
+#[test]
+fn requests_leave_room_for_renewals_in_a_window_of_one() {
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "settings": { "log": { "window": 1 } },
+        "workload": { "roles": 30, "users": 20, "pause": "5s", "leaves": "50%" },
+        "disks": { "sync": constant("1s") },
+        "network": { "delay": constant("100ms") },
+        "duration": "100s",
+    });
+    let outcome = run(&fields, 0);
+    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    let terms = outcome.lanes.iter().flat_map(|lane| &lane.terms);
+    let reasons: Vec<_> = terms.filter_map(|term| term.ended.as_ref()).collect();
+    assert!(reasons.len() > 3, "{reasons:?}");
+    assert!(reasons.iter().all(|(_, why)| why != "deadline passed"), "{reasons:?}");
+}
+
+#[test]
+fn a_request_may_wait_for_the_log_to_repeat_a_lost_message() {
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "settings": { "beat": "50ms", "log": { "heartbeat": { "min": "3s", "max": "3s" } } },
+        "workload": { "pause": "1s", "leaves": "20%", "watchers": 1 },
+        "network": { "loss": "2%" },
+        "duration": "400s",
+    });
+    assert_holds(&fields, 0..1);
+}
+
+#[test]
+fn users_act_on_a_slow_network() {
+    let fields = json!({ "network": { "delay": constant("300ms") }, "duration": "30s" });
+    let outcome = run(&fields, 0);
+    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    assert!(outcome.counts["acted"] > 10, "{:?}", outcome.counts);
+}
+
+#[test]
+fn no_answer_is_due_without_users_or_to_users_that_give_up() {
+    assert_holds(&json!({ "workload": { "users": 0 }, "duration": "1s" }), 0..1);
+    let impatient = json!({
+        "cluster": { "nodes": 3 },
+        "workload": { "leaves": "100%" },
+        "network": { "delay": constant("300ms") },
+        "duration": "5s",
+    });
+    assert_holds(&impatient, 0..3);
+}
+
+#[test]
+fn a_window_that_cannot_renew_all_sessions_is_warned_of() {
+    let warnings = |nodes: u8| {
+        let fields = json!({
+            "cluster": { "nodes": nodes },
+            "settings": { "log": { "window": 1 } },
+            "disks": { "sync": constant("1s") },
+        });
+        let prepared = register().prepare(&scenario(&fields)).expect("a good scenario");
+        prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+    };
+    assert_eq!(warnings(30), ["settings.log.window"]);
+    assert!(warnings(9).is_empty());
+}
