@@ -6,7 +6,7 @@
 //!
 //! The evidence is the contributions in the latest epoch, and the totals that proxies pass to their programs.
 
-use super::evidence::{sent_message, sent_notice};
+use super::evidence::{KEPT_STATES, forget_earliest, sent_message, sent_notice};
 use super::properties::FS21;
 use interregnum_core::recovery::{Epoch, Message, Notice, RankData, Recovery, Rules};
 use interregnum_core::{Fingerprint, NodeId};
@@ -26,12 +26,20 @@ pub(super) struct AbandonedWorkCheck {
     /// The states to which the job may return: for each step with a checkpoint, the fingerprint of the history that led
     /// to that epoch's present state.
     valid_states: LiteMap<u64, Fingerprint>,
+    /// The last step that is not judged: step 0, which is always valid, or one whose state was forgotten.
+    last_unjudged_step: u64,
 }
 
 impl AbandonedWorkCheck {
     pub(super) fn new(checkpoint_interval: u64) -> Self {
         let (latest_epoch, valid_states) = (Epoch::default(), LiteMap::new());
-        Self { counts: PropertyCounts::new(&FS21), checkpoint_interval, latest_epoch, valid_states }
+        Self {
+            counts: PropertyCounts::new(&FS21),
+            checkpoint_interval,
+            latest_epoch,
+            valid_states,
+            last_unjudged_step: 0,
+        }
     }
 
     /// Handles a contribution. The first one of an epoch abandons all later steps of earlier epochs.
@@ -39,6 +47,7 @@ impl AbandonedWorkCheck {
         if epoch > self.latest_epoch {
             self.latest_epoch = epoch;
             self.valid_states.retain(|known, _| *known <= step);
+            self.last_unjudged_step = self.last_unjudged_step.min(step);
         }
     }
 
@@ -46,6 +55,8 @@ impl AbandonedWorkCheck {
     fn on_total(&mut self, epoch: Epoch, step: u64, history: Fingerprint) {
         if epoch == self.latest_epoch && step.is_multiple_of(self.checkpoint_interval) {
             self.valid_states.insert(step, history);
+            let forgotten = forget_earliest(&mut self.valid_states, KEPT_STATES);
+            self.last_unjudged_step = self.last_unjudged_step.max(forgotten.unwrap_or(0));
         }
     }
 
@@ -57,8 +68,8 @@ impl AbandonedWorkCheck {
         work: &RankData,
     ) -> Option<Failure> {
         // Only restores before an epoch's first contribution are judged. FS5 compares the epoch's other restores with
-        // them. An outdated epoch may restore a state that was valid when it selected it. Step 0 is always valid.
-        if epoch <= self.latest_epoch || work.step == 0 {
+        // them. An outdated epoch may restore a state that was valid when it selected it.
+        if epoch <= self.latest_epoch || work.step <= self.last_unjudged_step {
             self.counts.checked();
             return None;
         }

@@ -4,10 +4,13 @@
 //! cause. A recent fault of the network or of a disk is a cause for any accusation. A recent fault of a process is a
 //! cause only if it happened on an accused node or on a node that keeps the log. All nodes depend on the log. A node
 //! that has stopped working in the epoch may also be accused, whatever the reason. The first node to stop needs one of
-//! the other causes. An accusation is judged when it is first made, which may be in a report of a proxy to its own
-//! service. The service may pause and pass the accusation on much later.
+//! the other causes. Messages that `network.loss` has hit may be a cause, too (`lost_messages`).
+//!
+//! An accusation is judged when it is first made, which may be in a report of a proxy to its own service. The service
+//! may pause and pass the accusation on much later.
 
-use super::evidence::{sent_message, sent_notice};
+use super::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
+use super::lost_messages::LostMessages;
 use super::properties::FS16;
 use interregnum_core::recovery::{
     Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Rules,
@@ -30,6 +33,7 @@ pub(super) struct AccusationCheck {
     keeper_count: u8,
     /// The time after the end of a fault during which it still counts as a cause.
     cause_window: Span,
+    lost_messages: LostMessages,
     /// The time at which a process of each node last crashed, restarted or resumed.
     last_process_fault: Vec<Option<TrueTime>>,
     /// The faults in effect that hit processes, with their nodes. They also prevent starts of processes that were down
@@ -42,24 +46,30 @@ pub(super) struct AccusationCheck {
     last_other_fault_end: Option<TrueTime>,
     /// The last epoch that each node's service has declared over.
     ended_epochs: Vec<Epoch>,
-    /// The accusations made so far: the epoch, and the accusing node.
-    judged_accusations: BTreeSet<(Epoch, NodeId)>,
+    /// The nodes that have accused others in each epoch.
+    accusers: LiteMap<Epoch, NodeSet>,
     is_calm_phase: bool,
 }
 
 impl AccusationCheck {
-    pub(super) fn new(nodes: u8, keeper_count: u8, cause_window: Span) -> Self {
+    pub(super) fn new(
+        nodes: u8,
+        keeper_count: u8,
+        cause_window: Span,
+        lost_messages: LostMessages,
+    ) -> Self {
         Self {
             counts: PropertyCounts::new(&FS16),
             keeper_count,
             cause_window,
+            lost_messages,
             last_process_fault: vec![None; usize::from(nodes)],
             process_faults: LiteMap::new(),
             down_processes: BTreeSet::new(),
             other_faults: BTreeSet::new(),
             last_other_fault_end: None,
             ended_epochs: vec![Epoch::default(); usize::from(nodes)],
-            judged_accusations: BTreeSet::new(),
+            accusers: LiteMap::new(),
             is_calm_phase: false,
         }
     }
@@ -82,10 +92,13 @@ impl AccusationCheck {
         blame: &Accusation,
     ) -> Option<Failure> {
         let accused = blame.on.difference([by].into_iter().collect());
-        if accused.is_empty() || self.is_calm_phase || !self.judged_accusations.insert((epoch, by))
+        if accused.is_empty()
+            || self.is_calm_phase
+            || !self.accusers.entry(epoch).or_default().insert(by)
         {
             return None;
         }
+        forget_earliest(&mut self.accusers, KEPT_EPOCHS);
         let with_down_process: NodeSet =
             self.down_processes.iter().map(|process| process.node).collect();
         let faulty_nodes =
@@ -98,7 +111,13 @@ impl AccusationCheck {
             faulty_nodes.contains(*node) || self.is_recent(now, at)
         };
         let has_stopped = |node: NodeId| self.ended_epochs.get(node.index()) >= Some(&epoch);
+        // Only accusations of silence have the progress 0.
+        let has_lost_messages = |node: NodeId| match blame.progress {
+            0 => self.lost_messages.explain_silence(node, by, now),
+            _ => self.lost_messages.explain_wait(node, epoch, now),
+        };
         let has_cause = accused.iter().any(has_stopped)
+            || accused.iter().any(has_lost_messages)
             || !self.other_faults.is_empty()
             || self.is_recent(now, self.last_other_fault_end)
             || relevant_nodes.iter().any(|node| has_recent_fault(&node));
@@ -107,8 +126,9 @@ impl AccusationCheck {
             return None;
         }
         self.counts.violated += 1;
-        let summary =
-            format!("{by} accuses {accused} in {epoch}, although no recent fault explains it");
+        let summary = format!(
+            "{by} accuses {accused} in {epoch}, although neither a recent fault nor lost messages explain it"
+        );
         Some(Failure::new(&FS16, summary).because(now, by, format!("accuses {accused}")))
     }
 }
@@ -134,6 +154,7 @@ impl<R: Rules> Check<Recovery<R>> for AccusationCheck {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[
             EventKind::Sent,
+            EventKind::Dropped,
             EventKind::Notified,
             EventKind::Crashed,
             EventKind::Halted,
@@ -151,6 +172,7 @@ impl<R: Rules> Check<Recovery<R>> for AccusationCheck {
         report: &mut Report,
     ) {
         let now = view.now();
+        self.lost_messages.on_event(event, now);
         match event {
             Event::FaultBegan { index, kind, nodes } if PROCESS_FAULTS.contains(kind) => {
                 self.process_faults.insert(*index, *nodes);

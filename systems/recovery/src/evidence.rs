@@ -6,7 +6,22 @@ use interregnum_core::{Layers, ProcessId};
 use interregnum_sim::cluster::seen::Event;
 use litemap::LiteMap;
 
-/// The roster of each epoch.
+/// The number of epochs that checks keep. They do not judge earlier ones.
+pub(super) const KEPT_EPOCHS: usize = 256;
+/// The number of saved states that checks keep. They do not judge earlier ones.
+pub(super) const KEPT_STATES: usize = 2_048;
+
+/// Forgets the earliest entry if there are more than `max_len`, and returns its key.
+pub(super) fn forget_earliest<K: Copy + Ord, V>(
+    entries: &mut LiteMap<K, V>,
+    max_len: usize,
+) -> Option<K> {
+    let earliest = *entries.first().filter(|_| entries.len() > max_len)?.0;
+    entries.remove(&earliest);
+    Some(earliest)
+}
+
+/// The roster of each recent epoch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RostersByEpoch(LiteMap<Epoch, Roster>);
 
@@ -16,6 +31,7 @@ impl RostersByEpoch {
     pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
         if let Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. } = event {
             self.0.entry(roster.epoch).or_insert_with(|| roster.clone());
+            forget_earliest(&mut self.0, KEPT_EPOCHS);
         }
     }
 

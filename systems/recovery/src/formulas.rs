@@ -46,11 +46,13 @@ pub(super) fn figures(
     let MeasuredTimes { step, .. } = MeasuredTimes::of(settings, totals);
     let stood_still = Span::micros(totals.get("stood_still_us"));
     let until_accused = Span::micros(totals.get("until_accused_us"));
+    // Stored results may lack the count. Each of their standstills ended with an epoch.
+    let standstill_count = totals.get("standstills").max(totals.get("epochs"));
     let figure = |name, measured| TimingFigure { name, measured, formula: None };
     vec![
         figure("Time per step", average(totals.lasted, step_count.saturating_sub(lost_step_count))),
         figure("Work lost", average(step.times(lost_step_count), recovery_count(totals))),
-        figure("Standstill", average(stood_still, totals.get("epochs"))),
+        figure("Standstill", average(stood_still, standstill_count)),
         TimingFigure {
             name: "Noticed after",
             measured: average(until_accused, totals.get("accused")),

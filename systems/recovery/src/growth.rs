@@ -22,6 +22,9 @@ pub(super) struct GrowthCheck {
     pause: Span,
     /// The longest time to find a director and to form an epoch.
     forming_time: Span,
+    /// The longest duration of the calm phase, and the latest end of the run once that phase has begun.
+    calm_length: Span,
+    ends_at: TrueTime,
     latest_epoch: Epoch,
     rank_count: usize,
     /// The number of nodes with a rank in the latest epoch.
@@ -42,11 +45,13 @@ pub(super) struct GrowthCheck {
 }
 
 impl GrowthCheck {
-    pub(super) fn new(pause: Span, forming_time: Span) -> Self {
+    pub(super) fn new(pause: Span, forming_time: Span, calm_length: Span) -> Self {
         Self {
             counts: PropertyCounts::new(&FL2),
             pause,
             forming_time,
+            calm_length,
+            ends_at: TrueTime::ZERO,
             latest_epoch: Epoch::default(),
             rank_count: 0,
             working_count: 0,
@@ -84,7 +89,12 @@ impl GrowthCheck {
         (self.latest_epoch, self.rank_count) = (roster.epoch, roster.ranks.len());
         self.working_count = working_count;
         if let Some(since) = self.shrunk_since.take().filter(|_| !self.must_grow()) {
-            self.counts.exercised(now);
+            // If the bound is longer than the rest of the run, a job that never grows would have passed, too.
+            if self.counts.bound.is_some_and(|bound| since.after(bound) < self.ends_at) {
+                self.counts.exercised(now);
+            } else {
+                self.counts.checked();
+            }
             self.counts.took = Some(now.since(since));
         }
     }
@@ -96,6 +106,7 @@ impl GrowthCheck {
             self.pause.times(1 << self.failure_count.min(MAX_DOUBLINGS)) + self.forming_time;
         self.counts.bound = Some(bound);
         (waited > bound).then(|| {
+            self.counts.exercised(now);
             self.counts.violated += 1;
             let (epoch, healed, working_count) = (self.latest_epoch, self.healed, self.working_count);
             let summary = format!(
@@ -120,6 +131,7 @@ impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
     ) {
         match event {
             Event::Calm { core } => {
+                self.ends_at = view.now().after(self.calm_length);
                 let others = view.nodes().difference(*core);
                 if !others.iter().any(|node| view.is_up(ProcessId::main(node))) {
                     self.healed = *core;

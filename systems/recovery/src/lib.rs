@@ -29,6 +29,7 @@
 //! | `results`, `plain_training` | compares the results with those of a plain loop: FS11 |
 //! | `idle_programs` | checks that programs are idle during a recovery: FS14 |
 //! | `accusations` | checks that accusations have a cause: FS16 |
+//! | `lost_messages` | the accusations that `network.loss` explains |
 //! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
 //! | `progress` | checks that the job goes on after the faults: FL1 |
 //! | `growth` | checks that a job that has shrunk uses all healed nodes again: FL2 |
@@ -58,6 +59,7 @@ mod growth;
 mod idle_programs;
 mod kept_states;
 mod lockstep;
+mod lost_messages;
 mod needed_nodes;
 mod plain_training;
 mod planted_bugs;
@@ -211,19 +213,24 @@ impl System for RecoverySystem {
                 nodes,
                 keeper_count,
                 settings.cause_window(scenario),
+                lost_messages::LostMessages::new(settings, scenario),
             )),
-            Box::new(progress::ProgressCheck::new(task, self.calm_bound(setup))),
             Box::new(assignments::AssignmentCheck::new(settings.on_loss)),
-            Box::new(recovery_counts::RecoveryCounts::default()),
+            Box::new(recovery_counts::RecoveryCounts::new(settings, scenario)),
             Box::new(training::TrainingCurve::new()),
         ];
+        let calm_bound = self.calm_bound(setup);
+        if setup.load.clients > 0 {
+            checks.push(Box::new(progress::ProgressCheck::new(task, calm_bound)));
+        }
         checks.extend(stack::checks::<_, Epochs, CorrectRules>(
             &settings.log,
             &settings.log_scenario(scenario),
         ));
         if settings.on_loss == OnLoss::Shrink {
             let (pause, forming_time) = settings.growth_times(scenario);
-            checks.push(Box::new(growth::GrowthCheck::new(pause, forming_time)));
+            let calm_length = scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
+            checks.push(Box::new(growth::GrowthCheck::new(pause, forming_time, calm_length)));
         }
         if settings.elects_director {
             checks.push(Box::new(directors::DirectorCheck::new()));
@@ -255,6 +262,10 @@ impl System for RecoverySystem {
             return Chunk::Replicated(0);
         }
         stack::chunk::<Process, Epochs, CorrectRules>(place).unwrap_or(Chunk::Identity)
+    }
+
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        setup.settings.unworkable(setup.scenario).into_iter().collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

@@ -5,7 +5,7 @@
 //! contributes to a step has completed the step before, and needed all other ranks for that. So
 //! if an epoch reaches another step, all its ranks still work in it.
 
-use super::evidence::{sent_message, sent_notice};
+use super::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
 use super::properties::{FS4, FS5, FS20};
 use interregnum_core::recovery::{
     Contribution, Epoch, LIBRARY, LibraryNotice, Message, Notice, PROXY, Recovery, Rules,
@@ -73,6 +73,7 @@ impl LockstepCheck {
         let limit =
             self.epochs.iter().find(|(known, _)| **known >= epoch).map(|(later, _)| (step, *later));
         self.epochs.insert(epoch, EpochProgress { limit, ..EpochProgress::default() });
+        forget_earliest(&mut self.epochs, KEPT_EPOCHS);
     }
 
     /// Judges the life of a process that contributes (FS20).

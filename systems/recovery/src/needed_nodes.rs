@@ -15,7 +15,8 @@ use crate::settings::OnLoss;
 use crate::{Process, RecoverySettings};
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates, holders};
-use interregnum_core::{Fingerprint, NodeId, NodeSet, ProcessId, Volume};
+use interregnum_core::starts::CountsStarts;
+use interregnum_core::{DiskPlace, DiskSlot, Fingerprint, NodeId, NodeSet, ProcessId, Volume};
 use interregnum_paxos::stack;
 use interregnum_sim::check::{SufficientSets, View};
 use interregnum_sim::scenario::Scenario;
@@ -112,8 +113,8 @@ struct Needs {
     fewest_nodes: u32,
     /// True if the job waits for each of its working nodes.
     waits_for_all: bool,
-    /// The nodes that can work once they are healed. A node that cannot read its number of starts halts, and a keeper
-    /// without its vote does not learn the log.
+    /// The nodes that can work once they are healed. A node that cannot read its number of starts halts at its next
+    /// start, and a keeper without its vote does not learn the log.
     usable: NodeSet,
     /// The majorities of the log's keepers.
     keepers: SufficientSets,
@@ -147,7 +148,9 @@ impl Needs {
             (voters, u32::from(keeper_count) / 2 + 1)
         });
         let is_usable = |node: &NodeId| {
-            view.knows_start(*node) && (node.0 >= keeper_count || keepers.among.contains(*node))
+            view.knows_start(*node)
+                && can_restart(*node, view)
+                && (node.0 >= keeper_count || keepers.among.contains(*node))
         };
         Self {
             node_count: all.len(),
@@ -206,6 +209,14 @@ impl Needs {
             NO_SET
         }
     }
+}
+
+/// Returns true if the node's disk still has its number of starts. A service that runs may have to restart even after
+/// the faults: a crash may be under way, or a sync may report an earlier error.
+fn can_restart(node: NodeId, view: View<'_, Process>) -> bool {
+    let places = [0, 1].map(|slot| DiskPlace { volume: Process::VOLUME, slot: DiskSlot(slot) });
+    places.iter().any(|place| view.can_read(node, *place))
+        && !places.iter().any(|place| view.is_unreadable(node, *place))
 }
 
 /// Returns the nodes of each rank when the stable states were saved, and in the current epoch, which may have saved a

@@ -15,8 +15,8 @@ pub(super) struct ProgressCheck {
     counts: PropertyCounts,
     steps_per_task: u64,
     calm_since: Option<TrueTime>,
-    /// True if too few nodes are healed for the job to go on.
-    has_too_few_nodes: bool,
+    /// True if no result is due any more: one has come, it is overdue, or too few nodes are healed for the job to go on.
+    is_settled: bool,
     /// The last step that any node had contributed to before the calm phase.
     last_step_before_calm: u64,
 }
@@ -28,14 +28,21 @@ impl ProgressCheck {
             counts,
             steps_per_task,
             calm_since: None,
-            has_too_few_nodes: false,
+            is_settled: false,
             last_step_before_calm: 0,
         }
     }
 
+    /// Returns the time since the calm phase began, if clients still wait for a new result.
+    fn waited(&self, now: TrueTime) -> Option<Span> {
+        self.calm_since.filter(|_| !self.is_settled).map(|since| now.since(since))
+    }
+
     /// Counts a violation, and returns its failure.
-    fn fail(&mut self, waited: Span) -> Failure {
+    fn fail(&mut self, now: TrueTime, waited: Span) -> Failure {
+        self.counts.exercised(now);
         self.counts.violated += 1;
+        self.is_settled = true;
         let bound = self.counts.bound.unwrap_or(Span::ZERO);
         let last_step = self.last_step_before_calm;
         let summary = format!(
@@ -57,28 +64,23 @@ impl<R: Rules> Check<Recovery<R>> for ProgressCheck {
         report: &mut Report,
     ) {
         let now = view.now();
+        if let Some(waited) = self.waited(now).filter(|waited| Some(*waited) > self.counts.bound) {
+            return report.fail(self.fail(now, waited));
+        }
         match event {
             Event::Calm { core } => {
-                self.has_too_few_nodes = core.is_empty();
-                self.calm_since = Some(now).filter(|_| !self.has_too_few_nodes);
+                (self.calm_since, self.is_settled) = (Some(now), core.is_empty())
             }
             Event::Answered {
                 reply: Layers::Upper(Reply::Digest(JobResult { task, .. })), ..
             } => {
-                let Some(calm_since) = self.calm_since.filter(|_| self.counts.took.is_none())
-                else {
-                    return;
-                };
-                if task * self.steps_per_task > self.last_step_before_calm {
-                    let took = now.since(calm_since);
+                let is_new = task * self.steps_per_task > self.last_step_before_calm;
+                if let Some(took) = self.waited(now).filter(|_| is_new) {
                     self.counts.exercised(now);
-                    self.counts.took = Some(took);
-                    if self.counts.bound.is_some_and(|bound| took > bound) {
-                        report.fail(self.fail(took));
-                    }
+                    (self.counts.took, self.is_settled) = (Some(took), true);
                 }
             }
-            _ if self.calm_since.is_some() || self.has_too_few_nodes => {}
+            _ if self.calm_since.is_some() => {}
             event => {
                 if let Some((_, Message::Contribute { step, .. })) = sent_message(event) {
                     self.last_step_before_calm = self.last_step_before_calm.max(*step);
@@ -89,13 +91,13 @@ impl<R: Rules> Check<Recovery<R>> for ProgressCheck {
 
     fn finish(&mut self, view: View<'_, Recovery<R>>, report: &mut Report) {
         // A run that ends before the calm phase is not judged.
-        if let Some(calm_since) = self.calm_since.filter(|_| self.counts.took.is_none()) {
-            report.fail(self.fail(view.now().since(calm_since)));
+        if let Some(waited) = self.waited(view.now()) {
+            report.fail(self.fail(view.now(), waited));
         }
     }
 
     fn settled(&self) -> bool {
-        self.has_too_few_nodes || self.counts.took.is_some()
+        self.is_settled
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -60,8 +60,9 @@ pub const FS14: Property = Property::invariant(
 pub const FS16: Property = Property::invariant(
     "FS16",
     "a node accuses others only after a fault",
-    "an accusation has one of two causes: a recent fault of an accused node, a node that keeps the log, a disk or the \
-     network; or an accused node that has stopped working in the epoch",
+    "an accusation has one of three causes: a recent fault of an accused node, a node that keeps the log, a disk or the \
+     network; several messages of an accused node that `network.loss` has hit; or an accused node that has stopped \
+     working in the epoch",
 );
 
 /// FS19: the job does not abandon a stable state.

@@ -44,30 +44,44 @@ pub(super) struct CompletedRecovery {
     pub(super) running_at: TrueTime,
 }
 
-impl CompletedRecovery {
+impl StageTimes {
     /// Returns the time that the recovery needed for each stage. It is `None` if the stage was not seen or came before
     /// the previous one.
-    pub(super) fn stages(&self) -> [(&'static str, Option<String>); 3] {
-        let StageTimes { fault_at, accused_at, formed_at } = self.stage_times;
-        let mut previous_at = fault_at;
+    pub(super) fn stages(
+        self,
+        running_at: Option<TrueTime>,
+    ) -> [(&'static str, Option<String>); 3] {
+        let mut previous_at = self.fault_at;
         let mut stage = |name, at: Option<TrueTime>| {
             let took = previous_at.zip(at).filter(|(previous_at, at)| previous_at <= at);
             previous_at = at.or(previous_at);
             (name, took.map(|(previous_at, at)| to_millis(at.since(previous_at))))
         };
         [
-            stage("accused", accused_at),
-            stage("formed", formed_at),
-            stage("running", Some(self.running_at)),
+            stage("accused", self.accused_at),
+            stage("formed", self.formed_at),
+            stage("running", running_at),
         ]
     }
 
+    /// Returns a row of the table: the epoch, these times, and the three last cells.
+    fn table_row(
+        self,
+        epoch: String,
+        running_at: Option<TrueTime>,
+        rest: [String; 3],
+    ) -> Vec<String> {
+        let fault_at =
+            self.fault_at.map(|at| to_millis(at.since(TrueTime::ZERO))).unwrap_or_default();
+        let stages = self.stages(running_at).map(|(_, took)| took.unwrap_or_else(|| "-".into()));
+        [epoch, fault_at].into_iter().chain(stages).chain(rest).collect()
+    }
+}
+
+impl CompletedRecovery {
     fn table_row(&self) -> Vec<String> {
-        let fault_at = self.stage_times.fault_at;
-        let fault_at = fault_at.map(|at| to_millis(at.since(TrueTime::ZERO))).unwrap_or_default();
-        let stages = self.stages().into_iter().map(|(_, took)| took.unwrap_or_else(|| "-".into()));
         let rest = [self.nodes.clone(), self.step.to_string(), self.lost_steps.to_string()];
-        [self.epoch.to_string(), fault_at].into_iter().chain(stages).chain(rest).collect()
+        self.stage_times.table_row(self.epoch.to_string(), Some(self.running_at), rest)
     }
 }
 
@@ -122,6 +136,21 @@ impl RankHistory {
 }
 
 impl RecoveryHistory {
+    pub(super) fn new(rank_count: u8) -> Self {
+        let ranks = Rank::all(usize::from(rank_count)).map(|rank| (rank, RankHistory::default()));
+        Self { ranks: ranks.collect(), ..Self::default() }
+    }
+
+    /// Records that the same epoch goes on after a standstill that began at `since`.
+    pub(super) fn on_resumed(&mut self, since: TrueTime, now: TrueTime) {
+        for (_, history) in self.ranks.iter_mut() {
+            let Some((node, term)) = history.terms.back_mut() else { continue };
+            let next = (*node, HolderTerm { from_ns: now.0, ..term.clone() });
+            stand_still(term, since);
+            push_bounded(&mut history.terms, MAX_RECOVERIES, next);
+        }
+    }
+
     /// Records that a node contributes to a step.
     pub(super) fn on_contribution(&mut self, now: TrueTime, node: NodeId, step: u64) {
         if self.last_steps.get(&node).is_none_or(|(last, _)| *last < step) {
@@ -136,7 +165,7 @@ impl RecoveryHistory {
     /// a run is not a recovery.
     pub(super) fn on_epoch_begin(&mut self, recovery: CompletedRecovery, roster: &Roster) {
         let now = recovery.running_at;
-        let is_first_epoch = self.ranks.is_empty();
+        let is_first_epoch = self.ranks.values().all(|history| history.terms.is_empty());
         let first_lost_step = self.recent_steps.iter().find(|(step, _)| *step >= recovery.step);
         let lost_since = first_lost_step.map(|(_, at)| *at);
         for rank in Rank::all(roster.ranks.len()) {
@@ -158,17 +187,26 @@ impl RecoveryHistory {
         }
     }
 
-    pub(super) fn lanes(&self) -> Vec<RoleLane> {
-        let to_lane = |(rank, history): (&Rank, &RankHistory)| RoleLane {
-            name: format!("rank {}", rank.0),
-            verb: "worked".to_owned(),
-            terms: history.terms.iter().map(|(_, term)| term.clone()).collect(),
-            stretches: history.periods.iter().cloned().collect(),
+    /// Returns a lane for each rank. `still_since` is the time of the last step, if the job stands still.
+    pub(super) fn lanes(&self, still_since: Option<TrueTime>) -> Vec<RoleLane> {
+        let to_lane = |(rank, history): (&Rank, &RankHistory)| {
+            let mut terms: Vec<_> = history.terms.iter().map(|(_, term)| term.clone()).collect();
+            if let Some((term, since)) = terms.last_mut().zip(still_since) {
+                stand_still(term, since);
+            }
+            let stretches = history.periods.iter().cloned().collect();
+            RoleLane {
+                name: format!("rank {}", rank.0),
+                verb: "worked".to_owned(),
+                terms,
+                stretches,
+            }
         };
         self.ranks.iter().map(to_lane).collect()
     }
 
-    pub(super) fn table(&self) -> Option<ReportTable> {
+    /// Returns the table of recoveries. `unfinished` has the stages and the duration of a standstill that still lasts.
+    pub(super) fn table(&self, unfinished: Option<(StageTimes, Span)>) -> Option<ReportTable> {
         let columns = [
             "Epoch",
             "Fault at",
@@ -179,13 +217,24 @@ impl RecoveryHistory {
             "From step",
             "Steps lost",
         ];
-        (!self.completed.is_empty()).then(|| ReportTable {
+        let unfinished = unfinished.map(|(stage_times, time)| {
+            let nodes = format!("none: the job has stood still for {}", to_millis(time));
+            stage_times.table_row("-".into(), None, [nodes, "-".into(), "-".into()])
+        });
+        let rows: Vec<_> =
+            self.completed.iter().map(CompletedRecovery::table_row).chain(unfinished).collect();
+        (!rows.is_empty()).then(|| ReportTable {
             title: "Recoveries".to_owned(),
             columns: columns.map(str::to_owned).into(),
-            rows: self.completed.iter().map(CompletedRecovery::table_row).collect(),
+            rows,
             left_out: self.omitted_count,
         })
     }
+}
+
+/// Ends a term because the job has stood still since this time.
+fn stand_still(term: &mut HolderTerm, since: TrueTime) {
+    term.ended = Some((since.0.max(term.from_ns), "stood still".to_owned()));
 }
 
 /// Adds an item. If the list is full, drops the first item and returns true.

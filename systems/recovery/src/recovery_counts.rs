@@ -1,21 +1,30 @@
 //! Collects the counters of a run, and the data for its timelines.
 
+use super::RecoverySettings;
 use super::evidence::{RostersByEpoch, sent_message};
 use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes};
-use interregnum_core::recovery::{Command, Epoch, Message, Record, Recovery, Reply, Roster, Rules};
+use interregnum_core::recovery::{Command, Epoch, Message, Record, Recovery, Reply, Rules};
 use interregnum_core::{Layers, NodeSet, Span};
 use interregnum_sim::check::{
     Check, HighlightKind, PropertyCounts, Report, ReportTable, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{CrashCause, Event, EventKind, EventKinds};
+use interregnum_sim::scenario::Scenario;
 
 /// The counters of a run. This check judges nothing.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecoveryCounts {
+    /// The longest time between two steps that is no standstill.
+    patience: Span,
+    /// The time after which a fault cannot be the cause of an accusation, if the job has gone on.
+    longest_until_accused: Span,
+    /// The time of the last event, or the end of the run.
+    now: TrueTime,
     rosters: RostersByEpoch,
-    /// The last epoch that ran, and the last step that it reached.
+    /// The last epoch that ran, its working nodes, and the last step that it reached.
     latest_epoch: Epoch,
+    working_nodes: NodeSet,
     latest_step: u64,
     /// The stages that the recovery under way has reached, if there is one.
     stage_times: StageTimes,
@@ -34,7 +43,9 @@ pub(super) struct RecoveryCounts {
     result_count: u64,
     /// The time at which any node last began a step that was new.
     last_step_at: TrueTime,
-    /// The total time without work: from the last step of an epoch to the first step of the next.
+    /// The number and the total time of the standstills that have ended. A standstill lasts from the last step of an
+    /// epoch to the first step of the next, or longer than `patience` between two steps of one epoch.
+    standstill_count: u64,
     total_standstill: Span,
     /// The number of faults that led to an accusation, and the total time from fault to accusation.
     accused_count: u64,
@@ -52,16 +63,47 @@ pub(super) const COUNTERS: &[&str] = &[
     "checkpoints",
     "fetched",
     "results",
+    "standstills",
     "stood_still_us",
     "accused",
     "until_accused_us",
 ];
 
-fn working_nodes(roster: &Roster) -> NodeSet {
-    roster.ranks.iter().map(|member| member.node).collect()
-}
-
 impl RecoveryCounts {
+    pub(super) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
+        Self {
+            patience: settings.patience(scenario),
+            longest_until_accused: settings.longest_until_accused(scenario),
+            recoveries: RecoveryHistory::new(settings.rank_count(scenario)),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the duration of the standstill that lasts at present, if there is one.
+    fn open_standstill(&self) -> Option<Span> {
+        let StageTimes { accused_at, formed_at, .. } = self.stage_times;
+        let has_stopped =
+            self.epoch_count == 0 || accused_at.or(formed_at) >= Some(self.last_step_at);
+        Some(self.now.since(self.last_step_at)).filter(|time| has_stopped || *time > self.patience)
+    }
+
+    fn end_standstill(&mut self, now: TrueTime) {
+        self.standstill_count += 1;
+        self.total_standstill = self.total_standstill + now.since(self.last_step_at);
+    }
+
+    /// Records that the latest epoch reaches a new step.
+    fn on_step(&mut self, now: TrueTime, step: u64) {
+        if now.since(self.last_step_at) > self.patience {
+            self.end_standstill(now);
+            self.recoveries.on_resumed(self.last_step_at, now);
+        }
+        (self.latest_step, self.last_step_at) = (step, now);
+        self.step_count += 1;
+        // The job has outlived the fault, which therefore is not the cause of the next recovery.
+        self.stage_times.fault_at.take_if(|at| now.since(*at) > self.longest_until_accused);
+    }
+
     fn on_accusation(&mut self, now: TrueTime) {
         if self.stage_times.accused_at.is_some() {
             return;
@@ -77,14 +119,15 @@ impl RecoveryCounts {
     /// first epoch of the run.
     fn on_epoch_begin(&mut self, now: TrueTime, epoch: Epoch, step: u64, report: &mut Report) {
         let stage_times = std::mem::take(&mut self.stage_times);
-        let previous_epoch = std::mem::replace(&mut self.latest_epoch, epoch);
+        self.latest_epoch = epoch;
         let last_step = std::mem::replace(&mut self.latest_step, step);
         self.epoch_count += 1;
-        self.total_standstill = self.total_standstill + now.since(self.last_step_at);
+        self.end_standstill(now);
         self.last_step_at = now;
         let Some(roster) = self.rosters.get(epoch) else { return };
-        let nodes_now = working_nodes(roster);
-        let Some(nodes_before) = self.rosters.get(previous_epoch).map(working_nodes) else {
+        let nodes_now = roster.working_nodes();
+        let nodes_before = std::mem::replace(&mut self.working_nodes, nodes_now);
+        if nodes_before.is_empty() {
             let (nodes, stage_times) = (format!("{nodes_now} begin"), StageTimes::default());
             report.highlight(None, HighlightKind::Rose, format!("{epoch}: {nodes}"));
             let first = CompletedRecovery {
@@ -96,7 +139,7 @@ impl RecoveryCounts {
                 running_at: now,
             };
             return self.recoveries.on_epoch_begin(first, roster);
-        };
+        }
         let new_nodes = nodes_now.difference(nodes_before);
         let left_nodes = nodes_before.difference(nodes_now);
         let lost_steps = last_step.saturating_sub(step);
@@ -114,7 +157,7 @@ impl RecoveryCounts {
             format!("{epoch}: {nodes} go on from step {step}, {lost_steps} steps back");
         let recovery =
             CompletedRecovery { epoch, nodes, step, lost_steps, stage_times, running_at: now };
-        for (stage, took) in recovery.stages() {
+        for (stage, took) in stage_times.stages(Some(now)) {
             summary += &took.map_or_else(String::new, |took| format!("; {stage} after {took}"));
         }
         report.highlight(None, HighlightKind::Rose, summary);
@@ -140,22 +183,23 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
         report: &mut Report,
     ) {
         let now = view.now();
+        self.now = now;
         self.rosters.on_event(event);
         match sent_message(event) {
             Some((from, Message::Contribute { epoch, step, .. })) => {
                 if *epoch > self.latest_epoch {
                     self.on_epoch_begin(now, *epoch, *step, report);
                 } else if *epoch == self.latest_epoch && *step > self.latest_step {
-                    self.latest_step = *step;
-                    self.step_count += 1;
-                    self.last_step_at = now;
+                    self.on_step(now, *step);
                 }
                 if *epoch == self.latest_epoch {
                     self.recoveries.on_contribution(now, from.node, *step);
                 }
             }
             Some((_, Message::Part { .. })) => self.fetched_count += 1,
-            Some((_, Message::Order { command: Command::Accuse { .. }, .. })) => {
+            Some((_, Message::Order { command: Command::Accuse { epoch, .. }, .. }))
+                if *epoch >= self.latest_epoch =>
+            {
                 self.on_accusation(now);
             }
             _ => {}
@@ -178,20 +222,30 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
         }
     }
 
+    fn finish(&mut self, view: View<'_, Recovery<R>>, _: &mut Report) {
+        self.now = view.now();
+    }
+
     fn tallies(&self) -> Vec<PropertyCounts> {
         Vec::new()
     }
 
     fn lanes(&self) -> Vec<RoleLane> {
-        self.recoveries.lanes()
+        self.recoveries.lanes(self.open_standstill().map(|_| self.last_step_at))
     }
 
     fn tables(&self) -> Vec<ReportTable> {
-        self.recoveries.table().into_iter().collect()
+        let unfinished = self.open_standstill().filter(|_| self.epoch_count > 0);
+        self.recoveries.table(unfinished.map(|time| (self.stage_times, time))).into_iter().collect()
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
         let micros = |span: Span| span.as_nanos() / 1_000;
+        let standstill = self.open_standstill();
+        // A fault has stopped the job, and no node has noticed it.
+        let StageTimes { fault_at, accused_at, formed_at } = self.stage_times;
+        let unnoticed =
+            fault_at.filter(|_| standstill.is_some() && accused_at.or(formed_at).is_none());
         let counts = [
             self.epoch_count,
             self.replaced_count,
@@ -202,9 +256,12 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
             self.checkpoint_count,
             self.fetched_count,
             self.result_count,
-            micros(self.total_standstill),
+            self.standstill_count + u64::from(standstill.is_some()),
+            micros(self.total_standstill + standstill.unwrap_or_default()),
             self.accused_count,
-            micros(self.total_until_accused),
+            micros(
+                self.total_until_accused + unnoticed.map_or(Span::ZERO, |at| self.now.since(at)),
+            ),
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

@@ -12,14 +12,34 @@ use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
+use std::collections::VecDeque;
+
+/// The number of steps that the plain loop computes at once, and the number of such blocks that it keeps.
+const BLOCK_LENGTH: u64 = 64;
+const KEPT_BLOCKS: usize = 64;
 
 /// The job as a plain loop over its ranks, without nodes, messages and disks.
 #[derive(Clone, Debug)]
 pub(super) struct PlainLoop {
+    start: PlainState,
+    /// The blocks that were asked for last. If the job goes back further, the loop begins again.
+    blocks: VecDeque<Block>,
+}
+
+/// The state of the plain loop between two steps.
+#[derive(Clone, Debug)]
+struct PlainState {
+    step: u64,
     /// The ranks without their training data.
     ranks: Vec<RankData>,
     weights: Weights,
+}
+
+/// Consecutive steps, and the state after them.
+#[derive(Clone, Debug)]
+struct Block {
     steps: Vec<PlainStep>,
+    end: PlainState,
 }
 
 /// A step of the plain loop.
@@ -31,25 +51,48 @@ struct PlainStep {
     shared: (u64, Weights),
 }
 
+impl PlainState {
+    /// Computes the next step.
+    fn advance(&mut self) -> PlainStep {
+        let contributions: Vec<_> = self.ranks.iter().map(RankData::contribution).collect();
+        let shared = (self.ranks.first().map_or(0, |rank| rank.shared), self.weights);
+        let gradients = train(&mut self.weights, self.ranks.len());
+        let total = Total::of(Epoch::default(), self.step, &contributions);
+        self.ranks.iter_mut().for_each(|rank| *rank = rank.after_step(total));
+        self.step += 1;
+        let values = contributions.iter().map(|own| own.value);
+        PlainStep { contributions: values.zip(gradients).collect(), shared }
+    }
+}
+
 impl PlainLoop {
     pub(super) fn new(rank_count: usize) -> Self {
         let ranks = Rank::all(rank_count).map(RankData::initial).collect();
-        Self { ranks, weights: Weights::initial(), steps: Vec::new() }
+        let start = PlainState { step: 0, ranks, weights: Weights::initial() };
+        Self { start, blocks: VecDeque::new() }
     }
 
     /// Returns a step. Computes it if necessary.
     fn step(&mut self, step: u64) -> &PlainStep {
-        let index = usize::try_from(step).unwrap_or(usize::MAX);
-        while self.steps.len() <= index {
-            let contributions: Vec<_> = self.ranks.iter().map(RankData::contribution).collect();
-            let shared = (self.ranks.first().map_or(0, |rank| rank.shared), self.weights);
-            let gradients = train(&mut self.weights, self.ranks.len());
-            let values = contributions.iter().map(|own| own.value);
-            self.steps.push(PlainStep { contributions: values.zip(gradients).collect(), shared });
-            let total = Total::of(Epoch::default(), step, &contributions);
-            self.ranks.iter_mut().for_each(|rank| *rank = rank.after_step(total));
+        let first = step - step % BLOCK_LENGTH;
+        let known = self.blocks.iter().rposition(|block| block.end.step == first + BLOCK_LENGTH);
+        let index = known.unwrap_or_else(|| self.compute_block(first));
+        &self.blocks[index].steps[usize::try_from(step - first).unwrap_or(0)]
+    }
+
+    /// Computes the block that begins with this step, and returns its index.
+    fn compute_block(&mut self, first: u64) -> usize {
+        let earlier = self.blocks.iter().map(|block| &block.end).filter(|end| end.step <= first);
+        let mut state = earlier.max_by_key(|end| end.step).unwrap_or(&self.start).clone();
+        while state.step < first {
+            state.advance();
         }
-        &self.steps[index]
+        let steps = (0..BLOCK_LENGTH).map(|_| state.advance()).collect();
+        if self.blocks.len() == KEPT_BLOCKS {
+            self.blocks.pop_front();
+        }
+        self.blocks.push_back(Block { steps, end: state });
+        self.blocks.len() - 1
     }
 
     /// Returns the contribution of a rank to a step.

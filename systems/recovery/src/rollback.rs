@@ -5,7 +5,7 @@
 //! of which every part exists. The check judges each restore of a program by the same inventories: it selects the state
 //! once more by itself.
 
-use super::evidence::{RostersByEpoch, sent_message, sent_notice};
+use super::evidence::{KEPT_EPOCHS, RostersByEpoch, forget_earliest, sent_message, sent_notice};
 use super::properties::{FS5, FS6, FS12, FS19, FS22};
 use interregnum_core::recovery::{
     self, Epoch, Epochs, Inventory, JobState, LibraryNotice, Message, Notice, PROXY, Rank,
@@ -112,6 +112,10 @@ impl RollbackCheck {
         epoch: Epoch,
         work: &RankData,
     ) -> Option<Failure> {
+        // A proxy that was paused for long may restore its program in an epoch whose inventories are forgotten.
+        if epoch < oldest_kept(self.latest_epoch()) {
+            return None;
+        }
         let state = state_of(work);
         let restored_states = self.restored_states.entry(epoch).or_default();
         let first = restored_states.iter().next();
@@ -380,6 +384,7 @@ impl RollbackCheck {
         if let Some((_, Message::Contribute { epoch, step, .. })) = sent_message(event) {
             let last_step = self.last_steps.entry(*epoch).or_default();
             *last_step = (*last_step).max(*step);
+            forget_earliest(&mut self.last_steps, KEPT_EPOCHS);
         }
         if let Event::Replied { reply: Layers::Upper(Reply::Digest(result)), .. } = event {
             self.last_published_step =
@@ -395,14 +400,18 @@ impl RollbackCheck {
     }
 
     fn drop_old_epochs(&mut self, epoch: Epoch) {
-        // Sixteen epochs are enough. An epoch rarely begins before the previous one has ended, and older ones never
-        // return.
-        let oldest = Epoch(epoch.0.saturating_sub(16));
+        let oldest = oldest_kept(epoch);
         self.inventories.retain(|known, _| *known >= oldest);
         self.inventory_senders.retain(|(known, _), _| *known >= oldest);
         self.incomplete_inventories.retain(|(known, _)| *known >= oldest);
         self.restored_states.retain(|known, _| *known >= oldest);
     }
+}
+
+/// Returns the oldest epoch whose inventories are kept. Sixteen epochs are enough. An epoch rarely begins before the
+/// previous one has ended, and older ones never return.
+const fn oldest_kept(latest: Epoch) -> Epoch {
+    Epoch(latest.0.saturating_sub(16))
 }
 
 /// Returns the state to which the data of a rank belongs.

@@ -3,7 +3,7 @@
 //! The check judges each report of a proxy to its service by the checkpoints that are durable at that moment. FS5
 //! checks whether the histories of the parts match.
 
-use super::evidence::{RostersByEpoch, sent_notice};
+use super::evidence::{KEPT_EPOCHS, KEPT_STATES, RostersByEpoch, forget_earliest, sent_notice};
 use super::properties::FS13;
 use interregnum_core::recovery::{
     Epoch, Notice, Rank, Record, Recovery, Report as Progress, Rules,
@@ -19,9 +19,11 @@ use litemap::LiteMap;
 pub(super) struct SavedStateCheck {
     counts: PropertyCounts,
     rosters: RostersByEpoch,
-    /// The nodes on which each rank's part of the state after each step is durable. Entries are never deleted, because
-    /// a node that was cut off for long may still rely on a step that all others have passed.
+    /// The nodes on which each rank's part of the state after each step is durable. Entries stay long after their
+    /// checkpoints, because a node that was cut off may still rely on a step that all others have passed.
     nodes_with_part: LiteMap<u64, LiteMap<Rank, NodeSet>>,
+    /// The last step that is not judged: step 0, which needs no checkpoint, or one whose entry was forgotten.
+    last_unjudged_step: u64,
     /// The last report of each node.
     last_reports: Vec<Progress>,
     /// The nodes that have reported in each epoch that they can go on.
@@ -34,6 +36,7 @@ impl SavedStateCheck {
             counts: PropertyCounts::new(&FS13),
             rosters: RostersByEpoch::default(),
             nodes_with_part: LiteMap::new(),
+            last_unjudged_step: 0,
             last_reports: vec![Progress::default(); usize::from(nodes)],
             ready_nodes: LiteMap::new(),
         }
@@ -45,14 +48,17 @@ impl SavedStateCheck {
         let last_report = std::mem::replace(self.last_reports.get_mut(node.index())?, *progress);
         if progress.ready.is_some() {
             self.ready_nodes.entry(progress.epoch).or_default().insert(node);
+            forget_earliest(&mut self.ready_nodes, KEPT_EPOCHS);
         }
         let roster = self.rosters.get(progress.epoch)?;
         let ready = progress.ready.filter(|_| last_report.ready != progress.ready);
         let own_part = ready.map(|state| (state, roster.ranks_of(node).collect::<Vec<_>>()));
         let stable = progress.stable.filter(|_| last_report.stable != progress.stable);
         let all_parts = stable.map(|state| (state, Rank::all(roster.ranks.len()).collect()));
-        for (state, ranks) in
-            own_part.into_iter().chain(all_parts).filter(|(state, _)| state.step > 0)
+        for (state, ranks) in own_part
+            .into_iter()
+            .chain(all_parts)
+            .filter(|(state, _)| state.step > self.last_unjudged_step)
         {
             self.counts.exercised(now);
             let parts = self.nodes_with_part.get(&state.step);
@@ -107,6 +113,8 @@ impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
         {
             let parts = self.nodes_with_part.entry(work.step).or_default();
             parts.entry(*rank).or_default().insert(*node);
+            let forgotten = forget_earliest(&mut self.nodes_with_part, KEPT_STATES);
+            self.last_unjudged_step = self.last_unjudged_step.max(forgotten.unwrap_or(0));
         }
         let failure = match sent_notice(event) {
             Some((from, Notice::Report(progress))) => {

@@ -5,7 +5,7 @@ use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{Config, ConfigError, LossPolicy, Rules, Settings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_paxos::{PaxosSettings, stack};
-use interregnum_sim::scenario::{Duration, Mistake, Scenario};
+use interregnum_sim::scenario::{Delay, Duration, Mistake, Scenario};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -137,7 +137,11 @@ impl RecoverySettings {
         let work = self.step_window();
         let saving = self.checkpoint_takes.0;
         let longest_step = work.max.times(self.highest_share(scenario)) + saving;
-        let patience = (beat + delay.times(2) + sync.times(2)).times(4) + longest_step.times(2);
+        // The node that waits may have the fastest clock, and the other one the slowest.
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        let step_wait = longest_step.times(2).max(clock_error.shortest_grant(longest_step));
+        let patience = (beat + delay.times(2) + sync.times(2)).times(4) + step_wait;
+        let fast_delay = delay.mul_div_ceil(1_000_000 + u64::from(clock_error.0), 1_000_000);
         Settings {
             nodes: scenario.cluster.nodes,
             ranks: self.rank_count(scenario),
@@ -148,7 +152,7 @@ impl RecoverySettings {
             saving,
             beat,
             // Four heartbeats may be lost.
-            suspect: beat.times(5) + delay,
+            suspect: (beat.times(5) + delay).max(clock_error.shortest_grant(beat) + fast_delay),
             patience,
             recovery: patience.times(4),
         }
@@ -198,6 +202,22 @@ impl RecoverySettings {
         })
     }
 
+    /// Returns a warning if the log's window is so small that each epoch is abandoned before all ranks are ready.
+    pub(super) fn unworkable(&self, scenario: &Scenario) -> Option<Mistake> {
+        let Settings { ranks, recovery, patience, .. } = self.core_settings(scenario);
+        let window_time = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
+        let needed = window_time.times(u64::from(ranks).div_ceil(self.log.window.max(1)));
+        // The ranks need a part of the time to get ready.
+        (needed + patience > recovery).then(|| {
+            let message = format!(
+                "with a window of {}, the log needs {needed} to record that {ranks} ranks are ready, but an epoch is \
+                 abandoned if it does not run after {recovery}",
+                self.log.window
+            );
+            Mistake::new("settings.log.window", message).with_help(format!("make it at least {ranks}"))
+        })
+    }
+
     /// Returns the longest time for which a log has no leader, if there are no other faults.
     fn log_election(&self, scenario: &Scenario) -> Span {
         stack::bounds(&self.log, &self.log_scenario(scenario)).leader
@@ -232,6 +252,18 @@ impl RecoverySettings {
         self.log_election(scenario)
             + self.director_bound(scenario)
             + self.core_settings(scenario).recovery.times(2)
+    }
+
+    /// Returns the longest time for which a rank waits for the others in a step.
+    pub(super) fn patience(&self, scenario: &Scenario) -> Span {
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        clock_error.longest_real_time(self.core_settings(scenario).patience)
+    }
+
+    /// Returns the longest time from a lost message or a fault to the accusation that it causes.
+    pub(super) fn longest_until_accused(&self, scenario: &Scenario) -> Span {
+        let Settings { beat, suspect, patience, .. } = self.core_settings(scenario);
+        Ppm(scenario.clocks.rate_ppm.min(500_000)).longest_real_time(suspect + patience + beat)
     }
 
     /// Returns the longest time that a client waits for the next result without faults. It is the time for the steps of
@@ -275,7 +307,12 @@ impl RecoverySettings {
         let step_count = step_count.saturating_add(interval.saturating_mul(2 * growth_count));
         let failure_count = MAX_FAILED_EPOCHS + growth_count;
         let save_count = step_count / interval.max(1) + 1;
-        let longest_step = work.max.times(self.highest_share(scenario)) + beat;
+        // A step waits for the slowest of its messages. It also waits until the previous checkpoint is on two disks.
+        let (message, write) =
+            (slowest_of_step(&scenario.network.delay), slowest_of_step(&scenario.disks.sync));
+        let longest_step = work.max.times(self.highest_share(scenario)) + beat.max(message);
+        let longest_step =
+            longest_step.max((message.times(2) + write).mul_div_ceil(1, interval.max(1)));
         let working_time = longest_step.times(step_count) + saving.times(save_count);
         self.log_election(scenario)
             + self.director_bound(scenario)
@@ -283,6 +320,12 @@ impl RecoverySettings {
             // An accusation and a new epoch are two entries in the log. Each takes up to four messages and three syncs.
             + (delay.times(8) + sync.times(6)).times(failure_count)
     }
+}
+
+/// Returns a limit for the slowest message or sync of a step, on average over many steps. The longest of 63 random
+/// delays is less than five times their mean.
+fn slowest_of_step(delay: &Delay) -> Span {
+    delay.longest().min(delay.mean.0.times(5))
 }
 
 /// Chooses the settings of a seed at random. The times without heartbeats, the patience and the recovery time follow

@@ -4,7 +4,9 @@ mod claims;
 // The library itself has no tests, so this file is compiled here with its own.
 #[path = "../../recovery/src/checkpoint_interval.rs"]
 mod checkpoint_interval;
+mod conditions;
 mod model;
 mod runs;
 mod select;
+mod standstills;
 mod three_processes;

@@ -1,0 +1,94 @@
+//! Finds the accusations that `network.loss` explains.
+//!
+//! Nodes repeat their messages in each beat, and wait for more than four beats. So one lost message is no cause for an
+//! accusation. Several are, if the accusing node or the accused one had to wait for them.
+
+use super::RecoverySettings;
+use super::evidence::sent_message;
+use interregnum_core::recovery::{Epoch, LIBRARY, Message, Recovery, Rules};
+use interregnum_core::{Layers, NodeId, Span};
+use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::cluster::seen::{DropCause, Event};
+use interregnum_sim::scenario::Scenario;
+use litemap::LiteMap;
+use std::collections::VecDeque;
+
+/// The messages that the network has recently lost at random.
+#[derive(Clone, Debug)]
+pub(super) struct LostMessages {
+    /// The least number of lost messages that explain an accusation.
+    needed_count: usize,
+    /// The longest time for which a rank waits for others.
+    patience: Span,
+    /// The time for which losses are kept.
+    window: Span,
+    losses: VecDeque<Loss>,
+    /// The last epoch in which each node has contributed to a step.
+    working_epochs: LiteMap<NodeId, Epoch>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Loss {
+    at: TrueTime,
+    from: NodeId,
+    to: NodeId,
+    is_heartbeat: bool,
+    /// True if the message was for a library. A node that works waits for no other messages.
+    is_of_job: bool,
+    /// The last epochs in which the sender and the receiver had contributed to a step.
+    working_epochs: [Epoch; 2],
+}
+
+impl LostMessages {
+    pub(super) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
+        // A node with a fast clock waits for fewer beats of a node with a slow one.
+        let rate = u64::from(scenario.clocks.rate_ppm.min(500_000));
+        let needed_count = (3 * (1_000_000 - rate)).div_ceil(1_000_000 + rate);
+        Self {
+            needed_count: usize::try_from(needed_count).unwrap_or(1),
+            patience: settings.patience(scenario),
+            window: settings.longest_until_accused(scenario),
+            losses: VecDeque::new(),
+            working_epochs: LiteMap::new(),
+        }
+    }
+
+    pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>, now: TrueTime) {
+        if let Some((from, Message::Contribute { epoch, .. })) = sent_message(event) {
+            self.working_epochs.insert(from.node, *epoch);
+        }
+        if let Event::Dropped { from, to, message, why: DropCause::Loss, .. } = event {
+            while self.losses.pop_front_if(|loss| now.since(loss.at) > self.window).is_some() {}
+            let working_epoch = |node| self.working_epochs.get(&node).copied().unwrap_or_default();
+            self.losses.push_back(Loss {
+                at: now,
+                from: from.node,
+                to: to.node,
+                is_heartbeat: matches!(message, Layers::Upper(Message::Beat(_))),
+                is_of_job: to.part == LIBRARY,
+                working_epochs: [from.node, to.node].map(working_epoch),
+            });
+        }
+    }
+
+    /// Returns true if lost heartbeats explain that `listener` no longer hears `node`.
+    pub(super) fn explain_silence(&self, node: NodeId, listener: NodeId, now: TrueTime) -> bool {
+        self.are_enough(now, self.window, |loss| {
+            loss.is_heartbeat && (loss.from, loss.to) == (node, listener)
+        })
+    }
+
+    /// Returns true if lost messages explain that a rank has waited too long for `node` in this epoch.
+    pub(super) fn explain_wait(&self, node: NodeId, epoch: Epoch, now: TrueTime) -> bool {
+        self.are_enough(now, self.patience, |loss| {
+            let mut ends = [loss.from, loss.to].into_iter().zip(loss.working_epochs);
+            ends.any(|(end, worked_in)| end == node && (loss.is_of_job || worked_in < epoch))
+        })
+    }
+
+    fn are_enough(&self, now: TrueTime, window: Span, is_cause: impl Fn(&Loss) -> bool) -> bool {
+        let causes =
+            self.losses.iter().filter(|loss| now.since(loss.at) <= window && is_cause(loss));
+        causes.count() >= self.needed_count
+    }
+}

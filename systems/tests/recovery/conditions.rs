@@ -1,0 +1,125 @@
+//! Tests that the job passes under unusual conditions: a lossy or slow network, bad clocks, a small window.
+
+use super::runs::{run, scenario};
+use interregnum_recovery::register;
+use interregnum_sim::run::outcome::{Observed, Outcome, PropertyOutcome};
+use serde_json::{Value, json};
+
+fn job(nodes: u8, fields: &Value) -> Value {
+    let mut job = scenario(nodes, json!([]));
+    job.as_object_mut().expect("fields").extend(fields.as_object().expect("fields").clone());
+    job
+}
+
+fn held(job: &Value, seed: u64) -> Outcome {
+    let outcome = run(job, seed);
+    assert_eq!(outcome.observed, Observed::Held, "seed {seed}: {:?}", outcome.violation);
+    outcome
+}
+
+fn property<'o>(outcome: &'o Outcome, id: &str) -> &'o PropertyOutcome {
+    outcome.properties.iter().find(|property| property.id == id).expect("a property")
+}
+
+fn constant(time: &str) -> Value {
+    json!({ "min": time, "mean": time, "max": time })
+}
+
+#[test]
+fn lasting_loss_explains_accusations() {
+    let lossy = job(5, &json!({ "network": { "loss": "20%" }, "duration": "30s" }));
+    let accusations = (0..3).map(|seed| property(&held(&lossy, seed), "FS16").exercised);
+    assert!(accusations.sum::<u64>() > 0);
+}
+
+/// The node still runs when the calm phase begins, but would halt at its next start.
+#[test]
+fn a_node_that_has_lost_its_number_of_starts_is_not_healed() {
+    let rot = json!({ "target": { "node": 2 }, "records": "starts" });
+    let fields = json!({
+        "settings": { "on_loss": "shrink", "ranks": 4 },
+        "faults": [{ "at": "3s", "for": "10ms", "rot": rot }],
+        "duration": "4s",
+        "calm": { "healed": [0, 1, 2, 3] },
+    });
+    let calm = held(&job(4, &fields), 0).calm.expect("a calm phase");
+    assert_eq!(calm.healed, Some(vec![0, 1, 3]));
+}
+
+#[test]
+fn results_reach_a_log_with_a_window_of_one() {
+    let fields = json!({
+        "settings": { "log": { "window": 1 }, "checkpoint_every": 1, "task": 1 },
+        "network": { "delay": constant("30ms") },
+    });
+    for seed in 0..3 {
+        assert!(held(&job(3, &fields), seed).counts["results"] > 20, "seed {seed}");
+    }
+}
+
+#[test]
+fn steps_may_wait_for_slow_links_and_disks() {
+    let slow_links = json!({
+        "settings": { "beat": "100ms", "task": 1000 },
+        "network": { "delay": constant("300ms") },
+    });
+    let slow_disks = json!({
+        "settings": { "beat": "100ms", "checkpoint_every": 1, "task": 1000 },
+        "disks": { "sync": constant("1s") },
+    });
+    for mut fields in [slow_links, slow_disks] {
+        fields["workload"] = json!({ "clients": 1, "pause": "5s" });
+        assert_eq!(property(&held(&job(2, &fields), 0), "FL1").exercised, 1);
+    }
+}
+
+#[test]
+fn a_fast_clock_does_not_accuse_a_slow_one() {
+    let log = json!({ "heartbeat": { "min": "150ms", "max": "200ms" } });
+    let fields = json!({
+        "settings": { "step": "3s", "task": 3, "beat": "100ms", "log": log },
+        "workload": { "pause": "1s" },
+        "clocks": { "rate_ppm": 500_000 },
+        "duration": "100s",
+    });
+    assert_eq!(held(&job(5, &fields), 0).counts["epochs"], 1);
+}
+
+#[test]
+fn no_result_is_due_without_clients() {
+    let outcome = held(&job(3, &json!({ "workload": { "clients": 0 }, "duration": "2s" })), 0);
+    assert!(outcome.counts["steps"] > 0);
+}
+
+/// The checks keep fewer steps and states than this job computes.
+#[test]
+fn a_long_job_can_still_go_back_to_its_start() {
+    let bad_sector = json!({ "target": "all", "records": "checkpoint" });
+    let crash = json!({ "target": { "node": 0, "part": "program" } });
+    let fields = json!({
+        "settings": { "step": "1ms", "checkpoint_every": 2, "keepers": 1 },
+        "network": { "delay": constant("100us") },
+        "disks": { "sync": constant("100us") },
+        "faults": [
+            { "at": "7s", "for": "10ms", "crash": crash },
+            { "at": "7020ms", "for": "1ms", "bad_sector": bad_sector },
+        ],
+        "duration": "10s",
+    });
+    assert!(held(&job(2, &fields), 0).counts["lost_steps"] > 4_200);
+}
+
+#[test]
+fn a_window_in_which_no_epoch_can_run_is_warned_of() {
+    let warnings = |nodes: u8| {
+        let fields = json!({
+            "settings": { "log": { "window": 1 }, "ranks": nodes, "beat": "100ms" },
+            "network": { "delay": constant("300ms") },
+        });
+        let scenario = serde_json::from_value(job(nodes, &fields)).expect("a scenario");
+        let prepared = register().prepare(&scenario).expect("a good scenario");
+        prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+    };
+    assert_eq!(warnings(30), ["settings.log.window"]);
+    assert!(warnings(9).is_empty());
+}
