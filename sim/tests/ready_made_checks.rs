@@ -1,6 +1,7 @@
 //! Tests of the ready-made checks. `ClientsServed` counts only answers that serve the client in time. `Agreement`
 //! ignores writes that were never acknowledged.
 
+use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::prelude::*;
 use interregnum_sim::registry::load_scenario;
 use interregnum_sim::run::outcome::{Observed, Outcome};
@@ -71,6 +72,8 @@ static ONE_LIFE: Property =
     Property::invariant("Q1", "one life", "all durable records contain the same life");
 static SERVED: Property =
     Property::liveness("Q2", "clients are served", "within a second after the faults");
+static ANSWERED_SOON: Property = Property::liveness("Q3", "calls are answered", "within 100 ms");
+static ANSWERED: Property = Property::liveness("Q4", "calls are answered", "within a second");
 
 fn show_stored_life(event: &Event<'_, Server>, show: &mut dyn FnMut(NodeId, (), u64)) {
     if let Event::Durable { node, record, .. } = event {
@@ -86,7 +89,7 @@ impl System for Behaviour {
     const ABOUT: &'static str = "answer questions";
 
     fn properties(&self) -> Vec<Property> {
-        vec![ONE_LIFE, SERVED]
+        vec![ONE_LIFE, SERVED, ANSWERED_SOON, ANSWERED]
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Server>, Vec<Mistake>> {
@@ -103,10 +106,17 @@ impl System for Behaviour {
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Server>>> {
         let clients_served = ClientsServed::new(&SERVED, self.calm_bound(setup));
-        vec![
+        let mut checks: Vec<Box<dyn Check<Server>>> = vec![
             Box::new(Agreement::new(&ONE_LIFE, show_stored_life)),
             Box::new(clients_served.counting(|reply| *reply == Reply::Served)),
-        ]
+        ];
+        if *self == Self::Serves {
+            for (property, millis) in [(&ANSWERED_SOON, 100), (&ANSWERED, 1_000)] {
+                let calls_answered = CallsAnswered::new(property, Span::millis(millis));
+                checks.push(Box::new(calls_answered.watched_for(self.calm_bound(setup))));
+            }
+        }
+        checks
     }
 
     fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
@@ -141,6 +151,14 @@ fn only_serving_answers_in_time_count() {
         "each server redirects to another"
     );
     assert_eq!(observed(Behaviour::AnswersLate), Observed::Stalled, "the bound is one second");
+}
+
+/// The calm phase lasts a second, so no call made in it could be found to wait for longer.
+#[test]
+fn a_call_whose_bound_outlasts_the_run_exercises_nothing() {
+    let properties = run(Behaviour::Serves, &json!([]), 1).properties;
+    let counts = |id| properties.iter().find(|it| it.id == id).map(|it| (it.checked, it.exercised));
+    assert_eq!((counts("Q3"), counts("Q4")), (Some((10, 10)), Some((10, 0))));
 }
 
 /// The power fails either while the first write is still in progress, or long after it was acknowledged.

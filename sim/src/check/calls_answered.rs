@@ -28,6 +28,12 @@ struct TrackedCall {
 pub struct CallsAnswered {
     counts: PropertyCounts,
     bound: Span,
+    /// The longest time for which the run goes on after the faults.
+    #[stable_hash(skip)]
+    calm_length: Span,
+    /// The latest end of the run, once the calm phase has begun.
+    #[stable_hash(skip)]
+    watched_until: TrueTime,
     /// The healed nodes. `None` until the calm phase begins, the time after the faults.
     healed: Option<NodeSet>,
     tracked_count: u32,
@@ -45,6 +51,8 @@ impl CallsAnswered {
         Self {
             counts,
             bound,
+            calm_length: Span::MAX,
+            watched_until: TrueTime::ZERO,
             healed: None,
             tracked_count: 0,
             includes_earlier_calls: false,
@@ -60,12 +68,23 @@ impl CallsAnswered {
         Self { includes_earlier_calls: true, ..self }
     }
 
+    /// Tells the check the system's `calm_bound`, after which a run ends. A call whose bound ends later could not be
+    /// found late, so it does not exercise the property.
+    #[must_use]
+    pub fn watched_for(self, calm_length: Span) -> Self {
+        Self { calm_length, ..self }
+    }
+
     /// Judges a call that has just been answered, or is unanswered at the end of the run.
     fn judge(&mut self, now: TrueTime, call: TrackedCall, report: &mut Report) {
         let TrackedCall { node, called_at, due_since } = call;
         let took = now.since(due_since);
         self.counts.took = self.counts.took.max(Some(took));
-        self.counts.exercised(now);
+        if took > self.bound || due_since.after(self.bound) < self.watched_until {
+            self.counts.exercised(now);
+        } else {
+            self.counts.checked();
+        }
         if took > self.bound {
             self.counts.violated += 1;
             let description = format!("a client waits for {took}; the bound is {}", self.bound);
@@ -94,7 +113,7 @@ impl<M: Machine> Check<M> for CallsAnswered {
         let now = view.now();
         match event {
             Event::Calm { core } => {
-                self.healed = Some(*core);
+                (self.healed, self.watched_until) = (Some(*core), now.after(self.calm_length));
                 self.unanswered_calls.retain(|_, call| core.contains(call.node));
                 self.unanswered_calls.iter_mut().for_each(|(_, call)| call.due_since = now);
             }

@@ -9,7 +9,8 @@ use std::fmt;
 
 /// The liveness check of every system that serves clients. At least one call made in the calm phase, the time after the
 /// faults, must be answered within the bound, which counts from the beginning of this phase. A refusal or a redirect
-/// does not count as an answer ([`View::is_service`]).
+/// does not count as an answer ([`View::is_service`]). If no client makes a call in the whole run, the property is not
+/// exercised.
 pub struct ClientsServed<M: Machine> {
     counts: PropertyCounts,
     /// Decides which replies count. If `None`, the workload decides.
@@ -17,6 +18,8 @@ pub struct ClientsServed<M: Machine> {
     calm_since: Option<TrueTime>,
     /// True if the faults left no nodes that must serve again.
     is_excused: bool,
+    /// True after the first call of the run. A search has no calm phase, so this tells none of its states apart.
+    has_clients: bool,
     unanswered_calls: LiteMap<CallId, ()>,
 }
 
@@ -31,7 +34,15 @@ impl<M: Machine> ClientsServed<M> {
     pub fn new(property: &'static Property, bound: Span) -> Self {
         let counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(property) };
         let unanswered_calls = LiteMap::new_vec();
-        Self { counts, is_answer: None, calm_since: None, is_excused: false, unanswered_calls }
+        let (is_excused, has_clients) = (false, false);
+        Self {
+            counts,
+            is_answer: None,
+            calm_since: None,
+            is_excused,
+            has_clients,
+            unanswered_calls,
+        }
     }
 
     /// Counts the replies for which `is_answer` returns true, whether or not the workload counts them.
@@ -57,14 +68,10 @@ impl<M: Machine> fmt::Debug for ClientsServed<M> {
 
 impl<M: Machine> Clone for ClientsServed<M> {
     fn clone(&self) -> Self {
-        let Self { counts, is_answer, calm_since, is_excused, unanswered_calls } = self;
-        let (counts, unanswered_calls) = (counts.clone(), unanswered_calls.clone());
         Self {
-            counts,
-            is_answer: *is_answer,
-            calm_since: *calm_since,
-            is_excused: *is_excused,
-            unanswered_calls,
+            counts: self.counts.clone(),
+            unanswered_calls: self.unanswered_calls.clone(),
+            ..*self
         }
     }
 }
@@ -87,6 +94,7 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let now = view.now();
+        self.has_clients |= matches!(event, Event::Asked { .. });
         let Some(calm_since) = self.calm_since else {
             if let Event::Calm { core } = event {
                 self.is_excused = core.is_empty();
@@ -116,7 +124,9 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
 
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
         // If the run ended before the calm phase, no answer was due.
-        if let Some(calm_since) = self.calm_since.filter(|_| self.counts.took.is_none()) {
+        let is_waiting = self.has_clients && self.counts.took.is_none();
+        if let Some(calm_since) = self.calm_since.filter(|_| is_waiting) {
+            self.counts.exercised(view.now());
             self.report_late(view.now().since(calm_since), report);
         }
     }

@@ -61,8 +61,6 @@ pub struct LeaseCheck<M: Machine, B> {
     /// The counts of L3.
     silence_counts: PropertyCounts,
     nodes: Vec<WatchedNode<B>>,
-    /// Every requested ballot, and whether it was released. Used to explain an invalid claim.
-    requested_ballots: Vec<(B, bool)>,
     /// A claim to hold the lease for longer than its parameters allow.
     excessive_claim: Option<Failure>,
 }
@@ -86,7 +84,6 @@ impl<M: Machine, B: Clone> Clone for LeaseCheck<M, B> {
             majority_counts: self.majority_counts.clone(),
             silence_counts: self.silence_counts.clone(),
             nodes: self.nodes.clone(),
-            requested_ballots: self.requested_ballots.clone(),
             excessive_claim: self.excessive_claim.clone(),
         }
     }
@@ -104,7 +101,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
             majority_counts: PropertyCounts::new(&L2),
             silence_counts: PropertyCounts::new(&L3),
             nodes: vec![WatchedNode::new(parameters); usize::from(members)],
-            requested_ballots: Vec::new(),
             excessive_claim: None,
         }
     }
@@ -199,12 +195,9 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
             LeaseEvent::Refused { by } => return self.check_silence(view, by),
             LeaseEvent::Granted { by, attempt } => return self.on_grant(view, by, attempt),
             LeaseEvent::Released { owner, ballot } => {
-                self.nodes.get_mut(owner.index())?.request = None;
+                self.nodes.get_mut(owner.index())?.on_own_release(ballot);
                 // The owner has given up the ballot for good, and no other node can use it. So all grants for it end.
                 self.nodes.iter_mut().for_each(|node| node.on_release(ballot));
-                let requested =
-                    self.requested_ballots.iter_mut().filter(|(requested, _)| *requested == ballot);
-                requested.for_each(|(_, is_released)| *is_released = true);
             }
             LeaseEvent::Held { node, ballot, until } => {
                 return self.on_claim(view, node, ballot, until);
@@ -222,9 +215,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         let parameters = self.parameters_at(owner);
         let may_hold_until = Deadline::after(local_now, parameters.hold);
         let Some(node) = self.nodes.get_mut(owner.index()) else { return };
-        if node.request.is_none_or(|request| request.attempt.ballot != ballot) {
-            self.requested_ballots.push((ballot, false));
-        }
         if node.on_request(local_now, attempt, may_hold_until, asks_for_grants) {
             let is_certain = node.is_certainly_not_silent(local_now);
             let (until, since) = (Deadline::after(local_now, parameters.grant), view.now());
@@ -407,11 +397,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
     /// Counts a violation and returns the failure: the node claims a lease that it does not request.
     fn record_unrequested_claim(&mut self, now: TrueTime, holder: NodeId, ballot: B) -> Failure {
         self.holder_counts.violated += 1;
-        let why = match self.requested_ballots.iter().find(|(requested, _)| *requested == ballot) {
-            None => "it never asked for",
-            Some((_, true)) => "it has released",
-            Some((_, false)) => "it has given up asking for",
-        };
+        let why = self.nodes[holder.index()].describe_unrequested(ballot);
         let claim = format!("claims to hold the lease, in {ballot}");
         let failure = Failure::new(&L1, format!("{holder} claims to hold a lease that {why}"));
         failure.because(now, holder, claim).inconsistent()

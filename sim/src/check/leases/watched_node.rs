@@ -6,6 +6,9 @@ use interregnum_core::{
     CallId, Deadline, FingerprintHasher, LocalTime, NodeId, NodeSet, Span, StableHash,
 };
 
+/// The number of a node's latest ballots that are kept to explain an invalid claim.
+const REMEMBERED_BALLOTS: usize = 64;
+
 /// A granted lease. It excludes all nodes but the owner.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Grant<B> {
@@ -58,6 +61,8 @@ pub(super) struct WatchedNode<B> {
     pub(super) grants: Vec<Grant<B>>,
     /// The latest request. It replaces earlier ones.
     pub(super) request: Option<OwnRequest<B>>,
+    /// The latest ballots in which the node asked, oldest first, each with true if it was released.
+    requested_ballots: Vec<(B, bool)>,
     /// The requests that the node may still answer with a grant, each with the time at which that grant would end.
     answerable_requests: Vec<(LeaseAttempt<B>, Deadline)>,
     /// The highest ballot that the node is known to have promised since its latest start.
@@ -86,6 +91,7 @@ impl<B> WatchedNode<B> {
             claim: None,
             grants: Vec::new(),
             request: None,
+            requested_ballots: Vec::new(),
             answerable_requests: Vec::new(),
             promised_ballot: None,
             silent_until: Deadline::PASSED,
@@ -182,6 +188,12 @@ impl<B: Ballot> WatchedNode<B> {
         asks_for_grants: bool,
     ) -> bool {
         self.on_participation(local_now);
+        if self.request.is_none_or(|request| request.attempt.ballot != attempt.ballot) {
+            if self.requested_ballots.len() == REMEMBERED_BALLOTS {
+                self.requested_ballots.remove(0);
+            }
+            self.requested_ballots.push((attempt.ballot, false));
+        }
         let new_request = OwnRequest { attempt, until: may_hold_until, has_granted: false };
         let request = self.request.get_or_insert(new_request);
         if request.attempt != attempt {
@@ -195,6 +207,24 @@ impl<B: Ballot> WatchedNode<B> {
         let grants_now = asks_for_grants && !request.has_granted;
         request.has_granted |= asks_for_grants;
         grants_now
+    }
+
+    /// Records that the node has given up its ballot.
+    pub(super) fn on_own_release(&mut self, ballot: B) {
+        self.request = None;
+        for (requested, is_released) in &mut self.requested_ballots {
+            *is_released |= *requested == ballot;
+        }
+    }
+
+    /// Returns the reason why the node may not hold the lease of `ballot`, to follow the words "a lease that".
+    pub(super) fn describe_unrequested(&self, ballot: B) -> &'static str {
+        match self.requested_ballots.iter().find(|(requested, _)| *requested == ballot) {
+            Some((_, true)) => "it has released",
+            Some((_, false)) => "it has given up asking for",
+            None if self.requested_ballots.len() < REMEMBERED_BALLOTS => "it never asked for",
+            None => "it has not asked for recently",
+        }
     }
 
     /// Returns true if the node is certainly not silent at `local_now`.
