@@ -80,8 +80,6 @@ impl CatchUpJudge {
         if self.lagging.is_empty() {
             self.counts.checked();
             self.counts.took = Some(Span::ZERO);
-        } else {
-            self.counts.exercised(now);
         }
     }
 
@@ -179,6 +177,9 @@ impl CatchUpJudge {
         let took = now.since(self.calm_since?);
         self.counts.took = Some(took);
         if took <= self.bounds.within {
+            if self.lagging.is_empty() {
+                self.counts.exercised(now);
+            }
             return None;
         }
         // The failure also lists the node that has just caught up, too late.
@@ -206,6 +207,7 @@ impl CatchUpJudge {
 
     /// Counts a violation, and returns the failure for the nodes that have not caught up in time.
     fn fail_late(&mut self, now: TrueTime) -> Failure {
+        self.counts.exercised(now);
         self.counts.violated += 1;
         let took = now.since(self.calm_since.unwrap_or(now));
         let (target_slot, within, lagging) = (self.target_slot, self.bounds.within, self.lagging);

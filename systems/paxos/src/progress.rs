@@ -24,12 +24,20 @@
 //! workload. So steps 2 and 3 may take longer, by the *patience* that the workload computes. Step 1 needs no client,
 //! so the machine must meet B1 there.
 //!
+//! Two workloads change these steps:
+//!
+//! - Reads under the lease need no command. While clients ask for nothing else, the time of step 2 does not run.
+//! - The leader has no queue. If there are more requests than it has room for, it refuses some as `Overloaded`, and a
+//!   client may be unlucky each time. With such a workload, this refusal counts as an answer in step 3, provided that
+//!   the leader has had another request chosen after B1.
+//!
 //! A leader also has to stay. If no fault begins or ends for longer than all these bounds, no node may ask for
 //! promises in a ballot above all earlier ones.
 
 use super::catch_up::CatchUpBounds;
 use super::properties::V1;
-use interregnum_core::paxos::Ballot;
+use interregnum_core::consensus::App;
+use interregnum_core::paxos::{Ballot, Call, Reply};
 use interregnum_core::{NodeId, NodeSet, Span, StableHash};
 use interregnum_sim::check::{Failure, PropertyCounts};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -50,12 +58,18 @@ pub struct LivenessBounds {
 /// The number of ballots watched at once after the faults.
 const MAX_WATCHED_BALLOTS: usize = 16;
 
+/// A step of the recovery: the time at which it was complete, its bound, and its description.
+type Step = (Option<TrueTime>, Span, &'static str);
+
 /// Judges recovery after the faults.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct RecoveryJudge {
     pub(super) counts: PropertyCounts,
     bounds: LivenessBounds,
     quorum: u32,
+    /// True if the clients can make more requests than a leader has room for.
+    #[stable_hash(skip)]
+    pub(super) may_overload: bool,
     /// True if too few nodes are left for a majority that could make progress.
     is_excused: bool,
     calm_since: Option<TrueTime>,
@@ -66,6 +80,12 @@ pub(super) struct RecoveryJudge {
     followers: Vec<(Ballot, NodeSet)>,
     leader_heard_at: Option<TrueTime>,
     command_chosen_at: Option<TrueTime>,
+    /// True if a command was chosen after the time in which a leader must emerge.
+    is_leader_busy: bool,
+    /// True if a client has submitted a command in the calm phase since the last answer to one.
+    is_command_awaited: bool,
+    /// The last time in the calm phase at which a read was answered while no client waited for a command.
+    only_reads_until: TrueTime,
     /// True for each client that was answered in the calm phase.
     answered_clients: Vec<bool>,
     unanswered_count: u32,
@@ -78,12 +98,16 @@ impl RecoveryJudge {
             counts: PropertyCounts::new(&V1),
             bounds,
             quorum: u32::from(members) / 2 + 1,
+            may_overload: false,
             is_excused: false,
             calm_since: None,
             highest_prepared: Ballot::NONE,
             followers: Vec::new(),
             leader_heard_at: None,
             command_chosen_at: None,
+            is_leader_busy: false,
+            is_command_awaited: false,
+            only_reads_until: TrueTime::ZERO,
             answered_clients: Vec::new(),
             unanswered_count: bounds.clients,
             all_answered_at: None,
@@ -100,7 +124,6 @@ impl RecoveryJudge {
         self.calm_since = Some(now);
         self.counts.bound = Some(self.bounds.leader + self.bounds.patience);
         self.answered_clients = vec![false; self.bounds.clients as usize];
-        self.counts.exercised(now);
         if self.quorum == 1 {
             // A single node is a majority without sending any message, so only steps 2 and 3 are judged.
             self.leader_heard_at = Some(now);
@@ -170,28 +193,44 @@ impl RecoveryJudge {
         }
         self.leader_heard_at = Some(now);
         if now.since(calm_since) > self.bounds.leader {
+            self.counts.exercised(now);
             return Some(self.fail_late(now));
         }
         self.judge_time(now)
     }
 
+    /// Records a client's call.
+    pub(super) const fn on_called<A: App>(&mut self, call: &Call<A>) {
+        self.is_command_awaited |= self.calm_since.is_some() && matches!(call, Call::Submit { .. });
+    }
+
     /// Judges that a client's command became chosen.
     pub(super) fn on_chosen(&mut self, now: TrueTime) -> Option<Failure> {
-        if self.calm_since.is_none() || self.command_chosen_at.is_some() {
+        self.is_leader_busy = now.since(self.calm_since?) > self.bounds.leader;
+        if self.command_chosen_at.is_some() {
             return None;
         }
         self.command_chosen_at = Some(now);
         self.judge_time(now)
     }
 
-    /// Judges an answer to a call that the client made at `called_at`.
-    pub(super) fn on_answered(
+    /// Judges a reply to a client. `called_at` returns the time of its call.
+    pub(super) fn on_answered<A: App>(
         &mut self,
         now: TrueTime,
-        client: u32,
-        called_at: TrueTime,
+        (client, reply): (u32, &Reply<A>),
+        called_at: impl FnOnce() -> Option<TrueTime>,
     ) -> Option<Failure> {
-        if self.calm_since.is_none_or(|calm_since| called_at < calm_since) {
+        let calm_since = self.calm_since?;
+        match reply {
+            // The answer may repeat the outcome of a command that was chosen before the calm phase.
+            Reply::Applied { .. } => self.is_command_awaited = false,
+            Reply::Read { .. } if self.is_command_awaited || self.command_chosen_at.is_some() => {}
+            Reply::Read { .. } => self.only_reads_until = now,
+            Reply::Overloaded if self.may_overload && self.is_leader_busy => {}
+            _ => return None,
+        }
+        if called_at()? < calm_since {
             return None;
         }
         let is_answered = self.answered_clients.get_mut(client as usize)?;
@@ -211,8 +250,23 @@ impl RecoveryJudge {
     }
 
     pub(super) fn finish(&mut self, now: TrueTime) -> Option<Failure> {
-        self.calm_since?;
-        if self.is_settled() { None } else { Some(self.fail_late(now)) }
+        let calm_since = self.calm_since.filter(|_| !self.is_settled())?;
+        if self.leader_heard_at.is_some()
+            && self.all_answered_at.is_some()
+            && now.since(calm_since) < self.command_bound()
+        {
+            // No command is due yet, because the clients only read.
+            self.command_chosen_at = Some(calm_since);
+            return self.judge_time(now);
+        }
+        self.counts.exercised(now);
+        Some(self.fail_late(now))
+    }
+
+    /// Returns the time after the faults within which a command must be chosen.
+    fn command_bound(&self) -> Span {
+        let only_reads = self.calm_since.map_or(Span::ZERO, |at| self.only_reads_until.since(at));
+        self.bounds.leader.max(only_reads) + self.bounds.patience
     }
 
     /// Returns the time at which the last of the three steps was complete.
@@ -224,24 +278,32 @@ impl RecoveryJudge {
     fn judge_time(&mut self, now: TrueTime) -> Option<Failure> {
         let calm_since = self.calm_since?;
         let took = self.completed_at()?.since(calm_since);
-        self.counts.took = Some(took);
-        if took <= self.bounds.leader + self.bounds.patience {
-            None
-        } else {
-            Some(self.fail_late(now))
-        }
+        (self.counts.took, self.counts.bound) = (Some(took), Some(self.command_bound()));
+        self.counts.exercised(now);
+        let is_late = |(reached_at, bound, _): &Step| {
+            reached_at.is_some_and(|at| at.since(calm_since) > *bound)
+        };
+        self.steps()[1..].iter().any(is_late).then(|| self.fail_late(now))
+    }
+
+    /// Returns the three steps.
+    fn steps(&self) -> [Step; 3] {
+        [
+            (self.leader_heard_at, self.bounds.leader, "a majority heard one leader"),
+            (self.command_chosen_at, self.command_bound(), "a client's command was chosen"),
+            (
+                self.all_answered_at,
+                self.bounds.leader + self.bounds.patience,
+                "every client was answered",
+            ),
+        ]
     }
 
     /// Counts a violation, and returns the failure for the first step that took too long or never happened.
     fn fail_late(&mut self, now: TrueTime) -> Failure {
         self.counts.violated += 1;
         let calm_since = self.calm_since.unwrap_or(now);
-        let total_bound = self.bounds.leader + self.bounds.patience;
-        let steps = [
-            (self.leader_heard_at, self.bounds.leader, "a majority heard one leader"),
-            (self.command_chosen_at, total_bound, "a client's command was chosen"),
-            (self.all_answered_at, total_bound, "every client was answered"),
-        ];
+        let steps = self.steps();
         let first_missed = steps.iter().find(|(reached_at, bound, _)| {
             reached_at.is_none_or(|reached_at| reached_at.since(calm_since) > *bound)
         });

@@ -40,7 +40,7 @@ pub struct PropertyJudge<A: App> {
     claims: ClaimJudge,
     states: StateJudge,
     answers: AnswerJudge<A>,
-    recovery: RecoveryJudge,
+    pub(super) recovery: RecoveryJudge,
     catch_up: CatchUpJudge,
     /// The last slot of the latest snapshot that was sent to each node.
     last_snapshots_sent: Vec<LogSlot>,
@@ -93,7 +93,10 @@ impl<A: App> PropertyJudge<A> {
             PaxosEvent::Acknowledged { from, ballot, slot } => {
                 self.on_acknowledged(now, from, ballot, slot, report);
             }
-            PaxosEvent::Asked { client, id, call } => self.answers.on_called(now, client, id, call),
+            PaxosEvent::Asked { client, id, call } => {
+                self.recovery.on_called(call);
+                self.answers.on_called(now, client, id, call);
+            }
             PaxosEvent::Replied { node, id, reply } => {
                 self.on_replied(now, node, id, reply, report)
             }
@@ -388,11 +391,7 @@ impl<A: App> PropertyJudge<A> {
     ) {
         let (ledger, reference) = (&self.ledger, &self.reference);
         report.judge(|| self.answers.on_answered(now, client, (id, reply), ledger, reference));
-        if matches!(reply, Reply::Applied { .. } | Reply::Read { .. }) {
-            report.judge(|| {
-                let called_at = self.answers.find(id)?.called_at;
-                self.recovery.on_answered(now, client.0, called_at)
-            });
-        }
+        let called_at = || Some(self.answers.find(id)?.called_at);
+        report.judge(|| self.recovery.on_answered(now, (client.0, reply), called_at));
     }
 }

@@ -240,6 +240,17 @@ impl PaxosSettings {
         mistakes
     }
 
+    /// Returns true if these clients can fill the leader's window, or its log while it writes a snapshot. A snapshot
+    /// takes up to four syncs, and during each of them every client can add an entry.
+    pub(super) fn may_overload(&self, load: &KvLoad) -> bool {
+        let clients = u64::from(load.clients);
+        let spare_slots = self
+            .snapshot_every
+            .saturating_add(self.retained)
+            .saturating_add(self.window.saturating_mul(2));
+        clients > self.window || clients * 5 > spare_slots
+    }
+
     /// Returns the time bounds for recovery after the faults. The documentation of the modules `progress` and
     /// `catch_up` explains the formulas.
     #[must_use]

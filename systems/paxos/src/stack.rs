@@ -29,7 +29,7 @@ where
     R: Rules,
 {
     let mut checks =
-        layer_checks::<A, R>(settings, scenario, bounds(settings, scenario)).into_iter();
+        layer_checks::<A, R>(settings, scenario, bounds(settings, scenario), false).into_iter();
     let for_layer = |check| LayerCheck::new(check).without(&["A8", "A9"]);
     // The first check is `PaxosCheck`, which reports changes of the leader.
     let paxos_check = checks.next().map(|check| for_layer(check).with_leader_lane("log"));
@@ -61,10 +61,12 @@ pub(super) fn layer_checks<A: App, R: Rules>(
     settings: &PaxosSettings,
     scenario: &Scenario,
     bounds: LivenessBounds,
+    may_overload: bool,
 ) -> Vec<Box<dyn Check<Paxos<A, R>>>> {
     let members = scenario.cluster.nodes;
-    let paxos_check =
+    let mut paxos_check =
         PaxosCheck::<_, PaxosAlone<A>>::new(members, bounds, DiskReliability::of(scenario));
+    paxos_check.property_judge.recovery.may_overload = may_overload;
     let mut checks: Vec<Box<dyn Check<Paxos<A, R>>>> =
         vec![Box::new(paxos_check), Box::new(MissingFactsCheck::<_, PaxosAlone<A>>::new(members))];
     if let Some(lease) = settings.lease() {

@@ -206,3 +206,27 @@ fn v7_a_repeated_log_start_counts_once() {
     }
     script.assert_ok();
 }
+
+/// A run may end early, for example because its budget of events is spent.
+#[test]
+fn an_open_wait_exercises_nothing() {
+    let script = with_lagging_node(Script::new());
+    assert_eq!((script.exercised("V1"), script.exercised("V7")), (0, 0));
+}
+
+#[test]
+fn a_command_is_due_only_if_a_client_asks_for_one() {
+    for asks_for_command in [false, true] {
+        let mut script = Script::new();
+        script.chosen(1..=1).claim_upto(0, 1).claim_upto(1, 1).calm();
+        follow(&mut script, 1, ballot(1, 0));
+        if asks_for_command {
+            script.call_put(2);
+        }
+        for _ in 0..6 {
+            answer_clients(script.wait(50), &[0, 1]);
+        }
+        script.finish();
+        if asks_for_command { script.assert_violated("V1") } else { script.assert_ok() }
+    }
+}

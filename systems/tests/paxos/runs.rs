@@ -173,3 +173,23 @@ fn a_pointer_is_not_written_before_its_snapshot_is_durable() {
         assert_eq!(run(&scenario, seed).observed, Observed::Held, "{seed:#x}");
     }
 }
+
+#[test]
+fn extreme_workloads_are_served() {
+    let slow_disks = json!({ "sync": { "min": "25ms", "mean": "100ms" } });
+    for (settings, workload, disks) in [
+        // Most clients never find the only slot free.
+        (json!({ "window": 1 }), json!({ "clients": 60 }), slow_disks),
+        // No command is ever chosen in the calm phase.
+        (json!({ "lease": {} }), json!({ "reads": "100%", "pause": "100ms" }), json!({})),
+    ] {
+        let scenario = json!({
+            "version": 1, "title": "No faults", "system": "paxos", "cluster": { "nodes": 3 },
+            "settings": settings, "workload": workload, "disks": disks,
+        });
+        for outcome in (0..3).map(|seed| run(&scenario, seed)) {
+            assert_eq!(outcome.observed, Observed::Held, "{settings}: {:?}", outcome.violation);
+            assert!(outcome.properties.iter().any(|it| it.id == "V1" && it.exercised > 0));
+        }
+    }
+}
