@@ -134,7 +134,12 @@ impl System for PaxosLeaseSystem {
         });
         let ballots = ballots::BallotCheck::new(members);
         let clients_served = ClientsServed::new(&properties::V10, self.calm_bound(setup));
-        let clients_served = clients_served.counting(Self::is_answer);
+        // Each release costs an attempt. If releases are frequent, no client may get to act within the bound.
+        let clients_served = clients_served.counting(if setup.load.releases.as_ppm() > 250_000 {
+            Self::is_answer
+        } else {
+            |reply| matches!(reply, Reply::Acted { .. })
+        });
         let counts = counts::LeaseCounts::default();
         let mut checks: Vec<Box<dyn Check<Self::Process>>> =
             vec![Box::new(leases), Box::new(ballots), Box::new(clients_served), Box::new(counts)];
@@ -148,6 +153,10 @@ impl System for PaxosLeaseSystem {
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let clock_rate_ppm = setup.settings.clock_rate_bound_ppm;
         Tolerance { clock_rate_ppm, ..Tolerance::of(TOLERATED_FAULTS) }
+    }
+
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        setup.settings.unworkable(setup.scenario)
     }
 
     fn vary(&self, variation: &mut RandomSettings) {
@@ -191,7 +200,7 @@ impl System for PaxosLeaseSystem {
     }
 
     fn is_answer(reply: &Reply) -> bool {
-        matches!(reply, Reply::Acted { .. })
+        matches!(reply, Reply::Acted { .. } | Reply::Released { .. })
     }
 
     fn resolve(

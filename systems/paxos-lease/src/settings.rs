@@ -6,7 +6,7 @@
 use interregnum_core::paxos_lease::{Config, ConfigError, Rules, Settings, Terms};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{Duration, Scenario};
+use interregnum_sim::scenario::{Delay, Duration, Scenario};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -135,6 +135,43 @@ impl PaxosLeaseSettings {
         vec![Mistake::new("settings.clock_rate_bound_ppm", message).with_help(help)]
     }
 
+    /// Returns the average time of an attempt, which is four messages, on a fast clock. A single node sends none.
+    fn average_attempt(scenario: &Scenario) -> Span {
+        let message_count = if scenario.cluster.nodes > 1 { 4 } else { 0 };
+        let fast_clock = 1_000_000 + u64::from(scenario.clocks.rate_ppm);
+        scenario.network.delay.mean.0.times(message_count).mul_div_ceil(fast_clock, 1_000_000)
+    }
+
+    /// Returns the settings that are too short for the scenario's network.
+    pub(super) fn unworkable(&self, scenario: &Scenario) -> Vec<Mistake> {
+        let (terms, attempt) = (self.terms(), Self::average_attempt(scenario));
+        let mut mistakes = Vec::new();
+        // The lease counts from the beginning of the attempt. Clients need the last third to find the holder.
+        let shortest_hold = attempt.mul_div_ceil(3, 2);
+        if terms.hold() < shortest_hold {
+            let message = format!(
+                "a lease may be held for {} after the request, but getting it takes about {attempt}: too little of \
+                 it is left to serve clients",
+                terms.hold()
+            );
+            let help = format!("make it at least {}", terms.rate.shortest_grant(shortest_hold));
+            mistakes.push(Mistake::new("settings.grant", message).with_help(help));
+        }
+        let Window { min, max } = self.attempt_range(scenario);
+        let average_pause = (min + max).mul_div_ceil(1, 2);
+        // If delays vary, some attempts are fast enough even for a short pause.
+        let Delay { min: shortest, mean, .. } = scenario.network.delay;
+        let fast_attempt = attempt - (mean.0 - shortest.0).times(2);
+        if max <= attempt || average_pause <= fast_attempt {
+            let message = format!(
+                "an attempt takes about {attempt}, but a node gives it up for the next one after about {average_pause}"
+            );
+            let help = "make it longer, or leave it out";
+            mistakes.push(Mistake::new("settings.attempt", message).with_help(help));
+        }
+        mistakes
+    }
+
     /// Returns the time within which a node can hold the lease after the faults. `V10` explains the formula.
     pub(super) fn holder_bound(&self, scenario: &Scenario) -> Span {
         let terms = self.terms();
@@ -142,7 +179,13 @@ impl PaxosLeaseSettings {
         // default.
         let longest_pause =
             self.attempt_range(scenario).max.max(Self::default_attempt_range(scenario).max);
-        let longest_pause = longest_pause.max(self.renewal_range().max);
+        // An attempt that fails in phase 2 leaves records, which may keep all nodes waiting for a grant. The bound
+        // allows for ten such failures, or for a hundred if the attempts of the nodes usually overlap.
+        let all_attempts =
+            Self::average_attempt(scenario).times(2 * u64::from(scenario.cluster.nodes));
+        let failure_count = if self.attempt_range(scenario).max < all_attempts { 100 } else { 10 };
+        let blocked = terms.hold().mul_div_floor(failure_count, MAX_FAILED_ATTEMPTS);
+        let longest_pause = longest_pause.max(self.renewal_range().max).max(blocked);
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
         // The attempt that succeeds takes four messages. A restarted node must first sync the number of its starts. The
         // bound allows for three times as much.

@@ -111,3 +111,40 @@ fn durations_on_the_wall_clock_are_correct_until_it_is_stepped() {
         assert_eq!(outcome.observed, Observed::Violated, "{seed}");
     }
 }
+
+/// Returns a scenario without faults in which each message takes 100 ms.
+fn slow_network() -> Value {
+    json!({
+        "version": 1,
+        "title": "A slow network",
+        "system": "paxos-lease",
+        "cluster": { "nodes": 3 },
+        "network": { "delay": { "min": "100ms", "mean": "100ms", "max": "100ms" } },
+    })
+}
+
+#[test]
+fn times_that_are_too_short_for_the_network_are_named() {
+    let range = |max| json!({ "min": "300ms", "max": max });
+    for (path, too_short, long_enough) in [
+        ("settings.grant", json!("400ms"), json!("700ms")),
+        ("settings.attempt", range("390ms"), range("900ms")),
+    ] {
+        let violation = run(&with(&slow_network(), path, too_short), 0).violation.expect(path);
+        assert!(violation.broken.as_ref().is_some_and(|why| why.contains(path)), "{violation:?}");
+
+        let scenario = Scenario::from_json(with(&slow_network(), path, long_enough));
+        let prepared = register().prepare(&scenario.expect("a scenario")).expect("valid settings");
+        assert_eq!(prepared.warnings(), []);
+        assert!((0..20).all(|seed| prepared.run(seed).observed == Observed::Held), "{path}");
+    }
+}
+
+#[test]
+fn clients_need_not_ask_to_act() {
+    for (path, value) in [("workload.releases", json!("100%")), ("workload.clients", json!(0))] {
+        let long_run = with(&slow_network(), "duration", json!("5m"));
+        let outcome = run(&with(&long_run, path, value), 0);
+        assert_eq!(outcome.observed, Observed::Held, "{path}: {:?}", outcome.violation);
+    }
+}
