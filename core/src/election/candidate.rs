@@ -15,6 +15,9 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::marker::PhantomData;
 
+/// The largest number of calls that wait for the resource. If an act or its answer is lost, the call would wait forever.
+const MAX_PENDING_ACTS: usize = 4_096;
+
 /// A candidate that uses the agreement service `D`.
 #[derive(Clone, Debug)]
 pub struct Candidate<D, R> {
@@ -30,7 +33,7 @@ pub struct Candidate<D, R> {
     /// The decrees that this node has proposed since its start and that may still be decided. Each has the time until
     /// which the node may lead if it is decided.
     proposals: Vec<(Decree, Deadline)>,
-    /// The client calls that wait for the resource's answer.
+    /// The client calls that wait for the resource's answer, oldest first.
     pending_acts: Vec<CallId>,
     /// The number of the last attempt.
     last_attempt: u32,
@@ -234,6 +237,9 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             if config.rules.tells_when_sent() {
                 cx.reply(call, Layers::Upper(Reply::Acted { period }));
             } else {
+                if self.pending_acts.len() == MAX_PENDING_ACTS {
+                    self.pending_acts.remove(0);
+                }
                 self.pending_acts.push(call);
             }
         } else {
@@ -257,12 +263,12 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             }
             Message::Acted { period, call, accepted } if from == config.resource => {
                 // The act or its answer may be duplicated, but the client must receive only one reply.
-                let Some(index) = self.pending_acts.iter().position(|pending| *pending == call)
+                let Some(index) = self.pending_acts.iter().rposition(|pending| *pending == call)
                 else {
                     return;
                 };
                 if config.rules.replies_once() {
-                    self.pending_acts.swap_remove(index);
+                    self.pending_acts.remove(index);
                 }
                 let reply =
                     if accepted { Reply::Acted { period } } else { Reply::Fenced { period } };

@@ -3,6 +3,7 @@
 
 use super::planted_bugs::Planted;
 use super::properties::F4;
+use super::refusals::REMEMBERED_CALLS;
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Message, Reply};
 use interregnum_core::{CallId, FingerprintHasher, Layers, NodeId, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
@@ -22,6 +23,16 @@ pub(super) struct ActReplyCheck {
 impl ActReplyCheck {
     pub(super) const fn new(resource: ProcessId) -> Self {
         Self { resource, counts: PropertyCounts::new(&F4), open_calls: LiteMap::new() }
+    }
+
+    /// Remembers a call. If too many are open, because acts were lost, forgets the older half.
+    fn on_call(&mut self, now: TrueTime, node: NodeId, id: CallId) {
+        self.open_calls.insert(id, (node, now));
+        if self.open_calls.len() > 2 * REMEMBERED_CALLS {
+            let mut times: Vec<_> = self.open_calls.values().map(|(_, at)| *at).collect();
+            let median = *times.select_nth_unstable(REMEMBERED_CALLS).1;
+            self.open_calls.retain(|_, (_, at)| *at >= median);
+        }
     }
 
     /// Judges a reply that an act took effect. The call is still open if the resource has not accepted the act.
@@ -73,7 +84,7 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for ActReplyCheck {
         let now = view.now();
         match *event {
             Event::Called { process, id, call: Layers::Upper(Call::Act) } => {
-                self.open_calls.insert(id, (process.node, now));
+                self.on_call(now, process.node, id);
             }
             Event::Sent {
                 from,

@@ -27,7 +27,7 @@ struct ReportedLeader {
     since: TrueTime,
 }
 
-/// The number of latest periods whose requests are remembered. An act in an earlier period is a violation with or
+/// The number of latest periods whose requests and owners are remembered. An act in an earlier period is a violation with or
 /// without a request, because that period is over.
 const REMEMBERED_PERIODS: u64 = 64;
 
@@ -124,11 +124,12 @@ impl LeaderCheck {
         }
     }
 
-    /// Remembers the first request of an attempt, and forgets those for old periods.
+    /// Remembers the first request of an attempt, and forgets old periods.
     fn remember_request(&mut self, key: (u64, NodeId, Attempt), request: PeriodRequest) {
         self.requests.entry(key).or_insert(request);
         let oldest = key.0.saturating_sub(REMEMBERED_PERIODS);
         self.requests.retain(|(period, ..), _| *period >= oldest);
+        self.owners.retain(|period, _| *period >= oldest);
     }
 
     /// Handles a node's report that it leads. If the node paused before it sent the report, its period may be over.
@@ -140,10 +141,12 @@ impl LeaderCheck {
         view: View<'_, ElectionProcess<D, Planted>>,
         report: &mut Report,
     ) {
-        let previous_period = self.leaders.get(&node).map(|previous| previous.period);
         self.periods_led += 1;
-        // A leader that gets the next period goes on with the same term.
-        if previous_period.is_none_or(|previous| previous + 1 < leader.period) {
+        // A leader that gets the next period before its own is over goes on with the same term.
+        let is_renewed = |previous: &ReportedLeader| {
+            previous.period + 1 >= leader.period && !previous.until.is_passed(view.local_time(node))
+        };
+        if !self.leaders.get(&node).is_some_and(is_renewed) {
             self.end_overdue_term(view);
             self.timeline.begin(node.to_string(), view.now());
             self.timeline_leader = Some(node);

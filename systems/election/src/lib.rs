@@ -254,6 +254,10 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         Tolerance { clock_rate_ppm, damaged_copies, ..Tolerance::of(TOLERATED_FAULTS) }
     }
 
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        setup.settings.unworkable(setup.load, setup.scenario).into_iter().collect()
+    }
+
     fn vary(&self, variation: &mut RandomSettings) {
         settings::vary(variation);
         S::vary(variation);

@@ -91,8 +91,9 @@ pub const V11: Property = Property::liveness(
     "V11",
     "a leader serves clients again after faults",
     "after the faults, the last period ends for all nodes within a grant. The owner of one more period may learn of it \
-     too late. So a node leads within 2 (G + look)/(1 - rho) and the time for three decisions of the substrate. The \
-     node then acts for a client within the longest time that a client needs to find it",
+     too late. So a node leads within 2 (G + look)/(1 - rho) and the time for three decisions of the substrate. On a \
+     register, this time grows if candidates ask so often that they abort each other's requests. The node \
+     then acts for a client within the longest time that a client needs to find it",
 );
 
 pub(super) const NOTATION: &[(&str, &str)] = &[

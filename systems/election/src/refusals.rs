@@ -9,6 +9,7 @@ use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
+use std::collections::VecDeque;
 
 /// The act for a call. It can arrive twice, so it may be accepted and refused.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +32,7 @@ struct OpenCall {
 
 /// The number of latest calls without a reply that are remembered. If an act or its answer is lost, its call may never
 /// get a reply.
-const REMEMBERED_CALLS: usize = 4_096;
+pub(super) const REMEMBERED_CALLS: usize = 4_096;
 
 /// Returns the number of the client that made a call.
 const fn client_number(id: CallId) -> u64 {
@@ -47,6 +48,8 @@ pub(super) struct RefusalCheck {
     /// The longest time from a call to its reply.
     reply_bound: Span,
     open_calls: LiteMap<CallId, OpenCall>,
+    /// The ends of the bounds of calls with a reply. Such a call exercises V21 only if the run lasts that long.
+    met_deadlines: VecDeque<TrueTime>,
     /// The highest forgotten call of each client, by the client's number. Replies to calls up to this one are not
     /// judged, unless the call is still open.
     forgotten_calls: LiteMap<u64, CallId>,
@@ -67,6 +70,7 @@ impl RefusalCheck {
             reply_counts,
             reply_bound,
             open_calls: LiteMap::new(),
+            met_deadlines: VecDeque::new(),
             forgotten_calls: LiteMap::new(),
             terms: LiteMap::new(),
             calm: None,
@@ -132,8 +136,11 @@ impl RefusalCheck {
             let failure = Failure::new(&F7, format!("{node} replies to a call a second time"));
             return report.fail(failure.because(now, node, "sends another reply"));
         };
-        if self.must_reply(call) {
-            self.reply_counts.exercised(now);
+        if self.is_late(call, now) {
+            self.fail_late_call(call, now, report);
+        } else if self.must_reply(call) {
+            self.met_deadlines.push_back(call.at.after(self.reply_bound));
+            self.count_met_deadlines(now);
             self.reply_counts.took = self.reply_counts.took.max(Some(now.since(call.at)));
         }
         let act = call.act;
@@ -167,6 +174,13 @@ impl RefusalCheck {
         report.fail(failure.because(now, node, format!("tells the client {claim}")));
     }
 
+    /// Counts the calls with a reply whose bound has passed. Without the reply, they would be late now.
+    fn count_met_deadlines(&mut self, now: TrueTime) {
+        while self.met_deadlines.pop_front_if(|deadline| *deadline < now).is_some() {
+            self.reply_counts.exercised(now);
+        }
+    }
+
     /// Returns true if a healed node must reply to this call, and no earlier write delays the reply.
     fn must_reply(&self, call: OpenCall) -> bool {
         self.calm.is_some_and(|(healed, calm_since)| {
@@ -191,6 +205,7 @@ impl RefusalCheck {
 
     /// Fails the run because a node has not replied to this call in time.
     fn fail_late_call(&mut self, call: OpenCall, now: TrueTime, report: &mut Report) {
+        self.reply_counts.exercised(now);
         self.reply_counts.violated += 1;
         let OpenCall { node, at, .. } = call;
         let (took, bound) = (now.since(at), self.reply_bound);
@@ -272,6 +287,7 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RefusalCheck {
     }
 
     fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, report: &mut Report) {
+        self.count_met_deadlines(view.now());
         self.judge_late_calls(view.now(), report);
     }
 

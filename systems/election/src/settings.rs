@@ -3,10 +3,11 @@
 //! Nodes may differ in the length of their periods and in their bound on clock rates. All nodes must have the same
 //! substrate.
 
+use super::clients::ActLoad;
 use interregnum_core::election::Terms;
 use interregnum_core::{Ppm, Span, Window};
 use interregnum_disk_paxos::DiskPaxosSettings;
-use interregnum_sim::scenario::{Duration, Mistake, Scenario, decode_settings};
+use interregnum_sim::scenario::{Delay, Duration, Mistake, Scenario, decode_settings};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -132,6 +133,99 @@ impl ElectionSettings {
         scenario.network.delay.min.0.times(messages)
     }
 
+    /// Returns the setting that is too short for the scenario's network and disks, if there is one.
+    pub(super) fn unworkable(&self, load: &ActLoad, scenario: &Scenario) -> Option<Mistake> {
+        let (terms, needed) = (self.terms(), self.shortest_useful_hold(scenario));
+        if terms.hold() < needed {
+            let summary = format!(
+                "a period may be used for {} after the request, but a node needs about {needed} to get it and to \
+                 serve a client",
+                terms.hold()
+            );
+            let help = format!("make it several times as long as {needed}");
+            return Some(Mistake::new("settings.grant", summary).with_help(help));
+        }
+        let check_every = self.request_interval(terms).max;
+        let summary = if self.contention(scenario) > MAX_CONTENTION {
+            format!(
+                "{} candidates ask at least every {check_every}, and a request to the register takes about {}: they \
+                 keep aborting each other's requests",
+                scenario.cluster.nodes,
+                average_phase(scenario).times(2)
+            )
+        } else if self.outruns_resource(load, scenario) {
+            format!(
+                "the leader asks for a new period at least every {check_every}, but the resource needs about {} to \
+                 store one: it refuses each act, because it has seen a later period by then",
+                scenario.disks.sync.mean.0.times(2)
+            )
+        } else {
+            return None;
+        };
+        let path =
+            if self.check_every.is_some() { "settings.check_every" } else { "settings.grant" };
+        Some(Mistake::new(path, summary).with_help("make it several times as long"))
+    }
+
+    /// Returns true if periods follow each other faster than the resource stores them, which takes two syncs. Only a log
+    /// decides with fewer syncs than that. An act then waits until the act of another client brings a later period. This
+    /// goes on forever unless refused clients return within the same period.
+    fn outruns_resource(&self, load: &ActLoad, scenario: &Scenario) -> bool {
+        let (delay, sync) = (&scenario.network.delay, &scenario.disks.sync);
+        let messages = delay.mean.0.times(if scenario.cluster.nodes > 1 { 2 } else { 0 });
+        let average_interval = self.request_interval(self.terms()).max.mul_div_floor(3, 4);
+        let slow_decision = messages + sync.mean.0 + spread(sync).times(2);
+        let period = average_interval.max(slow_decision + average_interval.mul_div_floor(1, 2));
+        let backoff = load.client_settings(scenario).timeout.mul_div_floor(3, 32);
+        let retry = delay.mean.0.times(2) + messages + backoff;
+        self.substrate == Substrate::Paxos
+            && load.clients > 1
+            && period < sync.mean.0.mul_div_ceil(9, 4).min(retry.mul_div_ceil(4, 3))
+    }
+
+    /// Returns the time that a period must last, so that a part of it is usually left after its decision. A decision
+    /// takes 4 messages and 4 syncs on a register, 2 and 1 at the leader of a log, and 16 and 5 on shared disks.
+    fn shortest_useful_hold(&self, scenario: &Scenario) -> Span {
+        let (messages, syncs) = match self.substrate {
+            Substrate::Register => (6, 6),
+            Substrate::Paxos => (4, 2),
+            Substrate::DiskPaxos => (18, 6),
+        };
+        let is_alone = scenario.cluster.nodes == 1 && self.substrate != Substrate::DiskPaxos;
+        // Each step waits for the slowest of several messages or syncs.
+        let slow = |delay: &Delay| delay.mean.0 + spread(delay).mul_div_ceil(1, 2);
+        let real_time = slow(&scenario.network.delay).times(if is_alone { 0 } else { messages })
+            + slow(&scenario.disks.sync).times(syncs);
+        Ppm(scenario.clocks.rate_ppm.min(500_000)).longest_real_time(real_time)
+    }
+
+    /// Returns n such that about one of 2^n requests succeeds while all candidates ask.
+    ///
+    /// A register has no leader and no backoff: a request fails if another one begins during its first phase. Only the
+    /// random parts of the checks, delays and syncs keep the candidates apart. The factors are fitted to runs of 2 to 9
+    /// nodes.
+    fn contention(&self, scenario: &Scenario) -> u64 {
+        if self.substrate != Substrate::Register || scenario.cluster.nodes == 1 {
+            return 0;
+        }
+        let spread = spread(&scenario.network.delay) + spread(&scenario.disks.sync);
+        let random_time = self.request_interval(self.terms()).max + spread.times(8);
+        let nodes = u64::from(scenario.cluster.nodes);
+        let contested_time = average_phase(scenario).mul_div_floor(13 * nodes, 3);
+        contested_time.as_nanos().div_ceil(random_time.as_nanos().max(1))
+    }
+
+    /// Returns the time within which a request succeeds although candidates abort each other's requests: 30 times the
+    /// average.
+    fn contention_bound(&self, scenario: &Scenario) -> Span {
+        let contention = self.contention(scenario);
+        if !(1..=MAX_CONTENTION).contains(&contention) {
+            return Span::ZERO;
+        }
+        let phases = average_phase(scenario).times(2);
+        phases.mul_div_ceil(30 << contention, u64::from(scenario.cluster.nodes))
+    }
+
     /// Returns the longest real time for which a node waits for the end of a period.
     pub(super) fn longest_real_grant(&self, scenario: &Scenario) -> Span {
         Ppm(scenario.clocks.rate_ppm.min(500_000)).longest_real_time(self.grant.0)
@@ -152,8 +246,23 @@ impl ElectionSettings {
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
         let longest_interval = self.request_interval(self.terms()).max;
         let two_periods = (self.grant.0 + longest_interval).times(2);
-        clock_error.longest_real_time(two_periods) + three_decisions
+        clock_error.longest_real_time(two_periods)
+            + three_decisions.max(self.contention_bound(scenario))
     }
+}
+
+/// The highest contention at which candidates still get a period from a register.
+const MAX_CONTENTION: u64 = 8;
+
+/// Returns the average time of one of the two phases of a request to a register: a round trip, two syncs, and half a sync of
+/// another request that is in the way.
+fn average_phase(scenario: &Scenario) -> Span {
+    scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0.mul_div_ceil(5, 2)
+}
+
+/// Returns the usual distance of a delay from its mean.
+fn spread(delay: &Delay) -> Span {
+    (delay.mean.0 - delay.min.0).min(delay.longest() - delay.mean.0)
 }
 
 /// Chooses the settings of a seed at random.

@@ -21,6 +21,7 @@ struct ReportedTerm {
 pub(super) struct SteadyLeaderCheck {
     renewal_counts: PropertyCounts,
     news_counts: PropertyCounts,
+    bound: Span,
     /// True if a decision takes so little time that a leader can always renew its leadership.
     can_renew: bool,
     last_term: Option<ReportedTerm>,
@@ -36,7 +37,7 @@ impl SteadyLeaderCheck {
         let renewal_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V19) };
         let news_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V20) };
         let (last_term, calm, first_period) = (None, None, None);
-        Self { renewal_counts, news_counts, can_renew, last_term, calm, first_period }
+        Self { renewal_counts, news_counts, bound, can_renew, last_term, calm, first_period }
     }
 
     /// Handles a node's report that it leads.
@@ -44,6 +45,7 @@ impl SteadyLeaderCheck {
         &mut self,
         term: ReportedTerm,
         view: View<'_, ElectionProcess<D, Planted>>,
+        report: &mut Report,
     ) {
         let previous = self.last_term.replace(term);
         let clock = view.local_time(term.node);
@@ -58,18 +60,34 @@ impl SteadyLeaderCheck {
                 && !previous.until.is_passed(clock)
         });
         if is_renewal && self.renewal_counts.took.is_none() {
-            self.renewal_counts.exercised(view.now());
             self.renewal_counts.took = Some(view.now().since(calm_since));
+            self.judge_renewal(view.now(), calm_since, report);
         }
     }
 
-    /// Returns the healed candidates that do not know any period since the faults ended.
-    fn uninformed_nodes<D: DecreeService>(
-        &self,
+    /// Judges V19 at the first renewal after the faults, or at the end of a run without one.
+    fn judge_renewal(&mut self, now: TrueTime, calm_since: TrueTime, report: &mut Report) {
+        if !self.can_renew {
+            return self.renewal_counts.checked();
+        }
+        self.renewal_counts.exercised(now);
+        if self.renewal_counts.took.is_none_or(|took| took > self.bound) {
+            self.renewal_counts.violated += 1;
+            let took = now.since(calm_since);
+            let summary = format!("in {took} after the faults, no leader has kept its leadership");
+            report.fail(Failure::new(&V19, summary));
+        }
+    }
+
+    /// Judges V20. Fails the run if a candidate has not learned of a new period although the bound has passed.
+    fn judge_news<D: DecreeService>(
+        &mut self,
         view: View<'_, ElectionProcess<D, Planted>>,
-    ) -> NodeSet {
-        let (Some((healed, _)), Some(first_period)) = (self.calm, self.first_period) else {
-            return NodeSet::EMPTY;
+        report: &mut Report,
+    ) {
+        let (Some((healed, calm_since)), Some(first_period)) = (self.calm, self.first_period)
+        else {
+            return;
         };
         let is_informed = |node: &NodeId| match view.machine(ProcessId::main(*node)) {
             Some(ElectionProcess::Candidate(candidate)) => {
@@ -78,7 +96,26 @@ impl SteadyLeaderCheck {
             _ => false,
         };
         // Without the number of its starts, a node does not look for new periods.
-        healed.iter().filter(|node| view.knows_start(*node) && !is_informed(node)).collect()
+        let uninformed_nodes: NodeSet =
+            healed.iter().filter(|node| view.knows_start(*node) && !is_informed(node)).collect();
+        let took = view.now().since(calm_since);
+        if uninformed_nodes.is_empty() {
+            // With rare calls, the check may look later than the candidates learned of the period.
+            self.news_counts.took = Some(took.min(self.bound));
+            // The leader knows its own period in any case.
+            if healed.len() > 1 {
+                self.news_counts.exercised(view.now());
+            } else {
+                self.news_counts.checked();
+            }
+        } else if took >= self.bound {
+            self.news_counts.exercised(view.now());
+            self.news_counts.violated += 1;
+            let summary = format!(
+                "{took} after the faults, {uninformed_nodes} have not learned of period {first_period} or a later one"
+            );
+            report.fail(Failure::new(&V20, summary));
+        }
     }
 
     fn must_renew(&self) -> bool {
@@ -99,44 +136,28 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for SteadyLeaderCheck 
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        _: &mut Report,
+        report: &mut Report,
     ) {
         match *event {
             Event::Calm { core } => {
                 self.calm = Some((core, view.now())).filter(|_| !core.is_empty())
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Leads { period, until }) } => {
-                self.on_leads(ReportedTerm { node: process.node, period, until }, view);
+                self.on_leads(ReportedTerm { node: process.node, period, until }, view, report);
             }
-            Event::Answered { .. } if self.must_inform() && self.first_period.is_some() => {
-                if self.uninformed_nodes(view).is_empty()
-                    && let Some((_, calm_since)) = self.calm
-                {
-                    self.news_counts.exercised(view.now());
-                    self.news_counts.took = Some(view.now().since(calm_since));
-                }
-            }
+            Event::Answered { .. } if self.must_inform() => self.judge_news(view, report),
             _ => {}
         }
     }
 
     fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, report: &mut Report) {
-        let Some((_, calm_since)) = self.calm else { return };
-        let took = view.now().since(calm_since);
         // If no node leads at all, V11 fails.
-        let Some(first_period) = self.first_period else { return };
-        let uninformed_nodes = self.uninformed_nodes(view);
-        if self.must_inform() && !uninformed_nodes.is_empty() {
-            self.news_counts.violated += 1;
-            let summary = format!(
-                "{took} after the faults, {uninformed_nodes} have not learned of period {first_period} or a later one"
-            );
-            report.fail(Failure::new(&V20, summary));
+        let (Some((_, calm_since)), Some(_)) = (self.calm, self.first_period) else { return };
+        if self.must_inform() {
+            self.judge_news(view, report);
         }
         if self.must_renew() {
-            self.renewal_counts.violated += 1;
-            let summary = format!("in {took} after the faults, no leader has kept its leadership");
-            report.fail(Failure::new(&V19, summary));
+            self.judge_renewal(view.now(), calm_since, report);
         }
     }
 

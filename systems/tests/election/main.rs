@@ -1,5 +1,7 @@
 //! Tests the election in the simulator: the mistakes in settings, and the answers to clients.
 
+mod conditions;
+
 use interregnum_election::register;
 use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
