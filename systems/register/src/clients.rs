@@ -70,7 +70,7 @@ impl BlockLoad {
     ///
     /// A write is aborted if another one begins between its two phases. Clients repeat an aborted write, so they gather
     /// at one block, and with a fixed pause between attempts enough of them abort each other forever. Their average
-    /// pause is 3/32 of the timeout. With this one, at most 5 other attempts begin between the phases of a write.
+    /// pause is 3/32 of the timeout. With this one, about 2 other attempts begin between the phases of a write.
     fn timeout_in_crowd(&self, scenario: &Scenario) -> Span {
         if self.writes == Ratio::default() && self.swaps == Ratio::default() {
             return Span::ZERO;
@@ -80,8 +80,8 @@ impl BlockLoad {
         // With more blocks than clients, few of them meet.
         let clients = u64::from(self.clients);
         let crowd = clients.min(clients * clients / u64::from(self.blocks.max(1)));
-        // An attempt itself takes about three times as long as the time between its phases.
-        between_phases.times(crowd.saturating_sub(5 * 3)).mul_div_ceil(32, 5 * 3)
+        // The time that an attempt itself takes leaves room for three clients.
+        between_phases.times(crowd.saturating_sub(3)).mul_div_ceil(32, 2 * 3)
     }
 
     pub(super) fn mistakes(&self) -> Vec<Mistake> {
