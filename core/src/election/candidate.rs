@@ -15,7 +15,8 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::marker::PhantomData;
 
-/// The largest number of calls that wait for the resource. If an act or its answer is lost, the call would wait forever.
+/// The largest number of calls that wait for the resource. If an act or its answer is lost, the call would wait
+/// forever.
 const MAX_PENDING_ACTS: usize = 4_096;
 
 /// A candidate that uses the agreement service `D`.

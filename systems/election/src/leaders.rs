@@ -27,8 +27,8 @@ struct ReportedLeader {
     since: TrueTime,
 }
 
-/// The number of latest periods whose requests and owners are remembered. An act in an earlier period is a violation with or
-/// without a request, because that period is over.
+/// The number of latest periods whose requests and owners are remembered. An act in an earlier period is a violation
+/// with or without a request, because that period is over.
 const REMEMBERED_PERIODS: u64 = 64;
 
 /// A request of a node to lead in a period.

@@ -167,9 +167,9 @@ impl ElectionSettings {
         Some(Mistake::new(path, summary).with_help("make it several times as long"))
     }
 
-    /// Returns true if periods follow each other faster than the resource stores them, which takes two syncs. Only a log
-    /// decides with fewer syncs than that. An act then waits until the act of another client brings a later period. This
-    /// goes on forever unless refused clients return within the same period.
+    /// Returns true if periods follow each other faster than the resource stores them, which takes two syncs. Only a
+    /// log decides with fewer syncs than that. An act then waits until the act of another client brings a later period.
+    /// This goes on forever unless refused clients return within the same period.
     fn outruns_resource(&self, load: &ActLoad, scenario: &Scenario) -> bool {
         let (delay, sync) = (&scenario.network.delay, &scenario.disks.sync);
         let messages = delay.mean.0.times(if scenario.cluster.nodes > 1 { 2 } else { 0 });
@@ -254,8 +254,8 @@ impl ElectionSettings {
 /// The highest contention at which candidates still get a period from a register.
 const MAX_CONTENTION: u64 = 8;
 
-/// Returns the average time of one of the two phases of a request to a register: a round trip, two syncs, and half a sync of
-/// another request that is in the way.
+/// Returns the average time of one of the two phases of a request to a register: a round trip, two syncs, and half a
+/// sync of another request that is in the way.
 fn average_phase(scenario: &Scenario) -> Span {
     scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0.mul_div_ceil(5, 2)
 }
