@@ -20,6 +20,7 @@ use interregnum_core::{DiskPlace, DiskSlot, Fingerprint, NodeId, NodeSet, Proces
 use interregnum_paxos::stack;
 use interregnum_sim::check::{SufficientSets, View};
 use interregnum_sim::scenario::Scenario;
+use interregnum_sim::system::Chunk;
 
 /// The highest number of nodes that stay away after the faults.
 const MAX_AWAY: u64 = 3;
@@ -136,7 +137,7 @@ impl Needs {
             OnLoss::Shrink => 2,
         };
         let keeper_count = settings.keeper_count(scenario);
-        let keepers = stack::healable_nodes::<_, Epochs, CorrectRules>(keeper_count, view);
+        let keepers = healable_keepers(keeper_count, view);
         let has_role_damage = |node: &NodeId| {
             let mut places = view.damaged_places(*node);
             places
@@ -209,6 +210,20 @@ impl Needs {
             NO_SET
         }
     }
+}
+
+/// Returns the sets of keepers that can have a leader once they are healed. A keeper that has lost an entry of the log
+/// needs a further one beside it, unless it is not healed anyway because it cannot restart.
+fn healable_keepers(keeper_count: u8, view: View<'_, Process>) -> SufficientSets {
+    let keepers = stack::healable_nodes::<_, Epochs, CorrectRules>(keeper_count, view);
+    let among: NodeSet = keepers.among.iter().filter(|node| can_restart(*node, view)).collect();
+    let is_entry = |place| {
+        matches!(stack::chunk::<Process, Epochs, CorrectRules>(place), Some(Chunk::Replicated(_)))
+    };
+    if among == keepers.among || among.iter().any(|node| view.damaged_places(node).any(is_entry)) {
+        return keepers;
+    }
+    SufficientSets { among, at_least: u32::from(keeper_count) / 2 + 1, ..keepers }
 }
 
 /// Returns true if the node's disk still has its number of starts. A service that runs may have to restart even after

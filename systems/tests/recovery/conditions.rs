@@ -47,6 +47,18 @@ fn a_node_that_has_lost_its_number_of_starts_is_not_healed() {
 }
 
 #[test]
+fn entries_that_such_a_node_has_lost_do_not_count_against_the_others() {
+    let rot = |records| json!({ "at": "3990ms", "for": "5ms", "rot": { "target": { "node": 2 }, "records": records } });
+    let fields = json!({
+        "settings": { "on_loss": "shrink", "ranks": 4, "keepers": 3 },
+        "faults": [rot("starts"), rot("log")],
+        "duration": "4s",
+    });
+    let outcome = held(&job(4, &fields), 0);
+    assert_eq!(outcome.calm.expect("a calm phase").healed, Some(vec![0, 1, 3]));
+}
+
+#[test]
 fn results_reach_a_log_with_a_window_of_one() {
     let fields = json!({
         "settings": { "log": { "window": 1 }, "checkpoint_every": 1, "task": 1 },
