@@ -177,12 +177,16 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> (Option<DiskError>, TraceMark) {
         let (requester, earlier_mark) = (self.processes[process_index].id, driver.latest_mark());
-        // If the process has restarted in the meantime, it does not receive the result of this sync. So the sync must
-        // leave all errors to a later one, also those of changes that the process has read and that are lost now.
+        // If the process has restarted in the meantime, it does not receive the result of this sync. So the sync may
+        // take only the errors of its own life's writes. The process may have read changes that are lost now, and must
+        // learn that from a later sync.
         let notified = Some(requester).filter(|_| life == self.processes[process_index].life);
         let storage = self.volume(disk, volume);
         let covered_count = storage.covered_count(sync_point);
-        let mut error = notified.and_then(|process| storage.take_error(process, sync_point));
+        let mut error = match notified {
+            Some(_) => storage.take_error(requester, sync_point),
+            None => storage.take_write_error(requester, sync_point),
+        };
         if driver.has_disk_faults()
             && let DiskFaultEffect::Fails { error: new_error, survivors } =
                 driver.disk_fault_effect(self, disk, requester.node, DiskOperation::Sync, "")

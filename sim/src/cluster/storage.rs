@@ -104,6 +104,18 @@ impl<R: Clone> Storage<R> {
     }
 
     fn find_error(&mut self, process: ProcessId, sync_point: SyncPoint) -> Option<DiskError> {
+        let write_error = self.take_write_error(process, sync_point);
+        let earlier_error = self.pending_errors.remove(&process);
+        let other_sync_error = self.will_fail(sync_point).then_some(DiskError::Io);
+        write_error.or(earlier_error).or(other_sync_error)
+    }
+
+    /// Like `take_error`, but only for the writes that the sync covers.
+    pub(super) fn take_write_error(
+        &mut self,
+        process: ProcessId,
+        sync_point: SyncPoint,
+    ) -> Option<DiskError> {
         let covered_count = self.covered_count(sync_point);
         let mut write_error = None;
         for change in
@@ -114,9 +126,7 @@ impl<R: Clone> Storage<R> {
                 change.kind = ChangeKind::Ignored;
             }
         }
-        let earlier_error = self.pending_errors.remove(&process);
-        let other_sync_error = self.will_fail(sync_point).then_some(DiskError::Io);
-        write_error.or(earlier_error).or(other_sync_error)
+        write_error
     }
 
     /// Makes the next sync of `process` fail, because the process lost writes.

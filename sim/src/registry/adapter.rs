@@ -425,6 +425,7 @@ where
         let mut warnings = self.system.unworkable_settings(&self.setup());
         warnings.extend(warnings::clock_errors(&*self.system, &self.setup()));
         warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
+        warnings.extend(warnings::unsearched_fields(&self.scenario));
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         warnings.extend(warnings::ineffective_faults(&self.scenario, || self.reads_wall_clock()));

@@ -252,6 +252,10 @@ fn judge_outages(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgeme
             "`expect.unserved` of {limit} could not be exceeded in the {watched} between the start and the calm phase"
         );
         judgement.add(Verdict::Inconclusive, reason);
+    } else if outcome.latency.unserved_ns == 0 {
+        let reason = "`expect.unserved` could not be exceeded: between the start and the calm phase, no client waited \
+            while enough nodes could serve";
+        judgement.add(Verdict::Inconclusive, reason.to_owned());
     }
 }
 

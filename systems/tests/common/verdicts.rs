@@ -22,6 +22,9 @@ fn a_limit_on_outages_must_be_shorter_than_the_time_that_is_watched() {
     let fields = |limit| json!({ "duration": "2s", "expect": { "unserved": limit } });
     assert_verdict("paxos", fields("2s"), Verdict::Inconclusive, "could not be exceeded");
     assert_eq!(run("paxos", fields("1s")).1.verdict, Verdict::Passed);
+    let mut without_quorum = fields("1s");
+    without_quorum["faults"] = json!([{ "at": "0s", "crash": { "target": "majority" } }]);
+    assert_verdict("paxos", without_quorum, Verdict::Inconclusive, "no client waited");
 }
 
 #[test]
@@ -85,6 +88,13 @@ fn faults_that_the_duration_cuts_short_get_a_warning() {
             "{warnings}"
         );
     }
+}
+
+#[test]
+fn faults_that_a_search_ignores_get_a_warning() {
+    let fields = json!({ "explore": { "bounds": { "timers": 1 } }, "chaos": { "for": "1s" } });
+    let warnings = describe(&load("paxos", fields).unwrap().warnings);
+    assert!(warnings.starts_with("chaos: a search ignores"), "{warnings}");
 }
 
 #[test]
