@@ -32,7 +32,7 @@ const SEEDS_PER_BATCH: u64 = 64;
 
 /// Runs every system with every seed.
 pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Exit {
-    let scenarios = match files::load_scenarios(program, &args.paths, io) {
+    let scenarios = match files::load_scenarios(program, &args.paths, false, io) {
         Ok(scenarios) => scenarios,
         Err(exit) => return exit,
     };

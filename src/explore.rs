@@ -171,7 +171,7 @@ fn load_searchable(
     args: &ExploreArgs,
     io: &mut Io,
 ) -> Result<Vec<(PathBuf, LoadedScenario)>, Exit> {
-    let mut scenarios = files::load_scenarios(program, &args.paths, io)?;
+    let mut scenarios = files::load_scenarios(program, &args.paths, args.quiet, io)?;
     let mut first_reason = None;
     scenarios.retain(|(path, loaded)| {
         let reason = reason_to_skip(args, &loaded.scenario);

@@ -231,6 +231,7 @@ fn has_report_header(path: &Path) -> io::Result<bool> {
 pub(crate) fn load_scenarios(
     program: &Program,
     paths: &[PathBuf],
+    quiet: bool,
     io: &mut Io,
 ) -> Result<Vec<(PathBuf, LoadedScenario)>, Exit> {
     let files = find_scenario_files(program, paths, io)?;
@@ -243,6 +244,9 @@ pub(crate) fn load_scenarios(
             io.print_error(&format!("{invalid_count} of {file_count} scenario files cannot be run, so nothing was run: correct them, or leave them out"));
         }
         return Err(Exit::Usage);
+    }
+    for (path, loaded) in loaded.iter().filter(|_| !quiet) {
+        print_warnings(program, path, loaded, io);
     }
     Ok(loaded)
 }

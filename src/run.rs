@@ -47,7 +47,7 @@ const BATCH_PER_THREAD: usize = 40;
 
 /// Runs every scenario with every seed.
 pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> Exit {
-    let scenarios = match files::load_scenarios(program, &args.paths, io) {
+    let scenarios = match files::load_scenarios(program, &args.paths, args.quiet, io) {
         Ok(scenarios) => scenarios,
         Err(exit) => return exit,
     };

@@ -352,3 +352,14 @@ fn missing_permissions_are_reported_with_advice() {
     // The temporary folder could not be removed otherwise.
     set_mode(&path_of("shut"), 0o755);
 }
+
+#[test]
+fn a_run_prints_the_warnings_about_its_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = r#"{ "version": 1, "title": "t", "system": "paxos", "duration": "2s", "chaos": { "for": "30s" } }"#;
+    fs::write(folder.path().join("short.json"), scenario).unwrap();
+    let (exit, _, warnings) = run(folder.path(), &["run", "short.json"]);
+    assert_eq!(exit, Some(0));
+    assert!(warnings.contains("`chaos.for` lasts until 30s, but `duration`"), "{warnings}");
+    assert_eq!(run(folder.path(), &["run", "short.json", "--quiet"]).2, "");
+}

@@ -359,3 +359,11 @@ fn a_search_uses_its_memory_and_exceeds_it_by_a_fifth_at_most() {
     assert!((LIMIT_MIB / 2..=LIMIT_MIB * 6 / 5).contains(&peak_mib), "{peak_mib} MiB");
     assert_eq!(child.wait().unwrap().code(), Some(3));
 }
+
+#[test]
+fn a_search_that_does_not_catch_its_planted_bug_is_inconclusive() {
+    let (folder, mut scenario) = (tempfile::tempdir().unwrap(), two_nodes());
+    scenario["mutant"] = json!("paxos/failed-sync-forgiven");
+    let (exit, result) = search(folder.path(), "idle.json", &scenario, &[]);
+    assert_eq!(exit, Some(3), "{result:#}");
+}

@@ -65,6 +65,7 @@ fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
     assert!(event_count(&results, "served") > 0);
     let page = fs::read_to_string(folder.path().join("cluster/report/index.html")).unwrap();
     assert!(page.contains("no acknowledged write is lost"));
+    assert!(page.contains("of real time") && !page.contains("virtual"));
 
     // The same recording gives the same fingerprint. A changed recording is refused.
     let judge = |args: &[&str]| {

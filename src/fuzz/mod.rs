@@ -91,7 +91,7 @@ fn run_campaign(
 impl<'s> CampaignPlan<'s> {
     /// Reads the scenarios. Prints their mistakes.
     fn new(program: &'s Program, args: &'s FuzzArgs, io: &mut Io) -> Result<Self, Exit> {
-        let mut scenarios = files::load_scenarios(program, &args.paths, io)?;
+        let mut scenarios = files::load_scenarios(program, &args.paths, args.quiet, io)?;
         // The findings of earlier campaigns are added later in any case. Here they would count as scenarios of the
         // user.
         let out = args.out.canonicalize().ok();

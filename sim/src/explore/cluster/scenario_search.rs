@@ -317,6 +317,10 @@ impl SearchReport {
             let why = "no invariant was exercised: none could have been false within these bounds";
             return (Verdict::Inconclusive, Some(why.to_owned()));
         }
+        if scenario.mutant.is_some() {
+            let why = "the planted bug broke no property within these bounds, and a search does not count whether it acted";
+            return (Verdict::Inconclusive, Some(why.to_owned()));
+        }
         let (mut verdict, mut reason) = (Verdict::Passed, None);
         let at_least = scenario.explore.as_ref().map(|explore| &explore.at_least);
         for (name, min_times) in at_least.into_iter().flatten() {
