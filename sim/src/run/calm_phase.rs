@@ -8,6 +8,7 @@
 //! fault. If no fault has begun, the calm phase heals all nodes that it can and cuts nothing.
 
 use super::Run;
+use super::conclude::tallies;
 use super::faults::FaultState;
 use super::plan::{CALM_FAULT, PlannedFault};
 use super::targets::{MergedLinks, ResolvedTarget, merge_directions, random_nodes};
@@ -18,7 +19,7 @@ use crate::cluster::{DelaySelector, Driver as _};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};
-use interregnum_core::{NodeId, NodeSet};
+use interregnum_core::{NodeId, NodeSet, Span};
 
 /// Links that are cut, from each node of the first set to each node of the second.
 type CutLinks = Vec<(NodeSet, NodeSet)>;
@@ -68,7 +69,11 @@ impl<S: System> Run<'_, S> {
                 }
             }
         }
-        let bound = self.system.calm_bound(self.setup);
+        // The check of a lower layer may have a longer bound than the system, and must not be cut short.
+        let tallies = tallies(&self.timeline.observers.checks).into_iter();
+        let bound = tallies
+            .filter_map(|counts| counts.bound)
+            .fold(self.system.calm_bound(self.setup), Span::max);
         let within = self.setup.scenario.calm.within.map_or(bound, |within| within.0.max(bound));
         self.timeline.schedule(now.after(within), ScheduledEvent::End);
         self.with_clients(|workload, context| workload.on_calm(context));

@@ -4,7 +4,7 @@
 use crate::check::{Check, Failure, Report, View};
 use crate::check::{Highlight, HighlightKind};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{DropCause, Event, EventKind, EventKinds};
+use crate::cluster::seen::{Event, EventKind, EventKinds};
 use crate::cluster::{Cluster, TraceMark};
 use crate::run::fault_report::describe_fault_start;
 use crate::run::highlights::Highlights;
@@ -154,10 +154,6 @@ impl<'r, M: Machine> Observers<'r, M> {
         if CALL_KINDS.contains(kind) {
             self.waits.see(now, event, self.answer);
             self.watch_service(cluster, now, event);
-        } else if kind == EventKind::Dropped
-            && matches!(event, Event::Dropped { why: DropCause::Loss, .. })
-        {
-            self.service.begin_stable_period(now);
         }
         self.run_checks(cluster, now, event, kind);
     }
@@ -377,8 +373,7 @@ const NOTABLE_KINDS: EventKinds = EventKinds::of(&[
 
 /// The kinds of events that [`Observers::see`] handles even if no check wants them. Each of its branches needs its
 /// kinds here, or it runs only with a trace.
-const ALWAYS_WATCHED_KINDS: EventKinds =
-    NOTABLE_KINDS.union(CALL_KINDS).union(EventKinds::of(&[EventKind::Dropped]));
+const ALWAYS_WATCHED_KINDS: EventKinds = NOTABLE_KINDS.union(CALL_KINDS);
 
 /// Returns the counts that are not zero.
 fn nonzero_counts(

@@ -5,8 +5,9 @@
 //! longer than the system needs to recover, and enough nodes can serve, then a client must be answered.
 //!
 //! Such a stable period ends when a fault begins or ends, when a process crashes, starts, pauses or resumes, and when
-//! the network loses a message at random. Processes that the system itself stops and starts are no change. The period is judged only if all current faults have a constant effect:
-//! stopped or paused processes, cut links and wrong clocks.
+//! the network loses a message, call or disk request at random. Processes that the system itself stops and starts are no
+//! change. The period is judged only if all current faults have a constant effect: stopped or paused processes, cut
+//! links and wrong clocks.
 //!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
 //! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that

@@ -151,7 +151,11 @@ impl System for DiskPaxosSystem {
                 setup.scenario.cluster.nodes,
                 setup.settings.disks,
             )),
-            Box::new(CallsAnswered::new(&properties::V13, decision_bound).with_earlier_calls()),
+            Box::new(
+                CallsAnswered::new(&properties::V13, decision_bound)
+                    .with_earlier_calls()
+                    .watched_for(self.calm_bound(setup)),
+            ),
             Box::new(calls::CallCheck::new()),
         ];
         if setup.load.has_proposals() {

@@ -131,3 +131,16 @@ fn changes_of_leader_can_be_counted_without_the_start() {
         "too many",
     );
 }
+
+/// No event shows that a request to a shared disk was lost, but the loss still excuses a wait.
+#[test]
+fn lost_calls_and_disk_requests_end_a_stable_period() {
+    let network = json!({ "loss": "90%" });
+    let (outcome, _) = run(
+        "disk-paxos",
+        json!({ "network": network, "duration": "10m", "workload": { "clients": 1 } }),
+    );
+    assert!(!outcome.is_failed(), "{:?}", outcome.violation);
+    let bound = outcome.properties.iter().filter_map(|property| property.bound_ns).max().unwrap();
+    assert!(outcome.latency.unserved_ns > bound, "{:?} {bound}", outcome.latency.unserved());
+}

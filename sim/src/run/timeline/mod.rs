@@ -266,6 +266,7 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         }
         std::hint::cold_path();
         let outcome = if is_lost {
+            self.observers.service.begin_stable_period(self.now);
             SendOutcome::Lost(DropCause::Loss)
         } else {
             let duplicate_after = is_duplicated
