@@ -259,7 +259,8 @@ fn is_zero(duration: &Duration) -> bool {
 #[serde(deny_unknown_fields, default)]
 #[schemars(rename = "Calm")] // The name in `scenario fields`.
 pub struct CalmPhase {
-    /// The time that the system may take to recover. It has an effect only if it is longer than the computed bound.
+    /// The longest length of the calm phase; by default the computed bound, and never less. A property that has a bound
+    /// of its own keeps it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub within: Option<Duration>,
     /// The nodes that are healed, including shared disks. All others stay as the faults left them. By default, a random

@@ -100,6 +100,9 @@ pub(super) struct LineSelector {
     pub(super) fingerprints: Vec<u64>,
     /// The number of lines in the whole run, if known. Most early lines then need no text.
     expected_line_count: Option<u64>,
+    /// The time of the violation, if the run went on after it. Later lines are not kept.
+    until_ns: Option<u64>,
+    /// The number of lines up to the failure.
     pub(super) line_count: u64,
     /// The fingerprint up to the last line.
     fingerprint: Option<Fingerprint>,
@@ -112,7 +115,12 @@ impl LineSelector {
         // Each event of the run is a line of its trace.
         let event_counts = EventKind::ALL.iter().filter_map(|kind| failed.counts.get(kind.name()));
         let expected_line_count: u64 = event_counts.sum();
+        let until_ns = violation.filter(|it| it.event < failed.events).map(|it| it.at_ns);
+        // Lines are not counted by time, but each event has at least one.
+        let expected_line_count =
+            violation.filter(|_| until_ns.is_some()).map_or(expected_line_count, |it| it.event);
         Self {
+            until_ns,
             last: VecDeque::new(),
             evidence_lines: Vec::new(),
             names: FailureNames::of(failed),
@@ -190,8 +198,11 @@ impl FirstAndLast {
 
 impl Recorder for LineSelector {
     fn wants(&mut self, line: u64, at_ns: u64, fingerprint: Fingerprint) -> bool {
-        self.line_count = line + 1;
         self.fingerprint = Some(fingerprint);
+        if self.until_ns.is_some_and(|until_ns| at_ns > until_ns) {
+            return false;
+        }
+        self.line_count = line + 1;
         if self.fingerprints.len() < MAX_COMPARED_LINES {
             self.fingerprints.push(upper_half(fingerprint));
         }
@@ -266,6 +277,7 @@ mod tests {
             evidence_times: [7].into(),
             fingerprints: Vec::new(),
             expected_line_count: None,
+            until_ns: None,
             line_count: 0,
             fingerprint: None,
         };
