@@ -1,8 +1,8 @@
 //! Disk Paxos with a disk that silently loses a write, and with slots that are reused.
 
 use interregnum_core::disk_paxos::{
-    Call, Config, CorrectRules, Decision, DiskPaxos, InstanceNumber, Proposal, Record, Reply,
-    Settings, SlotReuse, record,
+    Ballot, Block, Call, Config, CorrectRules, Decision, DiskPaxos, InstanceNumber, Proposal,
+    Record, Reply, Settings, SlotReuse, record,
 };
 use interregnum_core::{
     CallId, Context, DiskImage, DiskOutcome, DiskPlace, Effect, Host, Input, LocalTime, Machine,
@@ -136,6 +136,12 @@ struct Reusing {
 impl Reusing {
     const DISK: NodeId = NodeId(2);
 
+    fn harness() -> Harness {
+        let (DiskPlace { slot, .. }, format) = record::initial_record(Self::DISK);
+        let disk = BTreeMap::from([(slot.0, format)]);
+        Harness { disk, lost_write: 0, write_count: 0, effects: VecDeque::new() }
+    }
+
     fn boot(node: u8, harness: &mut Harness) -> Self {
         let backoff = Window::exactly(Span::millis(1));
         let settings = Settings { processors: 2, disks: 1, retry: Span::millis(1), backoff };
@@ -168,15 +174,41 @@ impl Reusing {
     }
 }
 
+/// Returns the decision of an instance for its own number.
+fn decision(number: u32) -> Decision<Proposal> {
+    Decision { number: InstanceNumber(number), proposal: Proposal(number.into()) }
+}
+
+#[test]
+fn an_instance_decides_after_a_duel_of_nearly_a_million_ballots() {
+    let harness = &mut Reusing::harness();
+    let purpose = record::SlotPurpose::Block { number: InstanceNumber(1), of: NodeId(1), copy: 0 };
+    let block = Block { mbal: Ballot { counter: 999_998, node: NodeId(1) }, ..Block::NONE };
+    harness.disk.insert(record::place(Reusing::DISK, purpose, 2).slot.0, Record::Block(block));
+    assert_eq!(Reusing::boot(0, harness).propose(harness, 1, 1), Reply::Decided(decision(1)));
+}
+
+#[test]
+fn instances_move_to_fresh_slots_when_the_generations_are_used_up() {
+    let harness = &mut Reusing::harness();
+    let mut first = Reusing::boot(0, harness);
+    // The last generation of the first slots consists of the instances 8,586 and 8,587.
+    for number in 8_584..8_592 {
+        assert_eq!(first.propose(harness, number, number.into()), Reply::Decided(decision(number)));
+    }
+    assert_eq!(harness.disk.len(), 10, "the format, a decision, and two copies of four blocks");
+    let mut propose = |number| Reusing::boot(1, harness).propose(harness, number, 0);
+    assert_eq!(propose(8_585), Reply::Latest(Some(decision(8_591))));
+    assert_eq!(propose(8_587), Reply::Decided(decision(8_587)));
+    assert_eq!(
+        first.propose(harness, u32::MAX, u32::MAX.into()),
+        Reply::Decided(decision(u32::MAX))
+    );
+}
+
 #[test]
 fn reused_slots_give_no_instance_a_second_or_a_foreign_value() {
-    let (DiskPlace { slot, .. }, format) = record::initial_record(Reusing::DISK);
-    let disk = BTreeMap::from([(slot.0, format)]);
-    let harness = &mut Harness { disk, lost_write: 0, write_count: 0, effects: VecDeque::new() };
-    let decision = |number: u32| Decision {
-        number: InstanceNumber(number),
-        proposal: Proposal(number.into()),
-    };
+    let harness = &mut Reusing::harness();
     let mut first = Reusing::boot(0, harness);
     for number in 1..=9 {
         assert_eq!(first.propose(harness, number, number.into()), Reply::Decided(decision(number)));

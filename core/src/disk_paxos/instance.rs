@@ -328,15 +328,15 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         instance: &mut Instance<V>,
         cx: &mut Context<'_, Self>,
     ) {
-        // Blocks may still contain the values of earlier instances that used the same slots.
-        let is_current =
-            |block: &&Block<V>| config.slot_reuse().instance_of(number, block.bal) == number;
-        let own_block = Some(&instance.block).filter(is_current).map_or(Block::NONE, |own| *own);
+        let may_adopt = |block: &&Block<V>| {
+            let proposed_in = config.slot_reuse().instance_of(number, block.bal);
+            block.inp.is_some() && config.rules.may_adopt(number, proposed_in)
+        };
+        let own_block = Some(&instance.block).filter(may_adopt).map_or(Block::NONE, |own| *own);
         let other_blocks =
             instance.completed_exchanges().flat_map(|exchange| &exchange.other_blocks);
-        let adopted = other_blocks.filter(is_current).fold(own_block, |adopted, block| {
-            let is_preferred = block.inp.is_some()
-                && (adopted.inp.is_none() || !config.rules.prefers(&adopted, block));
+        let adopted = other_blocks.filter(may_adopt).fold(own_block, |adopted, block| {
+            let is_preferred = adopted.inp.is_none() || !config.rules.prefers(&adopted, block);
             if is_preferred { *block } else { adopted }
         });
         let Block { mbal, .. } = instance.block;

@@ -3,6 +3,7 @@
 //! Instances take turns in the same slots, and each turn is a *generation*. All ballots of a generation are above those
 //! of the earlier ones. So a processor that is still at an earlier instance finds a higher ballot in the slot and cannot
 //! decide, and nothing has to be erased. In phase 1, a processor ignores the values of earlier generations.
+//! When the ballot counters of the slots are used up, the next generation begins in fresh slots.
 //!
 //! A processor *retires* an instance when it learns of one that may use the same slots. It forgets the decision, and
 //! answers proposals for this instance as it answers [`Call::Latest`](super::Call::Latest).
@@ -12,8 +13,11 @@ use super::{Config, DiskPaxos, Rules};
 use crate::{Context, OpaqueValue, StableHash};
 use core::num::NonZeroU32;
 
-/// The number of ballot counters of each generation. The counters of generation 3 are 30,001 to 39,999.
-const BALLOTS_PER_GENERATION: u32 = 10_000;
+/// The number of ballot counters of each generation. The counters of generation 3 are 3,000,001 to 3,999,999.
+const BALLOTS_PER_GENERATION: u32 = 1_000_000;
+
+/// The number of generations that use the same slots.
+const GENERATIONS_PER_SLOT: u32 = u32::MAX / BALLOTS_PER_GENERATION;
 
 /// The assignment of instances to slots. All processors must use the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -26,8 +30,9 @@ impl SlotReuse {
     /// Each instance has its own slots, and no instance is retired.
     pub const NEVER: Self = Self { period: 0 };
 
-    /// Lets each instance use the slots of the one that is `period` instances earlier. An instance then has 9,999
-    /// ballots, and there are 429,496 generations. A processor that needs more halts.
+    /// Lets each instance use the slots of the one that is `period` instances earlier. An instance then has 999,999
+    /// ballots, and a processor that needs more halts. The disks grow by the slots of `period` instances once in 4,294
+    /// generations.
     #[must_use]
     pub const fn after(period: NonZeroU32) -> Self {
         Self { period: period.get() }
@@ -36,7 +41,7 @@ impl SlotReuse {
     /// Returns the first instance that uses the same slots as this one.
     #[must_use]
     pub fn first_in_slots(self, number: InstanceNumber) -> InstanceNumber {
-        InstanceNumber(number.0.checked_rem(self.period).unwrap_or(number.0))
+        InstanceNumber(number.0 - self.generation(number) * self.period)
     }
 
     /// Returns the instance that a ballot in the slots of `number` belongs to.
@@ -54,8 +59,12 @@ impl SlotReuse {
 
     /// Returns a ballot below those of an instance, and above those of earlier instances in its slots.
     pub(super) fn ballot_before(self, number: InstanceNumber) -> Ballot {
-        let generation = number.0.checked_div(self.period).unwrap_or(0);
-        Ballot { counter: generation.saturating_mul(BALLOTS_PER_GENERATION), ..Ballot::NONE }
+        Ballot { counter: self.generation(number) * BALLOTS_PER_GENERATION, ..Ballot::NONE }
+    }
+
+    /// Returns the number of earlier instances that use the same slots as this one.
+    fn generation(self, number: InstanceNumber) -> u32 {
+        number.0.checked_div(self.period).unwrap_or(0) % GENERATIONS_PER_SLOT
     }
 }
 

@@ -4,7 +4,7 @@
 //! that the checkers detect the resulting failure. With most rules a wrong answer lets an instance decide two values.
 //! With the last ones clients receive stale replies or none. Decisions that affect only speed are not here.
 
-use super::message::{Ballot, Decision};
+use super::message::{Ballot, Decision, InstanceNumber};
 use super::record::Block;
 use crate::{NodeId, OpaqueValue, StableHash};
 use core::fmt::Debug;
@@ -110,6 +110,12 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     fn is_quorum(&self, phase: Phase, exchange_count: u32, disk_count: u8) -> bool {
         let _ = phase;
         exchange_count * 2 > u32::from(disk_count)
+    }
+
+    /// Returns true if phase 1 of the instance `number` may adopt a value that was proposed in the instance
+    /// `proposed_in`. Blocks may still contain the values of earlier instances that used the same slots.
+    fn may_adopt(&self, number: InstanceNumber, proposed_in: InstanceNumber) -> bool {
+        proposed_in == number
     }
 
     /// Returns true if phase 1 adopts the value of `block` and not that of `other_block`. The block with the higher
