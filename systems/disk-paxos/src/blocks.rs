@@ -1,9 +1,8 @@
 //! K3, K4 and K5: checks of the blocks that processors write to the disks.
 
 use super::properties::{K3, K4, K5};
-use super::recent_instances::SLOT_REUSE;
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
-use interregnum_core::disk_paxos::{Ballot, Block, InstanceNumber, Record};
+use interregnum_core::disk_paxos::{Ballot, Block, InstanceNumber, Record, SlotReuse};
 use interregnum_core::{
     DiskPlace, FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash, Volume,
 };
@@ -33,6 +32,7 @@ pub(super) struct BlockCheck<V> {
     own_blocks_counts: PropertyCounts,
     processors: u8,
     disks: u8,
+    reuse: SlotReuse,
     /// The proposal of each ballot, with its first writer and the time.
     proposed: BTreeMap<(InstanceNumber, Ballot), (Option<V>, NodeId, TrueTime)>,
     writes: LiteMap<(InstanceNumber, NodeId), BlockWrites>,
@@ -47,6 +47,7 @@ impl<V: StableHash> StableHash for BlockCheck<V> {
             own_blocks_counts: _,
             processors: _,
             disks: _,
+            reuse: _,
             proposed,
             writes,
         } = self;
@@ -71,13 +72,14 @@ pub(super) fn block_at(
 }
 
 impl<V: OpaqueValue> BlockCheck<V> {
-    pub(super) const fn new(processors: u8, disks: u8) -> Self {
+    pub(super) const fn new(processors: u8, disks: u8, reuse: SlotReuse) -> Self {
         Self {
             one_proposal_counts: PropertyCounts::new(&K3),
             rising_ballots_counts: PropertyCounts::new(&K4),
             own_blocks_counts: PropertyCounts::new(&K5),
             processors,
             disks,
+            reuse,
             proposed: BTreeMap::new(),
             writes: LiteMap::new(),
         }
@@ -104,7 +106,7 @@ impl<V: OpaqueValue> BlockCheck<V> {
             return report.fail(failure.because(now, node, format!("writes {block:?} to {at:?}")));
         };
         let writes = self.writes.entry(block_id).or_default();
-        let instance_of = |ballot| SLOT_REUSE.instance_of(block_id.0, ballot);
+        let instance_of = |ballot| self.reuse.instance_of(block_id.0, ballot);
         let (ballots, number) = ((block.mbal, block.bal), instance_of(block.mbal));
         let last_ballots = writes.last_ballots.insert(disk, ballots);
         match last_ballots.is_some() || writes.majority_ballot.is_some() {
@@ -160,11 +162,11 @@ impl<V: OpaqueValue> BlockCheck<V> {
         }
         self.one_proposal_counts.exercised(now);
         // The writer carries the ballot of an earlier instance in its blocks only until it begins another phase 2.
-        let number = SLOT_REUSE.instance_of(block_id.0, block.bal);
+        let number = self.reuse.instance_of(block_id.0, block.bal);
         let lower_ballots = (block_id.0, Ballot::NONE)..(block_id.0, block.bal);
         let replaced =
             self.proposed.extract_if(lower_ballots, |(first, ballot), (_, writer, _)| {
-                *writer == node && SLOT_REUSE.instance_of(*first, *ballot) < number
+                *writer == node && self.reuse.instance_of(*first, *ballot) < number
             });
         replaced.for_each(drop);
         let first_write =

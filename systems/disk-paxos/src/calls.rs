@@ -1,8 +1,7 @@
 //! K6: a client gets the decision of the instance that it asked for.
 
 use super::properties::K6;
-use super::recent_instances::SLOT_REUSE;
-use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply};
+use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply, SlotReuse};
 use interregnum_core::{CallId, Machine, OpaqueValue, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -20,6 +19,8 @@ struct OpenCall {
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct CallCheck {
     counts: PropertyCounts,
+    #[stable_hash(skip)]
+    reuse: SlotReuse,
     /// The identifier of a call determines the rest in a search, so it need not tell states apart.
     #[stable_hash(skip)]
     open_calls: LiteMap<CallId, OpenCall>,
@@ -29,9 +30,10 @@ pub(super) struct CallCheck {
 }
 
 impl CallCheck {
-    pub(super) const fn new() -> Self {
+    pub(super) const fn new(reuse: SlotReuse) -> Self {
         Self {
             counts: PropertyCounts::new(&K6),
+            reuse,
             open_calls: LiteMap::new_vec(),
             newest: InstanceNumber(0),
         }
@@ -71,7 +73,7 @@ where
                 let is_fitting = match (reply, call.proposed_for) {
                     (Reply::Decided(decision), Some(number)) => decision.number == number,
                     (Reply::Latest(_), None) => true,
-                    (Reply::Latest(_), Some(number)) => SLOT_REUSE.is_retired(number, self.newest),
+                    (Reply::Latest(_), Some(number)) => self.reuse.is_retired(number, self.newest),
                     (Reply::Decided(_), None) => false,
                 };
                 self.counts.exercised(view.now());

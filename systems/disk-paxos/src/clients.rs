@@ -1,7 +1,6 @@
 //! The clients. Each one proposes a value for the instance after the last one that it knows, and sometimes asks for
 //! the latest decision.
 
-use crate::recent_instances::KEPT_INSTANCES;
 use interregnum_core::Span;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Proposal, Reply};
 use interregnum_sim::cluster::rng::SeededRng;
@@ -30,8 +29,8 @@ pub struct ProposeLoad {
     /// one, however far the others are.
     pub looks: Ratio,
     /// The share of proposals for an instance whose decision the client should know. The answer must be the old
-    /// decision, also after processors have restarted and disks were damaged. The disks keep 1,000 instances, and a
-    /// proposal for an older one is answered with the latest decision. Clients choose among the last 2,000.
+    /// decision, also after processors have restarted and disks were damaged. Clients choose among twice as many
+    /// instances as the disks keep (`kept_instances`). A proposal for an older one is answered with the latest decision.
     pub repeats: Ratio,
 }
 
@@ -94,6 +93,7 @@ pub(super) struct ProposalRequests {
     latest_share: Ratio,
     /// The share of proposals for an earlier instance.
     repeated_share: Ratio,
+    kept_instances: u32,
     /// The last instance whose decision each client knows.
     last_known: LiteMap<Client, InstanceNumber>,
     /// The instance of each client's last proposal. Any answer ends this instance for the client.
@@ -101,10 +101,11 @@ pub(super) struct ProposalRequests {
 }
 
 impl ProposalRequests {
-    pub(super) const fn new(load: &ProposeLoad) -> Self {
+    pub(super) const fn new(load: &ProposeLoad, kept_instances: u32) -> Self {
         Self {
             latest_share: load.looks,
             repeated_share: load.repeats,
+            kept_instances,
             last_known: LiteMap::new(),
             last_proposed: LiteMap::new(),
         }
@@ -121,7 +122,7 @@ impl Requests for ProposalRequests {
         }
         let last_known = self.last_known.get(&client).map_or(0, |last_known| last_known.0);
         let proposal = Proposal(u64::from(client.0) << 32 | number);
-        let skipped_count = last_known.saturating_sub(2 * KEPT_INSTANCES);
+        let skipped_count = last_known.saturating_sub(2 * self.kept_instances);
         if let Some(known_count) = NonZeroU64::new((last_known - skipped_count).into())
             && self.repeated_share > Ratio::default()
             && rng.chance(self.repeated_share)

@@ -5,8 +5,10 @@
 
 use super::blocks::block_at;
 use super::properties::K8;
-use super::recent_instances::{Participant, RecentInstances, SLOT_REUSE};
-use interregnum_core::disk_paxos::{Ballot, Block, Decision, InstanceNumber, Record, Reply};
+use super::recent_instances::{Participant, RecentInstances};
+use interregnum_core::disk_paxos::{
+    Ballot, Block, Decision, InstanceNumber, Record, Reply, SlotReuse,
+};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -51,16 +53,18 @@ pub(super) struct CommittedValueCheck<V> {
     counts: PropertyCounts,
     processors: u8,
     disks: u8,
+    reuse: SlotReuse,
     instances: RecentInstances<InstanceProposals<V>>,
     first_failure: Option<Failure>,
 }
 
 impl<V: OpaqueValue> CommittedValueCheck<V> {
-    pub(super) const fn new(processors: u8, disks: u8) -> Self {
+    pub(super) const fn new(processors: u8, disks: u8, reuse: SlotReuse) -> Self {
         Self {
             counts: PropertyCounts::new(&K8),
             processors,
             disks,
+            reuse,
             instances: RecentInstances::new(),
             first_failure: None,
         }
@@ -78,7 +82,7 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
         if block.bal.is_none() || block.bal != block.mbal {
             return;
         }
-        let number = SLOT_REUSE.instance_of(first, block.bal);
+        let number = self.reuse.instance_of(first, block.bal);
         let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
             return;
         };

@@ -2,8 +2,8 @@
 
 use super::blocks::block_at;
 use super::properties::{K2, K6};
-use super::recent_instances::{Participant, RecentInstances, SLOT_REUSE};
-use interregnum_core::disk_paxos::{Call, Decision, Record, Reply};
+use super::recent_instances::{Participant, RecentInstances};
+use interregnum_core::disk_paxos::{Call, Decision, Record, Reply, SlotReuse};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -40,6 +40,8 @@ pub(super) struct DecisionCheck<V> {
     /// True if clients make the proposals, and false if a layer above does.
     has_clients: bool,
     processors: u8,
+    #[stable_hash(skip)]
+    reuse: SlotReuse,
     instances: RecentInstances<InstanceEvidence<V>>,
     /// The last proposal of each client that came after the evidence of its instance was dropped, with its time. The
     /// instance had decided long before, so this cannot be its decision.
@@ -48,7 +50,7 @@ pub(super) struct DecisionCheck<V> {
 }
 
 impl<V: OpaqueValue + Ord> DecisionCheck<V> {
-    pub(super) const fn new(processors: u8) -> Self {
+    pub(super) const fn new(processors: u8, reuse: SlotReuse) -> Self {
         let one_decision_counts = PropertyCounts::new(&K2);
         let proposed_counts = PropertyCounts::new(&K6);
         Self {
@@ -56,14 +58,15 @@ impl<V: OpaqueValue + Ord> DecisionCheck<V> {
             proposed_counts,
             has_clients: true,
             processors,
+            reuse,
             instances: RecentInstances::new(),
             late_proposals: LiteMap::new(),
         }
     }
 
     /// Returns a check for a layer, whose proposals are not visible. K6 is not judged there.
-    pub(super) fn without_clients(processors: u8) -> Self {
-        Self { has_clients: false, ..Self::new(processors) }
+    pub(super) fn without_clients(processors: u8, reuse: SlotReuse) -> Self {
+        Self { has_clients: false, ..Self::new(processors, reuse) }
     }
 
     fn on_proposed(&mut self, now: TrueTime, client: Client, proposed: Decision<V>) {
@@ -155,7 +158,7 @@ where
                 if !self.has_clients
                     && let Some((_, (first, _), _)) = block_at(at, self.processors)
                 {
-                    let number = SLOT_REUSE.instance_of(first, block.mbal);
+                    let number = self.reuse.instance_of(first, block.mbal);
                     self.instances.visit(Participant::Processor(process.node), number);
                 }
                 return;

@@ -6,12 +6,11 @@
 
 use super::blocks::block_at;
 use super::properties::{K10, K11};
-use super::recent_instances::SLOT_REUSE;
-use interregnum_core::disk_paxos::{InstanceNumber, Record};
+use interregnum_core::disk_paxos::{DiskOperation, InstanceNumber, Record, SlotReuse, Ticket};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue, Volume};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 
@@ -27,16 +26,25 @@ enum BlockCopy {
 /// A block on a disk: the first instance that uses its slots, the owner and the disk.
 type StoredBlock = ((InstanceNumber, NodeId), NodeId);
 
+/// The write of a copy that is not known to be durable or lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct UnsyncedWrite {
+    /// The instance, or `None` if the processor has restarted since.
+    number: Option<InstanceNumber>,
+    at: TrueTime,
+}
+
 /// Judges which copy of its block a processor overwrites.
 #[derive(Debug)]
 pub(super) struct GoodCopyCheck {
     counts: PropertyCounts,
     order_counts: PropertyCounts,
     processors: u8,
+    reuse: SlotReuse,
     /// Both copies of each block.
     copies: BTreeMap<StoredBlock, [BlockCopy; 2]>,
-    /// The copies whose last write is not yet durable, with the instance and the time of that write.
-    unsynced: BTreeMap<StoredBlock, [Option<(InstanceNumber, TrueTime)>; 2]>,
+    /// The last write of each copy.
+    unsynced: BTreeMap<StoredBlock, [Option<UnsyncedWrite>; 2]>,
     /// The disks that may lose writes, by the number of the fault. Their syncs may succeed although a write is lost.
     failing_disks: LiteMap<u32, NodeSet>,
     started_at: LiteMap<NodeId, TrueTime>,
@@ -46,11 +54,12 @@ pub(super) struct GoodCopyCheck {
 const WRITE_FAULTS: [&str; 4] = ["disk_error", "full_disk", "bad_sector", "dead_disk"];
 
 impl GoodCopyCheck {
-    pub(super) const fn new(processors: u8) -> Self {
+    pub(super) const fn new(processors: u8, reuse: SlotReuse) -> Self {
         Self {
             counts: PropertyCounts::new(&K10),
             order_counts: PropertyCounts::new(&K11),
             processors,
+            reuse,
             copies: BTreeMap::new(),
             unsynced: BTreeMap::new(),
             failing_disks: LiteMap::new_vec(),
@@ -107,9 +116,8 @@ impl GoodCopyCheck {
         }
         let unsynced = self.unsynced.entry((block, disk)).or_default();
         self.order_counts.exercised(now);
-        unsynced[copy] = Some((number, now));
-        // A write of an earlier instance is durable or lost, because the processor has synced and read both copies.
-        if let Some((_, written_at)) = unsynced[1 - copy].filter(|(other, _)| *other == number) {
+        unsynced[copy] = Some(UnsyncedWrite { number: Some(number), at: now });
+        if let Some(UnsyncedWrite { at: written_at, .. }) = unsynced[1 - copy] {
             self.order_counts.violated += 1;
             let (_, owner) = block;
             let summary = format!("{owner} writes both copies of its block in {number} at once");
@@ -118,6 +126,17 @@ impl GoodCopyCheck {
                 .because(written_at, disk, format!("copy {} is written", 1 - copy))
                 .because(now, disk, format!("copy {copy} is written, and neither is durable"));
             report.fail(failure);
+        }
+    }
+
+    /// Forgets the writes of a block that have become durable or are lost. `is_settled` gets the number of the copy.
+    fn settle(&mut self, key: StoredBlock, is_settled: impl Fn(usize, &UnsyncedWrite) -> bool) {
+        let Some(unsynced) = self.unsynced.get_mut(&key) else { return };
+        for (copy, write) in unsynced.iter_mut().enumerate() {
+            write.take_if(|write| is_settled(copy, write));
+        }
+        if *unsynced == [None; 2] {
+            self.unsynced.remove(&key);
         }
     }
 
@@ -131,11 +150,12 @@ impl GoodCopyCheck {
     }
 }
 
-impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck {
+impl<V: OpaqueValue, M: Machine<Record = Record<V>, Ticket = Ticket>> Check<M> for GoodCopyCheck {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[
             EventKind::Written,
             EventKind::Durable,
+            EventKind::DiskDone,
             EventKind::Damaged,
             EventKind::Replaced,
             EventKind::Booted,
@@ -148,7 +168,7 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck 
         match *event {
             Event::Written { at, record: Record::Block(block), .. } => {
                 if let Some(place @ (_, (first, _), _)) = block_at(at, self.processors) {
-                    let number = SLOT_REUSE.instance_of(first, block.mbal);
+                    let number = self.reuse.instance_of(first, block.mbal);
                     self.judge_write(view.now(), place, number, report);
                     self.judge_order(view.now(), place, number, report);
                 }
@@ -156,13 +176,18 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck 
             Event::Durable { at, record: Record::Block(_), .. } => {
                 if let Some((disk, block, copy)) = block_at(at, self.processors) {
                     self.set_copy((block, disk), copy, BlockCopy::IntactSince(view.now()));
-                    if let Some(unsynced) = self.unsynced.get_mut(&(block, disk)) {
-                        unsynced[copy] = None;
-                        if *unsynced == [None; 2] {
-                            self.unsynced.remove(&(block, disk));
-                        }
-                    }
+                    self.settle((block, disk), |written, _| written == copy);
                 }
+            }
+            // No event shows a write that is lost on its way. A sync covers those of earlier instances and lives, but
+            // may have been sent before a write of its own instance.
+            Event::DiskDone {
+                process,
+                ticket: &Ticket::Exchange { number, disk, what: DiskOperation::Sync, .. },
+                end: DiskResult::Synced,
+            } => {
+                let block = (self.reuse.first_in_slots(number), process.node);
+                self.settle((block, disk), |_, write| write.number < Some(number));
             }
             Event::Damaged { node, at, .. } => {
                 let at = DiskPlace { volume: Volume::Shared(node), ..at };
@@ -177,8 +202,9 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for GoodCopyCheck 
             Event::FaultEnded { index, .. } => drop(self.failing_disks.remove(&index)),
             Event::Replaced { node } => self.copies.retain(|(_, disk), _| *disk != node),
             Event::Booted { process, .. } => {
-                // The processor reads both copies before it writes.
-                self.unsynced.retain(|((_, owner), _), _| *owner != process.node);
+                let own =
+                    self.unsynced.iter_mut().filter(|(((_, owner), _), _)| *owner == process.node);
+                own.flat_map(|(_, writes)| writes).flatten().for_each(|write| write.number = None);
                 self.started_at.insert(process.node, view.now());
             }
             _ => {}

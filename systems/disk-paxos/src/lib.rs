@@ -10,7 +10,7 @@
 //! | `latest_answers` | a check of answers about the latest decision: K7 |
 //! | `recorded_decisions` | a check that processors record their decisions on all disks: K9 |
 //! | `calls` | a check that clients get the decisions that they asked for: K6 |
-//! | `recent_instances` | the number of instances that disks and checks keep |
+//! | `recent_instances` | the instances that checks remember |
 //! | `disks` | the effects of damaged disks |
 //! | `stack` | functions for systems that contain Disk Paxos as a layer |
 //! | `planted_bugs` | the planted bugs |
@@ -135,28 +135,28 @@ impl System for DiskPaxosSystem {
         let clients = setup.load.client_settings(setup.scenario);
         let mistakes = clients.mistakes();
         if mistakes.is_empty() {
-            Ok(Box::new(RetryingClients::new(clients, clients::ProposalRequests::new(setup.load))))
+            let kept_instances = settings::kept_instances(setup.scenario);
+            let requests = clients::ProposalRequests::new(setup.load, kept_instances);
+            Ok(Box::new(RetryingClients::new(clients, requests)))
         } else {
             Err(mistakes)
         }
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
-        let blocks = blocks::BlockCheck::new(setup.scenario.cluster.nodes, setup.settings.disks);
+        let (processors, disks) = (setup.scenario.cluster.nodes, setup.settings.disks);
+        let reuse = settings::slot_reuse(setup.scenario);
         let decision_bound = setup.settings.decision_bound(setup.scenario);
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(decisions::DecisionCheck::new(setup.scenario.cluster.nodes)),
-            Box::new(blocks),
-            Box::new(latest_answers::LatestAnswerCheck::new(
-                setup.scenario.cluster.nodes,
-                setup.settings.disks,
-            )),
+            Box::new(decisions::DecisionCheck::new(processors, reuse)),
+            Box::new(blocks::BlockCheck::new(processors, disks, reuse)),
+            Box::new(latest_answers::LatestAnswerCheck::new(processors, disks)),
             Box::new(
                 CallsAnswered::new(&properties::V13, decision_bound)
                     .with_earlier_calls()
                     .watched_for(self.calm_bound(setup)),
             ),
-            Box::new(calls::CallCheck::new()),
+            Box::new(calls::CallCheck::new(reuse)),
         ];
         if setup.load.has_proposals() {
             let clients_served = ClientsServed::new(&properties::V6, self.calm_bound(setup));
@@ -165,8 +165,8 @@ impl System for DiskPaxosSystem {
         }
         // In a search, every history of the disks would be another state.
         if setup.scenario.explore.is_none() {
-            let (processors, disks) = (setup.scenario.cluster.nodes, setup.settings.disks);
-            let committed_values = committed_values::CommittedValueCheck::new(processors, disks);
+            let committed_values =
+                committed_values::CommittedValueCheck::new(processors, disks, reuse);
             checks.push(Box::new(committed_values));
             let recorded = recorded_decisions::RecordedDecisionCheck::new(processors, disks);
             checks.push(Box::new(recorded));
@@ -174,7 +174,7 @@ impl System for DiskPaxosSystem {
             // the consequences.
             let may_judge = |bug: &PlantedBug| ["K10", "K11"].contains(&bug.expected);
             if setup.mutant.is_none_or(may_judge) {
-                checks.push(Box::new(good_copies::GoodCopyCheck::new(processors)));
+                checks.push(Box::new(good_copies::GoodCopyCheck::new(processors, reuse)));
             }
         }
         if setup.mutant.is_some() {

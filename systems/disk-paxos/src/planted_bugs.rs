@@ -5,7 +5,7 @@
 //! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::disk_paxos::{
-    Ballot, Block, CorrectRules, Decision, DiskPaxos, Phase, Proposal, Rules,
+    Ballot, Block, CorrectRules, Decision, DiskPaxos, InstanceNumber, Phase, Proposal, Rules,
 };
 use interregnum_core::{Machine, NodeId, OpaqueValue};
 
@@ -83,6 +83,8 @@ interregnum_sim::planted_bugs! {
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "K2":
         "the host reports a sync as complete before the data is durable",
         or by [DISKS_SHOW, ("K4", "a processor restarts, and its last writes are lost")];
+    "D29" AdoptsEarlierGeneration = "adopts-an-earlier-generation", caught by "K6":
+        "a processor adopts the value of an earlier instance that used the same slots";
 
     exempt
     "D2" = "separate-majorities":
@@ -163,6 +165,11 @@ impl Rules for Planted {
         self.answer(Bug::MinorityQuorum, answer, || {
             exchange_count > 0 && (exchange_count + 1) * 2 > u32::from(disk_count)
         })
+    }
+
+    fn may_adopt(&self, number: InstanceNumber, proposed_in: InstanceNumber) -> bool {
+        let answer = CorrectRules.may_adopt(number, proposed_in);
+        self.answer(Bug::AdoptsEarlierGeneration, answer, || true)
     }
 
     fn prefers<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {

@@ -38,7 +38,7 @@ pub const K6: Property = Property::invariant(
     "K6",
     "clients get a proposed decision of their instance",
     "the decision of an instance is a value that some client proposed for that instance; each client gets the decision \
-     of the instance that it asked for, or the latest one if its instance is 1,000 or more behind the newest",
+     of the instance that it asked for, or the latest one if its instance is `kept_instances` or more behind the newest",
 );
 
 /// Answers about the latest decision come from the disks.
@@ -105,8 +105,8 @@ pub(super) const NOTATION: &[(&str, &str)] = &[
     ("i7", "instance 7, which decides one proposal"),
     (
         "b3.n1",
-        "ballot 3 of processor n1, which no other uses; a higher ballot supersedes it; b- is none; the \
-         ballots of i1000 to i1999 begin with b10001, those of i2000 to i2999 with b20001",
+        "ballot 3 of processor n1, which no other uses; a higher ballot supersedes it; b- is none; an \
+         instance that reuses the slots of one earlier instance begins with b1000001, of two with b2000001",
     ),
     ("v4294967297", "a proposal: the client's number, times 2^32, and the number of its request"),
     (

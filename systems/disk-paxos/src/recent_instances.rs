@@ -1,15 +1,12 @@
-//! The reuse of slots in simulated runs, and the instances that checks remember.
+//! The instances that checks remember.
 
-use interregnum_core::disk_paxos::{InstanceNumber, SlotReuse};
+use interregnum_core::disk_paxos::InstanceNumber;
 use interregnum_core::{NodeId, StableHash};
 use interregnum_sim::cluster::seen::Client;
 use litemap::LiteMap;
-use std::num::NonZeroU32;
 
-/// The number of instances that the disks keep.
-pub(super) const KEPT_INSTANCES: u32 = 1_000;
-
-pub(super) const SLOT_REUSE: SlotReuse = SlotReuse::after(NonZeroU32::new(KEPT_INSTANCES).unwrap());
+/// The largest number of instances that the disks can be set to keep.
+pub(super) const MAX_KEPT_INSTANCES: u32 = 1_000;
 
 /// A processor or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,12 +40,12 @@ impl<T: Default> RecentInstances<T> {
     /// Records that a participant is at this instance. Returns its evidence, or `None` if that was dropped.
     pub(super) fn visit(&mut self, by: Participant, number: InstanceNumber) -> Option<&mut T> {
         self.positions.insert(by, number);
-        // Evidence is dropped once in every `KEPT_INSTANCES` instances, because this takes a pass over all of it.
-        if number.0.saturating_sub(self.complete_from.0) >= 2 * KEPT_INSTANCES {
-            self.complete_from = InstanceNumber(number.0 - KEPT_INSTANCES);
+        // Evidence is dropped once in every `MAX_KEPT_INSTANCES` instances, because this takes a pass over all of it.
+        if number.0.saturating_sub(self.complete_from.0) >= 2 * MAX_KEPT_INSTANCES {
+            self.complete_from = InstanceNumber(number.0 - MAX_KEPT_INSTANCES);
             let Self { evidence, positions, complete_from } = self;
             evidence.retain(|number, _| {
-                let is_near = |at: &InstanceNumber| at.0.abs_diff(number.0) <= KEPT_INSTANCES;
+                let is_near = |at: &InstanceNumber| at.0.abs_diff(number.0) <= MAX_KEPT_INSTANCES;
                 number >= complete_from || positions.values().any(is_near)
             });
         }
@@ -71,7 +68,7 @@ mod tests {
         recent.visit(asleep, InstanceNumber(7));
         for number in 1..30_000 {
             *recent.visit(awake, InstanceNumber(number)).expect("a new instance") = number;
-            assert!(recent.evidence.len() <= 4 * KEPT_INSTANCES as usize);
+            assert!(recent.evidence.len() <= 4 * MAX_KEPT_INSTANCES as usize);
         }
         assert_eq!(recent.visit(asleep, InstanceNumber(8)), Some(&mut 8));
         assert_eq!(recent.visit(awake, InstanceNumber(29_000)), Some(&mut 29_000));

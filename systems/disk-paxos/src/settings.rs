@@ -1,28 +1,47 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
-use crate::recent_instances::SLOT_REUSE;
-use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings};
+use crate::recent_instances::MAX_KEPT_INSTANCES;
+use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings, SlotReuse};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::{Duration, Mistake, Scenario, decode_settings};
 use interregnum_sim::system::RandomSettings;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::borrow::Cow;
+use std::num::NonZeroU32;
 
-/// Settings of Disk Paxos.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
+/// Settings of Disk Paxos. The setting `kept_instances` has no field here, and is read from the scenario.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "AllSettings")]
 pub struct DiskPaxosSettings {
+    /// The number of shared disks.
+    pub disks: u8,
+    /// The time without an answer after which a disk is asked again.
+    pub retry: Option<Duration>,
+    /// The range of the time that a processor waits after it met a higher ballot.
+    pub backoff: Option<Pause>,
+}
+
+// A type of its own, because a new field of `DiskPaxosSettings` would break programs that list all of its fields.
+/// Settings of Disk Paxos.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+struct AllSettings {
     /// The number of shared disks. They are numbered as nodes after those of the cluster.
     #[schemars(range(min = 1, max = 127))]
-    pub disks: u8,
+    disks: u8,
     /// The time without an answer after which a disk is asked again. It doubles with each retry, up to 16 times this
     /// value. By default, this is the longest time that an exchange takes. It may be shorter if disks are usually much
     /// faster.
-    pub retry: Option<Duration>,
+    retry: Option<Duration>,
     /// The time that a processor waits after it met a higher ballot, chosen at random from this range. By default, the
     /// range is so wide that two processors rarely disturb each other again.
-    pub backoff: Option<Pause>,
+    backoff: Option<Pause>,
+    /// The number of instances that the disks keep. Each instance reuses the slots of the one that is this much
+    /// earlier. A proposal for that one is then answered with the latest decision.
+    #[schemars(range(min = 1, max = MAX_KEPT_INSTANCES))]
+    kept_instances: u32,
 }
 
 /// A range of durations.
@@ -35,10 +54,42 @@ pub struct Pause {
     pub max: Duration,
 }
 
+impl Default for AllSettings {
+    fn default() -> Self {
+        Self { disks: 3, retry: None, backoff: None, kept_instances: MAX_KEPT_INSTANCES }
+    }
+}
+
 impl Default for DiskPaxosSettings {
     fn default() -> Self {
-        Self { disks: 3, retry: None, backoff: None }
+        AllSettings::default().into()
     }
+}
+
+impl From<AllSettings> for DiskPaxosSettings {
+    fn from(AllSettings { disks, retry, backoff, kept_instances: _ }: AllSettings) -> Self {
+        Self { disks, retry, backoff }
+    }
+}
+
+impl JsonSchema for DiskPaxosSettings {
+    fn schema_name() -> Cow<'static, str> {
+        "DiskPaxosSettings".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        AllSettings::json_schema(generator)
+    }
+}
+
+/// Returns the setting `kept_instances`, or its default if the scenario belongs to a system that has no such setting.
+pub(super) fn kept_instances(scenario: &Scenario) -> u32 {
+    let given = scenario.settings.get("kept_instances");
+    given.and_then(|count| u32::deserialize(count).ok()).unwrap_or(MAX_KEPT_INSTANCES)
+}
+
+pub(super) fn slot_reuse(scenario: &Scenario) -> SlotReuse {
+    NonZeroU32::new(kept_instances(scenario)).map_or(SlotReuse::NEVER, SlotReuse::after)
 }
 
 /// The number of disturbed ballots that the bound on progress allows for. If each ballot is disturbed with a
@@ -126,6 +177,10 @@ impl DiskPaxosSettings {
             let help = format!("make it at least {shortest_retry}, or leave it out");
             return Err(vec![Mistake::new("settings.retry", message).with_help(help)]);
         }
+        if kept_instances(scenario) == 0 {
+            let message = "found `0`, but the disks must keep at least one instance";
+            return Err(vec![Mistake::new("settings.kept_instances", message)]);
+        }
         let settings = Settings {
             processors: scenario.cluster.nodes,
             disks: self.disks,
@@ -133,14 +188,23 @@ impl DiskPaxosSettings {
             backoff: self.backoff_range(scenario),
         };
         Config::new(me, settings, rules)
-            .map(|config| config.with_slot_reuse(SLOT_REUSE))
+            .map(|config| config.with_slot_reuse(slot_reuse(scenario)))
             .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])
     }
 
-    /// Checks that a node with different settings uses the same shared disks as all others.
+    /// Checks that a node with different settings uses the same shared disks and slots as all others.
     pub(super) fn check_shared(&self, scenario: &Scenario) -> Result<(), Vec<Mistake>> {
         if scenario.node_settings.is_empty() {
             return Ok(());
+        }
+        let kept = kept_instances(scenario);
+        for (index, node) in scenario.node_settings.iter().enumerate() {
+            if let Some(own) = node.settings.get("kept_instances").filter(|own| **own != kept) {
+                let path = format!("node_settings[{index}].settings.kept_instances");
+                let message = format!("found `{own}`, but the other nodes have `{kept}`");
+                let help = "all nodes must use the same slots: change it in `settings`";
+                return Err(vec![Mistake::new(path, message).with_help(help)]);
+            }
         }
         let common: Self = decode_settings("settings", &scenario.settings)?;
         if common.disks == self.disks {
@@ -185,6 +249,8 @@ pub(super) fn vary(variation: &mut RandomSettings) {
     variation.workload("pause", &["5ms", "50ms"]);
     variation.workload("looks", &["5%", "30%"]);
     variation.workload("repeats", &["0%", "10%", "50%"]);
+    // Few runs reach 1,000 instances, so only the small values test the reuse of slots.
+    variation.setting("kept_instances", &[1, 2, 3, 1_000, 1_000, 1_000]);
 }
 
 /// Returns the path of the setting that causes this error.

@@ -6,7 +6,7 @@ use super::blocks::BlockCheck;
 use super::decisions::DecisionCheck;
 use super::disks;
 use super::properties::{K2, K3, K4, K5};
-use super::settings::DiskPaxosSettings;
+use super::settings::{DiskPaxosSettings, slot_reuse};
 use interregnum_core::disk_paxos::{DiskPaxos, Rules};
 use interregnum_core::{Layered, Machine, NodeSet, OpaqueValue};
 use interregnum_sim::check::{Check, LayerCheck, Property, SufficientSets, View};
@@ -24,10 +24,10 @@ where
     V: OpaqueValue + Ord,
     R: Rules,
 {
+    let (processors, reuse) = (scenario.cluster.nodes, slot_reuse(scenario));
     let decisions =
-        LayerCheck::new(Box::new(DecisionCheck::<V>::without_clients(scenario.cluster.nodes)));
-    let blocks =
-        LayerCheck::new(Box::new(BlockCheck::<V>::new(scenario.cluster.nodes, settings.disks)));
+        LayerCheck::new(Box::new(DecisionCheck::<V>::without_clients(processors, reuse)));
+    let blocks = LayerCheck::new(Box::new(BlockCheck::<V>::new(processors, settings.disks, reuse)));
     vec![Box::new(decisions), Box::new(blocks)]
 }
 

@@ -57,7 +57,7 @@ fn reductions_do_not_change_decisions() {
 }
 
 #[test]
-fn all_nodes_must_use_the_same_disks() {
+fn all_nodes_must_use_the_same_disks_and_slots() {
     let prepare = |own: Value| {
         let scenario: Scenario = serde_json::from_value(json!({
             "version": 1,
@@ -68,9 +68,11 @@ fn all_nodes_must_use_the_same_disks() {
         .expect("a scenario");
         interregnum_disk_paxos::register().prepare(&scenario).err().unwrap_or_default()
     };
-    let mistakes = prepare(json!({ "disks": 5 }));
-    let paths: Vec<_> = mistakes.iter().map(|mistake| mistake.path.as_str()).collect();
-    assert_eq!(paths, ["node_settings[0].settings.disks"], "{mistakes:?}");
+    for name in ["disks", "kept_instances"] {
+        let mistakes = prepare(json!({ name: 5 }));
+        let paths: Vec<_> = mistakes.iter().map(|mistake| mistake.path.as_str()).collect();
+        assert_eq!(paths, [format!("node_settings[0].settings.{name}")], "{mistakes:?}");
+    }
     assert_eq!(prepare(json!({ "retry": "2s" })), []);
 }
 
