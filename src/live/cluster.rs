@@ -33,6 +33,12 @@ const KEY_FILE: &str = "key";
 /// could take the port of a process that is down.
 const PORT_RANGE: std::ops::Range<u16> = 10_000..32_000;
 
+/// The version of new folders. It rises when the same inputs make a process send other messages, because older
+/// recordings then no longer fit. `regent export` writes this number, too.
+///
+/// Version 2: the service of `leadership` keeps the changes for which its log has no room.
+const FOLDER_VERSION: u32 = 2;
+
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -58,6 +64,8 @@ pub(super) struct ClusterFolder {
     folder: PathBuf,
     pub(super) number: u64,
     pub(super) seed: u64,
+    /// True if the processes that made the recordings may have behaved differently from those of this version.
+    pub(super) is_outdated: bool,
     pub(super) settings: ClusterSettings,
 }
 
@@ -91,7 +99,7 @@ impl ClusterFolder {
                 .map_err(|error| error.to_string())?;
         }
         let file = ClusterFile {
-            version: 1,
+            version: FOLDER_VERSION,
             cluster: format!("{number:016x}"),
             processes: processes.iter().map(|process| process.id).zip(addresses).collect(),
             record: recording_limit,
@@ -103,7 +111,7 @@ impl ClusterFolder {
             fs::write(&path, bytes).map_err(|error| with_path(&path, error))?;
         }
         let (seed, settings) = (file.seed.0, file.settings(keys));
-        Ok(Self { folder: folder.to_owned(), number, seed, settings })
+        Ok(Self { folder: folder.to_owned(), number, seed, is_outdated: false, settings })
     }
 
     /// Reads the folder of a cluster.
@@ -121,8 +129,9 @@ impl ClusterFolder {
         let number = u64::from_str_radix(&file.cluster, 16)
             .map_err(|error| format!("{}: `cluster`: {error}", path.display()))?;
         let keys = Keys::read(&folder.join(KEY_FILE)).map_err(|error| error.to_string())?;
+        let is_outdated = file.version < FOLDER_VERSION;
         let (seed, settings) = (file.seed.0, file.settings(keys));
-        Ok(Self { folder: folder.to_owned(), number, seed, settings })
+        Ok(Self { folder: folder.to_owned(), number, seed, is_outdated, settings })
     }
 
     pub(super) fn scenario_path(&self) -> PathBuf {

@@ -9,15 +9,17 @@ use crate::io::Io;
 use crate::progress::RunProgress;
 use crate::replay::shell_quoted;
 use crate::result_output::{ReportFolder, ResultOutput};
+use interregnum_core::Span;
 use interregnum_host::read_recording;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, terminal};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::recording::record_without_neighbour;
 use interregnum_sim::check::PropertyKind;
+use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::registry::live::{RecordedCluster, RecordedRun};
 use interregnum_sim::registry::{AnySystem, PreparedScenario as _};
-use interregnum_sim::run::outcome::{Caveat, Observed};
+use interregnum_sim::run::outcome::{Caveat, Observed, Outcome};
 use interregnum_sim::run::verdict::{Verdict, judge as judge_outcome};
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeSet;
@@ -84,20 +86,16 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let faults = read_faults(&args.folder)?;
     let client_calls = read_calls(&args.folder)?;
     let calls = client_calls.as_ref().map_or(&[][..], |client_calls| &client_calls.calls);
-    let seed = cluster.seed;
+    let ClusterFolder { seed, is_outdated, .. } = cluster;
     let cluster = RecordedCluster { processes: &recordings, faults: &faults, calls, seed };
     let recorded_run = RecordedRun { live, cluster };
     let progress = RunProgress::new(io, 1, args.output.quiet);
     let mut outcome = recorded_run.run_until(seed, &progress).map_err(|_| "interrupted")?;
     outcome.caveats.extend(caveats);
-    // Of the effects, it is known only whether the fault hit a node.
-    let hit = outcome.scripted.iter().filter(|listed| !listed.whom.is_empty());
-    let hit: BTreeSet<_> = hit.map(|listed| listed.fault).collect();
-    outcome.idle_faults.retain(|fault| !hit.contains(fault));
-    outcome
-        .caveats
-        .retain(|caveat| caveat.idle_fault().is_none_or(|(fault, _)| !hit.contains(&fault)));
-    outcome.faults.clear();
+    forget_effects_of_faults(&mut outcome);
+    if is_outdated {
+        excuse_difference(&mut outcome);
+    }
     // Without clients of a workload, a call that waits is no outage: a standby may wait for its turn for ever.
     if client_calls.as_ref().is_some_and(|calls| calls.is_complete && calls.calls.is_empty()) {
         outcome.latency = Default::default();
@@ -123,6 +121,30 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let verdict = summary.verdict();
     write_report(program, args, &record, summary, io)?;
     Ok(Exit::of_verdict(verdict))
+}
+
+/// Removes the effects of faults from the results. It is known only whether a fault hit a node.
+fn forget_effects_of_faults(outcome: &mut Outcome) {
+    let hit = outcome.scripted.iter().filter(|listed| !listed.whom.is_empty());
+    let hit: BTreeSet<_> = hit.map(|listed| listed.fault).collect();
+    outcome.idle_faults.retain(|fault| !hit.contains(fault));
+    outcome
+        .caveats
+        .retain(|caveat| caveat.idle_fault().is_none_or(|(fault, _)| !hit.contains(&fault)));
+    outcome.faults.clear();
+}
+
+/// Makes the run inconclusive if a process has behaved differently than in the recording of an earlier version.
+fn excuse_difference(outcome: &mut Outcome) {
+    let Some(difference) = outcome.violation.take_if(|it| it.invariant == REPEATABLE.id) else {
+        return;
+    };
+    outcome.properties.retain(|property| property.id != REPEATABLE.id);
+    outcome.observed = Observed::Inconclusive(format!(
+        "an earlier version made this recording, and after {} the processes of this version behave differently; \
+         no property is violated until then; to judge the rest, use the version that made it",
+        Span::nanos(difference.at_ns)
+    ));
 }
 
 /// Prints the results, and writes the report if `--out` is given.
