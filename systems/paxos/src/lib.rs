@@ -186,7 +186,7 @@ impl System for PaxosSystem {
         let bounds = setup.settings.bounds(setup.load, setup.scenario);
         let linearizability =
             Linearizability::new(&properties::A9, SequentialMap, CheckerBudget::default());
-        let may_overload = setup.settings.may_overload(setup.load);
+        let may_overload = setup.settings.may_overload(setup.load, setup.scenario);
         let mut checks = stack::layer_checks(setup.settings, setup.scenario, bounds, may_overload);
         checks.insert(1, Box::new(linearizability));
         if setup.mutant.is_some() {

@@ -28,8 +28,9 @@
 //!
 //! - Reads under the lease need no command. While clients ask for nothing else, the time of step 2 does not run.
 //! - The leader has no queue. If there are more requests than it has room for, it refuses some as `Overloaded`, and a
-//!   client may be unlucky each time. With such a workload, this refusal counts as an answer in step 3, provided that
-//!   the leader has had another request chosen after B1.
+//!   client may be unlucky each time. If the workload makes that likely, a refusal counts as an answer in step 3. But
+//!   the leader must be busy and not stuck: a command was chosen before the refusal, and commands are still chosen in
+//!   the second half of the patience.
 //!
 //! A leader also has to stay. If no fault begins or ends for longer than all these bounds, no node may ask for
 //! promises in a ballot above all earlier ones.
@@ -61,13 +62,22 @@ const MAX_WATCHED_BALLOTS: usize = 16;
 /// A step of the recovery: the time at which it was complete, its bound, and its description.
 type Step = (Option<TrueTime>, Span, &'static str);
 
+/// The best reply that a client got in the calm phase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
+enum ClientProgress {
+    Waiting,
+    /// A leader has refused this client, after it has served another one in the calm phase.
+    Refused,
+    Answered,
+}
+
 /// Judges recovery after the faults.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct RecoveryJudge {
     pub(super) counts: PropertyCounts,
     bounds: LivenessBounds,
     quorum: u32,
-    /// True if the clients can make more requests than a leader has room for.
+    /// True if a correct leader may refuse a client each time.
     #[stable_hash(skip)]
     pub(super) may_overload: bool,
     /// True if too few nodes are left for a majority that could make progress.
@@ -80,15 +90,13 @@ pub(super) struct RecoveryJudge {
     followers: Vec<(Ballot, NodeSet)>,
     leader_heard_at: Option<TrueTime>,
     command_chosen_at: Option<TrueTime>,
-    /// True if a command was chosen after the time in which a leader must emerge.
+    /// True if a command was chosen after the first half of the patience.
     is_leader_busy: bool,
     /// True if a client has submitted a command in the calm phase since the last answer to one.
     is_command_awaited: bool,
     /// The last time in the calm phase at which a read was answered while no client waited for a command.
     only_reads_until: TrueTime,
-    /// True for each client that was answered in the calm phase.
-    answered_clients: Vec<bool>,
-    unanswered_count: u32,
+    clients: Vec<ClientProgress>,
     all_answered_at: Option<TrueTime>,
 }
 
@@ -108,8 +116,7 @@ impl RecoveryJudge {
             is_leader_busy: false,
             is_command_awaited: false,
             only_reads_until: TrueTime::ZERO,
-            answered_clients: Vec::new(),
-            unanswered_count: bounds.clients,
+            clients: Vec::new(),
             all_answered_at: None,
         }
     }
@@ -123,7 +130,7 @@ impl RecoveryJudge {
         }
         self.calm_since = Some(now);
         self.counts.bound = Some(self.bounds.leader + self.bounds.patience);
-        self.answered_clients = vec![false; self.bounds.clients as usize];
+        self.clients = vec![ClientProgress::Waiting; self.bounds.clients as usize];
         if self.quorum == 1 {
             // A single node is a majority without sending any message, so only steps 2 and 3 are judged.
             self.leader_heard_at = Some(now);
@@ -206,12 +213,13 @@ impl RecoveryJudge {
 
     /// Judges that a client's command became chosen.
     pub(super) fn on_chosen(&mut self, now: TrueTime) -> Option<Failure> {
-        self.is_leader_busy = now.since(self.calm_since?) > self.bounds.leader;
-        if self.command_chosen_at.is_some() {
+        let LivenessBounds { leader, patience, .. } = self.bounds;
+        self.is_leader_busy = now.since(self.calm_since?) > leader + patience.mul_div_floor(1, 2);
+        if self.is_settled() {
             return None;
         }
-        self.command_chosen_at = Some(now);
-        self.judge_time(now)
+        self.command_chosen_at.get_or_insert(now);
+        self.judge_clients(now)
     }
 
     /// Judges a reply to a client. `called_at` returns the time of its call.
@@ -227,21 +235,31 @@ impl RecoveryJudge {
             Reply::Applied { .. } => self.is_command_awaited = false,
             Reply::Read { .. } if self.is_command_awaited || self.command_chosen_at.is_some() => {}
             Reply::Read { .. } => self.only_reads_until = now,
-            Reply::Overloaded if self.may_overload && self.is_leader_busy => {}
+            Reply::Overloaded if self.may_overload && self.command_chosen_at.is_some() => {}
             _ => return None,
         }
         if called_at()? < calm_since {
             return None;
         }
-        let is_answered = self.answered_clients.get_mut(client as usize)?;
-        if std::mem::replace(is_answered, true) {
-            return None;
+        let progress =
+            self.clients.get_mut(client as usize).filter(|_| self.all_answered_at.is_none())?;
+        *progress = match reply {
+            Reply::Overloaded => ClientProgress::Refused.max(*progress),
+            _ => ClientProgress::Answered,
+        };
+        self.judge_clients(now)
+    }
+
+    /// Completes step 3 if no client is owed an answer any more, and judges the total time.
+    fn judge_clients(&mut self, now: TrueTime) -> Option<Failure> {
+        let is_done = |progress: &ClientProgress| match progress {
+            ClientProgress::Waiting => false,
+            ClientProgress::Refused => self.is_leader_busy,
+            ClientProgress::Answered => true,
+        };
+        if self.clients.iter().all(is_done) {
+            self.all_answered_at.get_or_insert(now);
         }
-        self.unanswered_count = self.unanswered_count.saturating_sub(1);
-        if self.unanswered_count > 0 {
-            return None;
-        }
-        self.all_answered_at = Some(now);
         self.judge_time(now)
     }
 

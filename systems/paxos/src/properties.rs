@@ -101,9 +101,9 @@ pub const V1: Property = Property {
               clock's rate, d the longest delay of a message, and flush the longest sync. Let S be the number of \
               rounds that leaders outside the healed nodes can waste if disks fail. After the faults, a majority \
               hears one leader within ((8 + S) T + G)/(1 - rho) + 4d + 7 flush, plus the time to transfer a \
-              snapshot. Soon after, a command is chosen and every client is answered, or is refused by a leader that \
-              is busy with other clients. Once no fault has begun or ended for longer than all of this takes, no \
-              other node takes over",
+              snapshot. Soon after, a command is chosen and every client is answered. If the leader has too little \
+              room for the workload, it may refuse a client as long as it serves others. Once no fault has begun or \
+              ended for longer than all of this takes, no other node takes over",
     kind: PropertyKind::Liveness,
 };
 

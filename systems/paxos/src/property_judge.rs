@@ -40,7 +40,7 @@ pub struct PropertyJudge<A: App> {
     claims: ClaimJudge,
     states: StateJudge,
     answers: AnswerJudge<A>,
-    pub(super) recovery: RecoveryJudge,
+    recovery: RecoveryJudge,
     catch_up: CatchUpJudge,
     /// The last slot of the latest snapshot that was sent to each node.
     last_snapshots_sent: Vec<LogSlot>,
@@ -78,6 +78,11 @@ impl<A: App> PropertyJudge<A> {
             snapshots_taken: 0,
             snapshots_installed: 0,
         }
+    }
+
+    /// Sets whether a refusal by a busy leader counts as an answer for V1.
+    pub const fn set_may_overload(&mut self, may_overload: bool) {
+        self.recovery.may_overload = may_overload;
     }
 
     /// Judges one event.

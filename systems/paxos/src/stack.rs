@@ -66,7 +66,7 @@ pub(super) fn layer_checks<A: App, R: Rules>(
     let members = scenario.cluster.nodes;
     let mut paxos_check =
         PaxosCheck::<_, PaxosAlone<A>>::new(members, bounds, DiskReliability::of(scenario));
-    paxos_check.property_judge.recovery.may_overload = may_overload;
+    paxos_check.property_judge.set_may_overload(may_overload);
     let mut checks: Vec<Box<dyn Check<Paxos<A, R>>>> =
         vec![Box::new(paxos_check), Box::new(MissingFactsCheck::<_, PaxosAlone<A>>::new(members))];
     if let Some(lease) = settings.lease() {

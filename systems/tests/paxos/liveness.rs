@@ -1,10 +1,13 @@
 //! Tests of V1 and V7 with scripted events.
 
 use super::script::{Script, ballot, put, read, replay};
-use interregnum_core::NodeId;
 use interregnum_core::consensus::LogSlot;
-use interregnum_core::paxos::Ballot;
+use interregnum_core::paxos::{Ballot, Reply};
+use interregnum_core::{NodeId, Span};
 use interregnum_paxos::evidence::PaxosEvent;
+use interregnum_paxos::{KvLoad, PaxosSettings};
+use interregnum_sim::scenario::{Duration, Scenario};
+use serde_json::json;
 
 fn follow(script: &mut Script, from: u8, ballot: Ballot) {
     script.event(PaxosEvent::DurablePromised { node: NodeId(from), copy: 0, ballot });
@@ -229,4 +232,44 @@ fn a_command_is_due_only_if_a_client_asks_for_one() {
         script.finish();
         if asks_for_command { script.assert_violated("V1") } else { script.assert_ok() }
     }
+}
+
+/// Both clients are refused every 20 ms. A command is chosen in each of the first `busy_rounds` rounds.
+fn refusing_leader(may_overload: bool, busy_rounds: u64) -> Script {
+    let mut script = Script::new();
+    script.property_judge.set_may_overload(may_overload);
+    follow(script.calm(), 1, ballot(1, 0));
+    for round in 1..=9 {
+        let round_end = script.now.after(Span::millis(20));
+        if round <= busy_rounds {
+            script.chosen(round..=round);
+        }
+        for client in [0, 1] {
+            let id = script.call_read(client, 9);
+            script.deliver_answer(id, &Reply::Overloaded);
+        }
+        script.now = round_end;
+    }
+    script.wait(50).finish();
+    script
+}
+
+#[test]
+fn only_a_leader_that_stays_busy_may_refuse() {
+    refusing_leader(true, 9).assert_ok();
+    // The last command is chosen after the bound for a leader.
+    refusing_leader(true, 7).assert_violated("V1");
+    refusing_leader(false, 9).assert_violated("V1");
+}
+
+#[test]
+fn a_few_clients_must_be_answered_even_with_a_window_of_one() {
+    let fields =
+        json!({ "version": 1, "title": "t", "system": "paxos", "cluster": { "nodes": 3 } });
+    let scenario = Scenario::from_json(fields).expect("a scenario");
+    let settings =
+        PaxosSettings { window: 1, snapshot_every: 3, retained: 0, ..PaxosSettings::default() };
+    let load = |clients| KvLoad { clients, pause: Duration(Span::millis(5)), ..KvLoad::default() };
+    assert!(!settings.may_overload(&load(8), &scenario));
+    assert!(settings.may_overload(&load(60), &scenario));
 }
