@@ -74,6 +74,15 @@ impl Users {
         self.answer_timeout(scenario) + self.pause.0.times(2)
     }
 
+    /// Returns the number of roles that the users of one client process choose within `time`, on average. A user chooses
+    /// another role only after it has left one.
+    pub(super) fn roles_of_client(&self, time: Span, scenario: &Scenario) -> u64 {
+        let call_time = self.pause.0 + scenario.network.delay.mean.0.times(2);
+        let leaving_time = time.mul_div_ceil(self.leaves.as_ppm().into(), 1_000_000);
+        let leave_count = leaving_time.as_nanos().div_ceil(call_time.as_nanos().max(1));
+        leave_count.saturating_add(1).saturating_mul(self.users.into())
+    }
+
     /// Returns the time that a user waits for an answer. After this it asks again, because the process may have
     /// restarted. An action takes four messages and a sync, and a fifth message is the margin.
     fn answer_timeout(&self, scenario: &Scenario) -> Span {

@@ -97,6 +97,12 @@ use serde_json::Value;
 use service_restarts::ServiceRestarts;
 use unused_roles::UnusedRoles;
 
+/// Items that only the tests of this crate use. They are not part of its interface.
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::forgetting::OpenCalls;
+}
+
 /// The leader-election system, with or without a planted bug.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LeadershipSystem;
@@ -431,9 +437,8 @@ fn real_time_checks(
     let may_roles_move = has_homes || setup.load.moves > Ratio::ppm(0);
     if setup.load.priorities > 1 && !may_roles_move && has_notices {
         let request_bound = setup.settings.request_bound(setup.load, setup.scenario);
-        let is_lossy = setup.scenario.network.loss > healthy_nodes::MAX_HEALTHY_LOSS;
         checks.push(Box::new(priorities::PriorityCheck::new(
-            is_lossy,
+            setup.scenario,
             request_bound,
             leader_bound,
         )));

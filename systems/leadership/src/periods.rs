@@ -2,7 +2,7 @@
 //!
 //! The evidence is what users ask for, and when the client answers that it leads.
 
-use crate::forgetting::insert_call;
+use crate::forgetting::OpenCalls;
 use crate::planted_bugs::Planted;
 use crate::properties::SI14;
 use interregnum_core::leadership::{
@@ -30,7 +30,7 @@ struct Requests {
     /// True if a user wants the client to lead until it is asked to leave.
     is_endless: bool,
     /// The calls that ask for one period and have no answer yet, with the length of that period.
-    open_calls: LiteMap<CallId, Span>,
+    open_calls: OpenCalls<Span>,
     /// The end of the longest period that has begun, on the client's clock.
     end: Deadline,
 }
@@ -63,7 +63,7 @@ impl PeriodCheck {
             }
             Call::WantFor { role, period, .. } => {
                 let requests = self.requests.entry((role, client)).or_default();
-                insert_call(&mut requests.open_calls, id, period);
+                requests.open_calls.insert(id, period);
             }
             Call::Leave { role } => drop(self.requests.remove(&(role, client))),
             _ => {}
@@ -74,7 +74,7 @@ impl PeriodCheck {
     fn on_reply(&mut self, client: ProcessId, id: CallId, now: LocalTime) {
         for ((_, requested), requests) in self.requests.iter_mut() {
             if *requested == client
-                && let Some(period) = requests.open_calls.remove(&id)
+                && let Some(period) = requests.open_calls.remove(id)
             {
                 requests.end = requests.end.max(Deadline::after(now, period));
             }

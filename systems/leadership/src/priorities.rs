@@ -4,15 +4,17 @@
 //! election needs time to reach the client. So the check counts only requests that have not changed for a while, and
 //! judges only if no fault has been in effect for long enough.
 
+use crate::healthy_nodes::MAX_HEALTHY_LOSS;
 use crate::planted_bugs::Planted;
 use crate::properties::V14;
 use interregnum_core::leadership::{
     Epoch, LeadershipProcess, Notice, Priority, RoleId, SERVICE, Status,
 };
-use interregnum_core::{Layers, ProcessId, Span};
+use interregnum_core::{Layers, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
@@ -35,15 +37,19 @@ pub(super) struct PriorityCheck {
     request_bound: Span,
     /// The longest time after a fault until every node has a session again.
     recovery_bound: Span,
-    /// True if the network loses so many messages that a request may exceed its bound.
+    /// True while the network loses so many messages that a request may exceed its bound. The calm phase ends that.
     is_network_lossy: bool,
+    /// True if the scenario leaves time to judge elections after a lossy network, until they were judged for as long as
+    /// `recovery_bound`.
+    prolongs_calm: bool,
     /// The faults in effect.
     faults: BTreeSet<u32>,
     /// The time at which the last fault ended or the last process crashed.
     quiet_since: TrueTime,
-    /// True once the calm phase has begun, which follows the faults. Some faults never heal, so elections are no longer
-    /// judged.
-    is_calm_phase: bool,
+    /// The nodes of the cluster.
+    nodes: NodeSet,
+    /// True if the calm phase, which follows the faults, leaves some of them in effect for good.
+    stays_faulty: bool,
     requests: LiteMap<(RoleId, ProcessId), LeadRequest>,
     /// The last epoch of each role in which any client heard that it leads.
     last_epochs: LiteMap<RoleId, Epoch>,
@@ -51,18 +57,18 @@ pub(super) struct PriorityCheck {
 }
 
 impl PriorityCheck {
-    pub(super) const fn new(
-        is_network_lossy: bool,
-        request_bound: Span,
-        recovery_bound: Span,
-    ) -> Self {
+    pub(super) fn new(scenario: &Scenario, request_bound: Span, recovery_bound: Span) -> Self {
+        let is_network_lossy = scenario.network.loss > MAX_HEALTHY_LOSS;
+        let has_long_calm = scenario.calm.within.is_some_and(|within| within.0 > recovery_bound);
         Self {
             request_bound,
             recovery_bound,
             is_network_lossy,
+            prolongs_calm: is_network_lossy && has_long_calm,
             faults: BTreeSet::new(),
             quiet_since: TrueTime::ZERO,
-            is_calm_phase: false,
+            nodes: NodeSet::first(scenario.cluster.nodes),
+            stays_faulty: false,
             requests: LiteMap::new(),
             last_epochs: LiteMap::new(),
             counts: PropertyCounts::new(&V14),
@@ -180,6 +186,8 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
         report: &mut Report,
     ) {
         let now = view.now();
+        self.prolongs_calm &=
+            self.is_network_lossy || now.since(self.quiet_since) < self.recovery_bound.times(2);
         match *event {
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
                 self.on_status(from, status, now);
@@ -188,7 +196,7 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
                 from,
                 to,
                 notice: Layers::Upper(Notice::Elected { role, epoch, .. }),
-            } if from.part == SERVICE && !self.is_calm_phase => {
+            } if from.part == SERVICE && !self.stays_faulty => {
                 self.on_election_notice(
                     ProcessId { part: to, ..from },
                     (*role, *epoch),
@@ -205,9 +213,18 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
                 self.faults.remove(&index);
                 self.quiet_since = now;
             }
-            Event::Calm { .. } => self.is_calm_phase = true,
+            Event::Calm { core } => {
+                self.stays_faulty = core != self.nodes || !self.faults.is_empty();
+                if std::mem::take(&mut self.is_network_lossy) {
+                    self.quiet_since = now;
+                }
+            }
             _ => {}
         }
+    }
+
+    fn settled(&self) -> bool {
+        !self.prolongs_calm || self.stays_faulty || !self.faults.is_empty()
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

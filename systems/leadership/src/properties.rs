@@ -57,8 +57,9 @@ pub const V14: Property = Property::invariant(
     "V14",
     "the client with the highest priority is elected",
     "no client is elected to a role that another client has wanted with a higher priority for long: for 24 beats and \
-     the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, if the network \
-     loses at most 2 % of the messages, and if the scenario moves no roles",
+     the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, and if the \
+     scenario moves no roles. A network that loses more than 2 % of the messages counts as a fault until the calm \
+     phase; `calm.within` can leave time to judge after that",
 );
 
 /// SI4: leaders that have ended or are unwilling free their roles.

@@ -2,7 +2,7 @@
 //!
 //! The evidence is what the client processes have heard: elections from their service, and results from stores.
 
-use crate::forgetting::insert_call;
+use crate::forgetting::OpenCalls;
 use crate::planted_bugs::Planted;
 use crate::properties::SI5;
 use interregnum_core::leadership::{
@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub(super) struct ReplyCheck {
     /// The open requests to lead: the client process and the role.
-    open_calls: LiteMap<CallId, (ProcessId, RoleId)>,
+    open_calls: OpenCalls<(ProcessId, RoleId)>,
     /// The last epoch in which each client heard that it leads, and the deadline.
     heard_elections: LiteMap<(RoleId, ProcessId), (Epoch, Deadline)>,
     /// The last answer of a store to each client.
@@ -32,7 +32,7 @@ pub(super) struct ReplyCheck {
 impl ReplyCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: LiteMap::new(),
+            open_calls: OpenCalls::new(),
             heard_elections: LiteMap::new(),
             store_answers: LiteMap::new(),
             resumed: BTreeSet::new(),
@@ -63,7 +63,7 @@ impl ReplyCheck {
         reply: Reply,
         view: View<'_, LeadershipProcess<Planted>>,
     ) -> Option<String> {
-        let open_call = self.open_calls.remove(&id);
+        let open_call = self.open_calls.remove(id);
         if self.resumed.contains(&client) {
             return None;
         }
@@ -116,7 +116,7 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
             Event::Called { process, id, call } => {
                 self.resumed.remove(&process);
                 if let Layers::Upper(Call::Want { role, .. } | Call::WantFor { role, .. }) = *call {
-                    insert_call(&mut self.open_calls, id, (process, role));
+                    self.open_calls.insert(id, (process, role));
                 }
             }
             Event::Noticed { to, notice: Layers::Upper(notice), .. } => {
@@ -149,7 +149,7 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
             }
             Event::Resumed { process } => drop(self.resumed.insert(process)),
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
-                self.open_calls.retain(|_, (client, _)| *client != process);
+                self.open_calls.retain(|(client, _)| *client != process);
                 self.heard_elections.retain(|(_, client), _| *client != process);
                 self.store_answers.remove(&process);
                 self.resumed.remove(&process);

@@ -191,12 +191,16 @@ impl LeadershipSettings {
             + attempt.times(full_windows)
     }
 
-    /// Returns the highest number of changes that may reach the log before a request: one for each client and role,
-    /// three for each role, one expiry for each node, and a renewal after each of these.
+    /// Returns the highest number of changes that may reach the log before a request: one for each client and each of
+    /// its roles, three for each role in use, one expiry for each node, and a renewal after each of these.
     fn longest_backlog(&self, load: &Users, scenario: &Scenario) -> u64 {
         let nodes = u64::from(scenario.cluster.nodes);
         let clients = nodes * self.client_parts(scenario).count() as u64;
-        2 * ((clients + 3) * u64::from(load.roles) + nodes)
+        let roles = u64::from(load.roles);
+        let session = self.session_terms(scenario).session;
+        let roles_of_client = load.roles_of_client(session.times(2), scenario).min(roles);
+        let requests = clients * roles_of_client;
+        2 * (requests + 3 * requests.min(roles) + nodes)
     }
 }
 

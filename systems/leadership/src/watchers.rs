@@ -1,12 +1,12 @@
 //! Checks SI7: a watcher of a role misses no change of its leader.
 
-use crate::forgetting::{insert_call, role_entry};
+use crate::forgetting::{OpenCalls, role_entry};
 use crate::planted_bugs::Planted;
 use crate::properties::SI7;
 use interregnum_core::leadership::{
     Call, Epoch, LastKnownChange, LeaderChange, LeadershipProcess, News, Reply, RoleId,
 };
-use interregnum_core::{CallId, FingerprintHasher, Layers, ProcessId, StableHash};
+use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -16,7 +16,7 @@ use litemap::LiteMap;
 #[derive(Clone, Debug)]
 pub(super) struct WatcherCheck {
     /// The open calls of watchers: the process asked, the role, and the last change known.
-    open_calls: LiteMap<CallId, (ProcessId, RoleId, LastKnownChange)>,
+    open_calls: OpenCalls<(ProcessId, RoleId, LastKnownChange)>,
     /// The first answer about each change.
     first_answers: LiteMap<(RoleId, u64), ChangeAnswer>,
     counts: PropertyCounts,
@@ -33,7 +33,7 @@ struct ChangeAnswer {
 impl WatcherCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: LiteMap::new(),
+            open_calls: OpenCalls::new(),
             first_answers: LiteMap::new(),
             counts: PropertyCounts::new(&SI7),
         }
@@ -121,10 +121,10 @@ impl Check<LeadershipProcess<Planted>> for WatcherCheck {
     ) {
         match *event {
             Event::Asked { id, to, call: &Layers::Upper(Call::Watch { role, after }), .. } => {
-                insert_call(&mut self.open_calls, id, (to, role, after));
+                self.open_calls.insert(id, (to, role, after));
             }
             Event::Answered { id, reply: &Layers::Upper(Reply::News(news)), .. } => {
-                let Some(watch) = self.open_calls.remove(&id) else { return };
+                let Some(watch) = self.open_calls.remove(id) else { return };
                 match news {
                     News::Change(change) => self.on_change(watch, change, view.now(), report),
                     News::TooOld => self.counts.checked(),

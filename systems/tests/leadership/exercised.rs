@@ -53,3 +53,25 @@ fn only_a_leader_that_hangs_tests_the_limit_on_silence() {
     fields["faults"] = json!([{ "at": "2s", "for": "2s", "pause": holder }]);
     assert!(exercised(&fields, "SI12") > 0);
 }
+
+#[test]
+fn priorities_are_judged_after_a_lossy_network() {
+    let mut fields = json!({
+        "cluster": { "nodes": 3 },
+        "workload": { "roles": 1, "users": 1, "priorities": 3, "pause": "100ms" },
+        "network": { "loss": "10%" },
+        "duration": "2s",
+    });
+    assert_eq!(exercised(&fields, "V14"), 0);
+    fields["calm"] = json!({ "within": "1h" });
+    assert!(exercised(&fields, "V14") > 0);
+}
+
+#[test]
+fn roles_that_no_user_reaches_do_not_lengthen_the_bounds() {
+    let bounds = |roles: u32| {
+        let fields = json!({ "workload": { "roles": roles }, "duration": "1s" });
+        run(&fields, 1).properties.iter().map(|property| property.bound_ns).collect::<Vec<_>>()
+    };
+    assert_eq!(bounds(1_000), bounds(10_000));
+}
