@@ -24,7 +24,8 @@ impl<N: RoleKey> Backlog<N> {
     /// Adds a change. If one with the same subject waits, the later of the two takes its place.
     pub(super) fn push(&mut self, change: Change<N>) {
         match self.changes.iter_mut().find(|waiting| subject(waiting) == subject(&change)) {
-            Some(waiting) => *waiting = change.max(*waiting),
+            Some(waiting) if is_later(&change, waiting) => *waiting = change,
+            Some(_) => {}
             None => self.changes.push_back(change),
         }
     }
@@ -39,6 +40,15 @@ impl<N: RoleKey> Backlog<N> {
     pub(super) fn remove(&mut self, change: Change<N>) {
         self.changes.retain(|waiting| *waiting != change);
         self.is_turn_of_renewals = !is_renewal(&change) && !self.changes.is_empty();
+    }
+}
+
+/// Returns true if the change that has just arrived is later than the waiting one with the same subject. Changes carry
+/// numbers that say so, except for two moves in the same epoch.
+fn is_later<N: RoleKey>(arrived: &Change<N>, waiting: &Change<N>) -> bool {
+    match (arrived, waiting) {
+        (Change::Move { epoch, .. }, Change::Move { epoch: waiting, .. }) => epoch >= waiting,
+        _ => arrived > waiting,
     }
 }
 
@@ -62,4 +72,26 @@ fn subject<N: RoleKey>(
         }
     };
     (discriminant(change), process, role)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::NodeId;
+    use crate::leadership::{Epoch, RoleId};
+
+    #[test]
+    fn the_newest_move_of_the_latest_epoch_waits() {
+        let to_node = |epoch, node| Change::Move {
+            role: RoleId(0),
+            epoch: Epoch(epoch),
+            to: NodeId(node),
+            goes_home: false,
+        };
+        let mut backlog = Backlog::new();
+        for change in [to_node(5, 2), to_node(5, 1), to_node(4, 3)] {
+            backlog.push(change);
+        }
+        assert_eq!(backlog.changes, [to_node(5, 1)]);
+    }
 }

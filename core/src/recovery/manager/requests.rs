@@ -13,7 +13,7 @@ use core::mem::discriminant;
 impl Manager {
     /// Returns the commands from this node that the log has not applied yet.
     ///
-    /// The service keeps no queue of commands. It compares the table with the proxy's report and its own accusation,
+    /// The service does not remember its requests. It compares the table with the proxy's report and its own accusation,
     /// and requests each difference until the table has changed. So a request may be lost or repeated.
     pub(super) fn missing_commands<R: Rules>(&self, config: &Config<R>) -> Vec<Command> {
         let (table, epoch, own_life) = (&self.table, self.epoch, self.own_life(config));
