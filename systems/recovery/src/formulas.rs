@@ -48,6 +48,8 @@ pub(super) fn figures(
     let until_accused = Span::micros(totals.get("until_accused_us"));
     // Stored results may lack the count. Each of their standstills ended with an epoch.
     let standstill_count = totals.get("standstills").max(totals.get("epochs"));
+    // The total time includes the faults that no node had noticed at the end of their run.
+    let fault_count = totals.get("accused") + totals.get("unnoticed");
     let figure = |name, measured| TimingFigure { name, measured, formula: None };
     vec![
         figure("Time per step", average(totals.lasted, step_count.saturating_sub(lost_step_count))),
@@ -55,7 +57,7 @@ pub(super) fn figures(
         figure("Standstill", average(stood_still, standstill_count)),
         TimingFigure {
             name: "Noticed after",
-            measured: average(until_accused, totals.get("accused")),
+            measured: average(until_accused, fault_count),
             formula: Some(settings.average_until_accused(scenario)),
         },
     ]

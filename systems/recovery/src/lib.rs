@@ -265,7 +265,8 @@ impl System for RecoverySystem {
     }
 
     fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
-        setup.settings.unworkable(setup.scenario).into_iter().collect()
+        let Setup { settings, scenario, .. } = *setup;
+        settings.unworkable(scenario).into_iter().chain(settings.endless_waits(scenario)).collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

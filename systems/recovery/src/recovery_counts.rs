@@ -67,6 +67,7 @@ pub(super) const COUNTERS: &[&str] = &[
     "stood_still_us",
     "accused",
     "until_accused_us",
+    "unnoticed",
 ];
 
 impl RecoveryCounts {
@@ -262,6 +263,7 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
             micros(
                 self.total_until_accused + unnoticed.map_or(Span::ZERO, |at| self.now.since(at)),
             ),
+            u64::from(unnoticed.is_some()),
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

@@ -202,6 +202,26 @@ impl RecoverySettings {
         })
     }
 
+    /// Returns a warning for a task, and for the steps between two checkpoints, if they take more than a day.
+    pub(super) fn endless_waits(&self, scenario: &Scenario) -> impl Iterator<Item = Mistake> {
+        const DAY: Span = Span::secs(24 * 60 * 60);
+        let step = self.step.0 + scenario.network.delay.mean.0;
+        let waits = [
+            ("settings.task", "a task", self.task),
+            ("settings.checkpoint_every", "the way to the next checkpoint", self.checkpoint_every),
+        ];
+        let waits = waits.into_iter().filter(move |(.., steps)| step.times(*steps) > DAY);
+        waits.map(move |(path, what, steps)| {
+            let message = format!(
+                "with {steps} steps of about {step}, {what} takes more than a day; the run does not end before the \
+                 next result, which needs a task and a checkpoint"
+            );
+            let most_steps = (DAY.as_nanos() / step.as_nanos()).max(1);
+            let help = format!("make it far less than {most_steps}, or `settings.step` shorter");
+            Mistake::new(path, message).with_help(help)
+        })
+    }
+
     /// Returns a warning if the log's window is so small that each epoch is abandoned before all ranks are ready.
     pub(super) fn unworkable(&self, scenario: &Scenario) -> Option<Mistake> {
         let Settings { ranks, recovery, patience, .. } = self.core_settings(scenario);

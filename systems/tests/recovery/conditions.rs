@@ -135,3 +135,17 @@ fn a_window_in_which_no_epoch_can_run_is_warned_of() {
     assert_eq!(warnings(30), ["settings.log.window"]);
     assert!(warnings(9).is_empty());
 }
+
+#[test]
+fn a_result_that_takes_more_than_a_day_is_warned_of() {
+    for setting in ["task", "checkpoint_every"] {
+        let warnings = |steps: u64| {
+            let fields = json!({ "settings": { setting: steps } });
+            let scenario = serde_json::from_value(job(4, &fields)).expect("a scenario");
+            let prepared = register().prepare(&scenario).expect("a good scenario");
+            prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+        };
+        assert_eq!(warnings(1_000_000_000), [format!("settings.{setting}")]);
+        assert!(warnings(1_000_000).is_empty());
+    }
+}

@@ -32,7 +32,7 @@ fn a_standstill_that_never_ends_is_counted() {
 #[test]
 fn a_fault_that_no_node_can_notice_is_counted() {
     let outcome = run_with(&json!({ "at": "3500ms", "pause": { "target": "all" } }));
-    assert_eq!(outcome.counts["epochs"], 1);
+    assert_eq!((outcome.counts["epochs"], outcome.counts["unnoticed"]), (1, 1));
     // The total includes the start of the job.
     assert_eq!((seconds(&outcome), outcome.counts["until_accused_us"] / 1_000_000), ((9, 8), 8));
 }
