@@ -92,7 +92,9 @@ pub const V11: Property = Property::liveness(
     "a leader serves clients again after faults",
     "after the faults, the last period ends for all nodes within a grant. The owner of one more period may learn of it \
      too late. So a node leads within 2 (G + look)/(1 - rho) and the time for three decisions of the substrate. On a \
-     register, this time grows if candidates ask so often that they abort each other's requests. The node \
+     register, N candidates may abort each other's requests, so that one of 2^c succeeds. Then the decisions may take \
+     60 P 2^c/N instead. P is the average phase of a request: 2 delays and 2.5 syncs. c is 13 N P/(3 (look + 8 s)), \
+     rounded up, where s is the usual spread of a delay and a sync together; above c = 8 nothing is allowed. The node \
      then acts for a client within the longest time that a client needs to find it",
 );
 

@@ -29,6 +29,10 @@ pub(super) struct SteadyLeaderCheck {
     calm: Option<(NodeSet, TrueTime)>,
     /// The first period in which a node has led since the faults ended.
     first_period: Option<u64>,
+    /// The time of the latest step in the calm phase that can have told a node of a period.
+    last_step_at: TrueTime,
+    /// The time after the faults since which all candidates know `first_period` or a later one.
+    informed_after: Option<Span>,
 }
 
 impl SteadyLeaderCheck {
@@ -36,8 +40,17 @@ impl SteadyLeaderCheck {
     pub(super) const fn new(bound: Span, can_renew: bool) -> Self {
         let renewal_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V19) };
         let news_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V20) };
-        let (last_term, calm, first_period) = (None, None, None);
-        Self { renewal_counts, news_counts, bound, can_renew, last_term, calm, first_period }
+        Self {
+            renewal_counts,
+            news_counts,
+            bound,
+            can_renew,
+            last_term: None,
+            calm: None,
+            first_period: None,
+            last_step_at: TrueTime::ZERO,
+            informed_after: None,
+        }
     }
 
     /// Handles a node's report that it leads.
@@ -79,8 +92,9 @@ impl SteadyLeaderCheck {
         }
     }
 
-    /// Judges V20. Fails the run if a candidate has not learned of a new period although the bound has passed.
-    fn judge_news<D: DecreeService>(
+    /// Looks at the candidates between two steps. Fails the run if one has not learned of a new period although the
+    /// bound of V20 has passed.
+    fn watch_news<D: DecreeService>(
         &mut self,
         view: View<'_, ElectionProcess<D, Planted>>,
         report: &mut Report,
@@ -100,15 +114,11 @@ impl SteadyLeaderCheck {
             healed.iter().filter(|node| view.knows_start(*node) && !is_informed(node)).collect();
         let took = view.now().since(calm_since);
         if uninformed_nodes.is_empty() {
-            // With rare calls, the check may look later than the candidates learned of the period.
-            self.news_counts.took = Some(took.min(self.bound));
-            // The leader knows its own period in any case.
-            if healed.len() > 1 {
-                self.news_counts.exercised(view.now());
-            } else {
-                self.news_counts.checked();
-            }
-        } else if took >= self.bound {
+            self.informed_after.get_or_insert(self.last_step_at.since(calm_since));
+            return;
+        }
+        self.informed_after = None;
+        if took >= self.bound {
             self.news_counts.exercised(view.now());
             self.news_counts.violated += 1;
             let summary = format!(
@@ -118,18 +128,42 @@ impl SteadyLeaderCheck {
         }
     }
 
+    /// Ends the wait of V20 if all candidates are informed.
+    fn judge_news<D: DecreeService>(
+        &mut self,
+        view: View<'_, ElectionProcess<D, Planted>>,
+        report: &mut Report,
+    ) {
+        self.watch_news(view, report);
+        let (Some((healed, _)), Some(took)) = (self.calm, self.informed_after) else { return };
+        self.news_counts.took = Some(took);
+        // The leader knows its own period in any case.
+        if healed.len() > 1 {
+            self.news_counts.exercised(view.now());
+        } else {
+            self.news_counts.checked();
+        }
+    }
+
     fn must_renew(&self) -> bool {
         self.can_renew && self.calm.is_some() && self.renewal_counts.took.is_none()
     }
 
     const fn must_inform(&self) -> bool {
-        self.calm.is_some() && self.news_counts.took.is_none()
+        self.calm.is_some() && self.news_counts.took.is_none() && self.news_counts.violated == 0
     }
 }
 
 impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for SteadyLeaderCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Fact, EventKind::Calm, EventKind::Answered])
+        EventKinds::of(&[
+            EventKind::Fact,
+            EventKind::Calm,
+            EventKind::Answered,
+            EventKind::Delivered,
+            EventKind::Fired,
+            EventKind::DiskDone,
+        ])
     }
 
     fn observe(
@@ -144,6 +178,13 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for SteadyLeaderCheck 
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Leads { period, until }) } => {
                 self.on_leads(ReportedTerm { node: process.node, period, until }, view, report);
+            }
+            // Each of these events comes just before its step.
+            Event::Delivered { .. } | Event::Fired { .. } | Event::DiskDone { .. }
+                if self.must_inform() =>
+            {
+                self.watch_news(view, report);
+                self.last_step_at = view.now();
             }
             Event::Answered { .. } if self.must_inform() => self.judge_news(view, report),
             _ => {}

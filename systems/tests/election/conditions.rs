@@ -100,3 +100,10 @@ fn the_time_between_two_periods_of_one_node_has_no_leader() {
     let counts = prepare(fields).run(0).counts;
     assert!(counts["ms_without_leader"] > 2_000, "{counts:?}");
 }
+
+#[test]
+fn the_time_of_the_news_does_not_depend_on_calls() {
+    let outcome = prepare(json!({ "workload": { "clients": 0 } })).run(0);
+    let news = outcome.properties.iter().find(|property| property.id == "V20").expect("V20");
+    assert!(news.took_ns.expect("a time") < news.bound_ns.expect("a bound") / 2, "{news:?}");
+}
