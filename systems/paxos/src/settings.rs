@@ -244,26 +244,25 @@ impl PaxosSettings {
     ///
     /// For that, the clients must be able to fill the leader's window, or its log while it writes a snapshot. A snapshot
     /// takes up to four syncs, and during each of them every client can add an entry. A refused client must also have
-    /// few chances: either the others need long for one turn each, or a place is taken again soon after it is free.
+    /// few chances: many clients share each place, or one client holds a place most of the time, or the network leaves
+    /// time for few attempts.
     #[must_use]
     pub fn may_overload(&self, load: &KvLoad, scenario: &Scenario) -> bool {
-        /// A client that can expect this many turns gets none in about one of 500 million cases.
-        const ENOUGH_TURNS: u64 = 20;
+        const MAX_CLIENTS_PER_PLACE: u64 = 8;
+        const ENOUGH_ATTEMPTS: u64 = 40;
         let clients = u64::from(load.clients);
         let spare_slots = self
             .snapshot_every
             .saturating_add(self.retained)
             .saturating_add(self.window.saturating_mul(2));
         let places = self.window.min(spare_slots / 5);
-        let round_trip = scenario.network.delay.mean.0.times(2);
-        let taken = round_trip + scenario.disks.sync.mean.0;
-        let free = round_trip + load.pause.0;
         // A refused client waits, and is then sent back to the leader by another node.
         let backoff = load.client_settings(scenario).timeout.mul_div_ceil(3, 32);
-        let retry = backoff + round_trip.times(2);
-        let until_free = retry.mul_div_ceil((taken + free).as_nanos(), free.as_nanos().max(1));
-        let turn = taken.mul_div_ceil(clients, places.max(1)).max(until_free);
-        clients > places && turn.times(ENOUGH_TURNS) > load.patience(scenario)
+        let attempt = backoff + scenario.network.delay.mean.0.times(4);
+        clients > places
+            && (clients > MAX_CLIENTS_PER_PLACE * places
+                || scenario.disks.sync.mean.0 > load.pause.0
+                || attempt.times(ENOUGH_ATTEMPTS) > load.patience(scenario))
     }
 
     /// Returns the time bounds for recovery after the faults. The documentation of the modules `progress` and
