@@ -8,7 +8,8 @@ use crate::io::Io;
 use crate::progress::SearchProgress;
 use crate::regressions::{short_hash, shorten_name};
 use crate::replay::shell_quoted;
-use crate::report_files::{create_folder, write_files};
+use crate::report_files::create_folder;
+use crate::report_folder::add_files;
 use crate::run::start_threads;
 use clap::ValueEnum;
 use interregnum_reports::documents::ReportFile;
@@ -311,9 +312,11 @@ fn reproduce_command(
     let (name, hash) = (shorten_name(&name), short_hash(&history));
     let text = to_formatted_json(&history);
     let file = ReportFile { path: format!("{HISTORIES_FOLDER}/{name}-{hash}.json"), text };
-    let stored_path = out.join(&file.path);
-    match write_files(out, &[file]) {
-        Ok(()) => format!("{} replay {} --seed 0", program.command, shell_quoted(&stored_path)),
+    match add_files(out, &[file], io) {
+        Ok(entries) => {
+            let stored_path = shell_quoted(&out.join(&entries[0].path));
+            format!("{} replay {stored_path} --seed 0", program.command)
+        }
         Err(error) => {
             io.print_write_error(&error);
             command

@@ -92,7 +92,7 @@ fn list_documents(folder: &Path, files: &[FileEntry], style: TerminalStyle) -> S
 
 /// Returns the results in `folder` if they are others than those at `path`.
 fn find_other_results(folder: &Path, path: &Path) -> Option<PathBuf> {
-    let existing = RESULT_FILES.map(|name| folder.join(name));
+    let existing = RESULT_FILES.map(|name| report_folder::latest_path(folder, name));
     let mut existing = existing.into_iter().filter(|file| is_report(file)).peekable();
     let first = existing.peek().cloned()?;
     // Files that cannot be compared count as different.
@@ -133,7 +133,7 @@ fn find_results(path: &Path) -> Result<PathBuf, String> {
     })?;
     if kind.is_dir() {
         let mut existing = REWRITABLE_RESULTS
-            .map(|name| path.join(name))
+            .map(|name| report_folder::latest_path(path, name))
             .into_iter()
             .filter(|path| path.is_file());
         return match (existing.next(), existing.next()) {

@@ -184,8 +184,16 @@ pub(crate) fn main_page(folder: &Path, entries: &[FileEntry]) -> PathBuf {
     folder.join(page.map_or(MAIN_PAGE, |page| &page.path))
 }
 
+/// Returns the path of the file that the latest report in `folder` wrote for this name.
+pub(crate) fn latest_path(folder: &Path, name: &str) -> PathBuf {
+    let entry = read_list(folder)
+        .into_iter()
+        .rfind(|entry| entry.is_removable() && entry.usual_path() == name);
+    folder.join(entry.as_ref().map_or(name, |entry| &entry.path))
+}
+
 /// Claims `folder` for one command until the returned lock is dropped. Refuses a folder with a page or results from
-/// elsewhere, because they would be replaced.
+/// elsewhere, because readers would take them for this report.
 pub(crate) fn claim_folder(folder: &Path) -> Result<fs::File, String> {
     create_folder(folder)?;
     let (list, name) = (folder.join(LIST_FILE), folder.display());
@@ -194,7 +202,7 @@ pub(crate) fn claim_folder(folder: &Path) -> Result<fs::File, String> {
         DOCUMENT_FILES.iter().chain(&RESULT_FILES).find(|name| exists(name) && !list.exists());
     if let Some(foreign_file) = foreign_file {
         return Err(format!(
-            "{name}: the file {foreign_file} does not come from a report and would be replaced; use --out with another \
+            "{name}: the file {foreign_file} does not come from a report; use --out with another \
              folder"
         ));
     }

@@ -260,7 +260,12 @@ impl RunSession<'_> {
         let prints_failures = self.progress.has_many() && !is_printed_next;
         let (program, output, progress) = (self.program, &mut self.output, &self.progress);
         let mut on_outcome = |outcome: Outcome| {
-            let judgement = judge(&loaded.scenario, &outcome);
+            let mut judgement = judge(&loaded.scenario, &outcome);
+            // No other seed can show the expected failure.
+            if seeds.count == 1 && summary.expects_failure() && judgement.verdict != Verdict::Passed
+            {
+                judgement.verdict = Verdict::Failed;
+            }
             let fingerprint = Some(outcome.fingerprint);
             let replay = replay_command(program, path, loaded, outcome.seed, fingerprint);
             let record = RunRecord {

@@ -359,3 +359,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_report_is_made_from_the_latest_results_beside_changed_ones() {
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().display().to_string();
+    let scenario = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
+    interregnum(&["run", &scenario, "--out", &out, "--quiet", "--seed", "1"]);
+    let results = folder.path().join("results.json");
+    fs::write(&results, fs::read_to_string(&results).unwrap() + "\n").unwrap();
+    interregnum(&["run", &scenario, "--out", &out, "--quiet", "--seed", "0x77"]);
+    assert_eq!(interregnum(&["report", &out]).0, Exit::Passed);
+    assert!(fs::read_to_string(folder.path().join("summary.md")).unwrap().contains("seed 0x77"));
+}

@@ -1,6 +1,7 @@
 //! Tests that all built-in systems and all scenario files meet the requirements for every system.
 
 use interregnum_sim::campaign::conformance;
+use interregnum_sim::registry::load_scenario;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
@@ -27,6 +28,15 @@ fn built_in_systems_conform() {
     assert!(files.len() > 100);
     let problems = conformance(&interregnum_systems::registry(), &files);
     assert!(problems.is_empty(), "{problems:#?}");
+}
+
+#[test]
+fn no_scenario_file_has_a_warning() {
+    let registry = interregnum_systems::registry();
+    for (name, text) in scenarios(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios")) {
+        let warnings = load_scenario(text.as_bytes(), &registry).expect(&name).warnings;
+        assert!(warnings.is_empty(), "{name}: {warnings:?}");
+    }
 }
 
 #[test]

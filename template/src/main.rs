@@ -14,7 +14,8 @@ fn registry() -> Registry {
 }
 
 fn main() -> ExitCode {
-    let args: Vec<_> = std::env::args().skip(1).collect();
+    let args: Vec<_> =
+        std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
     if args.first().is_some_and(|first| first == "node") {
         let Err(error) = server::run(&args[1..]) else { return ExitCode::SUCCESS };
         eprintln!("{error}");

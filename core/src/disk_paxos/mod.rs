@@ -75,6 +75,7 @@ pub const PROBES: &[&str] = &[
     "disk-paxos/gave-way",
     "disk-paxos/learned",
     "disk-paxos/recovered",
+    "disk-paxos/retired",
 ];
 
 /// A processor. It uses no local disk.

@@ -333,12 +333,12 @@ fn passed_runs_have_their_own_heading() {
 /// Each run is counted in exactly one column.
 #[test]
 fn runs_without_the_expected_failure_are_counted() {
-    let page = page_on(&vec![Observed::Held; 10]);
+    let page = page_on(&[vec![Observed::Held; 9], vec![Observed::Violated]].concat());
     assert!(page.contains("<th class=\"n\">Without expected failure</th>"));
     let row = page.split("href=\"#s0\"").nth(1).unwrap().split("</tr>").next().unwrap();
     let cells = row.split("<td class=\"n\">").skip(1);
     let counts: Vec<_> = cells.map(|cell| cell.split('<').next().unwrap()).collect();
-    assert_eq!(counts, ["10", "0", "0", "0", "10"], "{row}");
+    assert_eq!(counts, ["10", "1", "0", "0", "9"], "{row}");
     assert!(!page_on(&[Observed::Violated]).contains("Without expected failure"));
 }
 
@@ -391,8 +391,8 @@ fn the_smallest_scenario_comes_first() {
     });
     let page = run::article(&run, None, &StepsLocation::NotRecorded).into_string();
     let text = crate::terminal::failure(crate::terminal::TerminalStyle::PLAIN, &run);
-    for text in [&page, &text] {
-        let command = r"interregnum run 'it'\''s/small.json'";
+    for text in [&page.replace("&quot;", "\""), &text] {
+        let command = r#"interregnum run "it's/small.json""#;
         let position = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"));
         assert!(position("has 2 faults; this run had 30") < position(command));
         assert!(position(command) < position("interregnum replay"));

@@ -100,6 +100,13 @@ impl<'r> Comparison<'r> {
             left_out =
                 requested_kinds.iter().copied().filter(|kind| !kinds.contains(kind)).collect();
             kinds.retain(|kind| requested_kinds.contains(kind));
+            if kinds.is_empty() {
+                let message = "no kind of fault is left: each must affect all systems alike, and all must survive it";
+                return Err(UnfitSystem {
+                    entry: entries.len() - 1,
+                    mistakes: vec![Mistake::new("chaos.kinds", message)],
+                });
+            }
             (chaos.settings, chaos.limits) = (ChaosSettings::Fixed, ChaosLimits::Tolerated);
             chaos.kinds = Some(kinds.clone());
         }

@@ -7,7 +7,8 @@
 use super::disk_content::{ChangeKind, StoredRecord};
 use super::step::EffectHandling;
 use super::{
-    Cluster, Delivery, Driver, PendingAction, Process, QueuedInput, StepHost, remove_first, to_u32,
+    Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, StepHost, remove_first,
+    to_u32,
 };
 use crate::cluster::seen::{CrashCause, Event};
 use crate::scenario::SeamSide;
@@ -171,13 +172,15 @@ impl<M: Machine> Cluster<M> {
         // The end of a process also ends its pause. But while the node's computer is suspended, no process starts.
         let suspending: Vec<_> =
             self.suspending_faults(self.processes[process_index].id.node).collect();
+        for fault in std::mem::take(&mut self.processes[process_index].faults_keeping_paused) {
+            self.record_miss(fault, Miss::Stopped);
+        }
         let process = &mut self.processes[process_index];
         process.is_up = false;
         process.machine = None;
         process.effect_handling = EffectHandling::Discard;
         process.remaining_effects.clear();
         process.backlog.clear();
-        process.faults_keeping_paused.clear();
         process.faults_keeping_down.extend(suspending);
         let timer_count = process.timers.len();
         process.timers.clear();

@@ -4,11 +4,13 @@ use super::Cluster;
 use interregnum_core::Machine;
 
 /// The reason why a fault had no effect on a process, message or disk operation that it could have changed. A fault
-/// keeps the last of these reasons that occurred, because it came closest to an effect then.
+/// keeps the reason that stands lowest in this list, because it came closest to an effect then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Miss {
     /// None of its processes was running when it began.
     NotRunning,
+    /// A paused process stopped.
+    Stopped,
     /// A step had too few effects to be interrupted.
     FewEffects,
     /// Only messages between nodes can be duplicated.

@@ -164,7 +164,7 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
-        check_limits::<S>(scenario).ok()?;
+        let scenario = &within_limits::<S>(scenario).0;
         // A planted bug does not change the number of disks.
         let settings = decode_settings("settings", &scenario.settings).ok()?;
         let workload = decode_settings("workload", &scenario.workload).ok()?;
@@ -181,21 +181,33 @@ impl<S: System> AnySystem for Registration<S> {
                 Some(planted_bug.ok_or_else(|| vec![Mistake::new("mutant", message())])?)
             }
         };
-        check_limits::<S>(scenario)?;
-        let prepared =
-            SystemScenario::prepare(&self.system, scenario, planted_bug, self.search_functions)?;
-        let mistakes = validation::check_against_setup(&*self.system, &prepared.setup());
-        if !mistakes.is_empty() {
-            return Err(mistakes);
+        let (scenario, mut mistakes) = within_limits::<S>(scenario);
+        match SystemScenario::prepare(&self.system, &scenario, planted_bug, self.search_functions) {
+            Ok(prepared) => {
+                mistakes.extend(validation::check_against_setup(&*self.system, &prepared.setup()));
+                if mistakes.is_empty() {
+                    return Ok(Box::new(SystemScenario {
+                        host_functions: self.host_functions,
+                        ..prepared
+                    }));
+                }
+            }
+            Err(mut further) => {
+                // These would quote the lowered number.
+                further.retain(|new| mistakes.iter().all(|known| known.path != new.path));
+                mistakes.append(&mut further);
+            }
         }
-        Ok(Box::new(SystemScenario { host_functions: self.host_functions, ..prepared }))
+        Err(mistakes)
     }
 }
 
-fn check_limits<S: System>(scenario: &Scenario) -> Result<(), Vec<Mistake>> {
+/// Returns the scenario with every number within its limit, and a mistake for each that was not.
+fn within_limits<S: System>(scenario: &Scenario) -> (Scenario, Vec<Mistake>) {
+    let mut scenario = scenario.clone();
     let mistakes =
-        limits::exceeded_limits(scenario, schema_of::<S::Settings>, schema_of::<S::Load>);
-    if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
+        limits::enforce_limits(&mut scenario, schema_of::<S::Settings>, schema_of::<S::Load>);
+    (scenario, mistakes)
 }
 
 fn schema_of<T: JsonSchema>() -> Schema {
@@ -423,9 +435,12 @@ where
 {
     fn warnings(&self) -> Vec<Mistake> {
         let mut warnings = self.system.unworkable_settings(&self.setup());
+        if self.scenario.explore.is_some() || self.scenario.choices.is_some() {
+            // A search does not use the delays of the network either.
+            warnings = warnings::unsearched_fields(&self.scenario);
+        }
         warnings.extend(warnings::clock_errors(&*self.system, &self.setup()));
         warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
-        warnings.extend(warnings::unsearched_fields(&self.scenario));
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         warnings.extend(warnings::ineffective_faults(&self.scenario, || self.reads_wall_clock()));

@@ -79,7 +79,7 @@ fn impossible_counts(
         scenario.chaos.as_ref().is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn);
     let impossible = scenario.expect.at_most.keys().filter_map(|name| {
         let help = match (name.strip_prefix("probe:"), &probes) {
-            (None, _) if is_drawn || known.contains(&&**name) => return None,
+            (None, _) if is_drawn && name != DEVIATIONS || known.contains(&&**name) => return None,
             (None, _) => None,
             (Some(probe), Some(probes)) if !probes.contains(&probe) => {
                 suggest_name(probe, "probes here", probes.iter().copied())

@@ -117,14 +117,13 @@ pub(super) fn idle_limits(scenario: &Scenario, lists_probes: bool) -> Vec<Mistak
 
 /// Warns about fields that a search, or the history that it found, does not use.
 pub(super) fn unsearched_fields(scenario: &Scenario) -> Vec<Mistake> {
-    let is_searched = scenario.explore.is_some() || scenario.choices.is_some();
     let fields = [
         ("faults", !scenario.faults.is_empty()),
         ("chaos", scenario.chaos.is_some()),
         ("expect.at_most", !scenario.expect.at_most.is_empty()),
         ("expect.unserved", scenario.expect.unserved.is_some()),
     ];
-    let unused = fields.into_iter().filter(|(_, is_given)| is_searched && *is_given);
+    let unused = fields.into_iter().filter(|(_, is_given)| *is_given);
     let help =
         "a search takes its faults from `explore.bounds`; move this field to a file for `run`";
     unused

@@ -5,14 +5,14 @@ use super::fault_report::FaultReport;
 use super::faults::FaultState;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
-use super::verdict::may_exceed_claims;
+use super::verdict::{BUG_NEVER_ACTED, NO_RANDOM_FAULT, may_exceed_claims};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, HighlightKind, Property, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Latency;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
-use crate::scenario::{ChaosKind, Mistake};
+use crate::scenario::{ChaosKind, ExpectedResult, Mistake};
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
@@ -35,7 +35,8 @@ impl<S: System> Run<'_, S> {
         let (faults, scripted) = (report.counts(), report.listed_faults());
         let (idle_faults, mut caveats) = report.without_effect(now);
         caveats.splice(0..0, self.caveats(&report, &properties));
-        let periods = self.periods();
+        caveats.extend(self.untested_parts(&report, &observed, &counts));
+        let (periods, scenario) = (self.periods(), self.setup.scenario);
         let observers = &mut self.timeline.observers;
         let leader_lane = observers.highlights.leader_lane();
         let (mut highlights, highlights_left_out, mut highlights_gap) = observers.highlights.take();
@@ -44,7 +45,7 @@ impl<S: System> Run<'_, S> {
         }
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
         let lanes: Vec<_> = observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
-        count_leaders(&lanes, leader_lane, &periods, self.setup.scenario, &mut counts);
+        caveats.extend(count_leaders(&lanes, leader_lane, &periods, scenario, &mut counts));
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
         let curves = observers.checks.iter().flat_map(|check| check.curves()).collect();
         let latency = self.take_latency();
@@ -112,6 +113,27 @@ impl<S: System> Run<'_, S> {
         counts
     }
 
+    /// Returns a caveat each if no random fault and if the planted bug had no effect, in a run that could pass.
+    fn untested_parts(
+        &self,
+        report: &FaultReport<'_>,
+        observed: &Observed,
+        counts: &BTreeMap<String, u64>,
+    ) -> Vec<Caveat> {
+        let scenario = self.setup.scenario;
+        let parts = [
+            (
+                NO_RANDOM_FAULT,
+                scenario.chaos.is_some() && !report.has_random_effect(scenario.faults.len()),
+            ),
+            (BUG_NEVER_ACTED, counts.get(DEVIATIONS) == Some(&0)),
+        ];
+        let can_pass =
+            *observed == Observed::Held && scenario.expect.observed == ExpectedResult::Held;
+        let untested = parts.into_iter().filter(|(_, is_untested)| can_pass && *is_untested);
+        untested.map(|(what, _)| Caveat::of_whole_run(what.to_owned())).collect()
+    }
+
     fn periods(&self) -> Periods {
         let first_fault = self.fault_states.iter().filter_map(|state| state.began_at).min();
         let longest_start = self.system.calm_bound(self.setup).as_nanos();
@@ -175,7 +197,7 @@ impl<S: System> Run<'_, S> {
         caveat.what += if self.system.properties().iter().any(is_still_judged) {
             "; if this is intended, list the kinds of these faults in `beyond`"
         } else {
-            "; the system claims no invariant under such faults"
+            "; the system claims none of the exercised invariants under such faults"
         };
         caveat
     }

@@ -116,6 +116,12 @@ impl FaultReport<'_> {
         idle.unzip()
     }
 
+    /// Returns true if a fault after the first `listed_count` had an effect. The cuts of the calm phase do not count.
+    pub(super) fn has_random_effect(&self, listed_count: usize) -> bool {
+        let mut random = self.plan.faults.iter().zip(self.effects).skip(listed_count);
+        random.any(|(planned, effects)| planned.id != CALM_FAULT && effects.count > 0)
+    }
+
     /// Returns the number of faults of each kind: planned, begun, and with an effect.
     pub(super) fn counts(&self) -> Vec<FaultCount> {
         let mut kinds: BTreeMap<&str, FaultCount> = BTreeMap::new();

@@ -74,16 +74,14 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Returns the reason if the targets of a fault that begins are already in the state that it would put them in.
+    /// Returns the reason if the targets of a fault that begins are already stopped, paused or cut off.
     fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
         if let FaultKind::Partition(_) = kind {
             let mut links = single_links(&affected.cut_links).peekable();
             let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
             return links.all(|(from, to)| self.cluster.network.is_cut(from, to)).then_some(miss);
         }
-        let is_pause = matches!(kind, FaultKind::Pause(_));
-        let stops = is_pause || matches!(kind, FaultKind::Crash(_)) || cuts_power(kind);
-        if !stops || affected.process_indices.is_empty() {
+        if affected.process_indices.is_empty() {
             return None;
         }
         let processes =
@@ -92,6 +90,7 @@ impl<S: System> Run<'_, S> {
         if running.peek().is_none() {
             return Some(Miss::NotRunning);
         }
+        let is_pause = matches!(kind, FaultKind::Pause(_));
         (is_pause && running.all(|process| process.is_paused())).then_some(Miss::Preceded)
     }
 
@@ -405,6 +404,10 @@ fn link_effect(
         FaultKind::Slow(slow) => (LinkEffect::Slow(slow.times, ends_at), None),
         _ => return None,
     })
+}
+
+pub(super) const fn stops_processes(kind: FaultKind<'_>) -> bool {
+    matches!(kind, FaultKind::Crash(_) | FaultKind::Pause(_)) || cuts_power(kind)
 }
 
 /// Returns true if a fault cuts the power of whole nodes.

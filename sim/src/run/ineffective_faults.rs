@@ -1,6 +1,6 @@
 //! Explains why a fault of the scenario file had no effect.
 
-use super::faults::FaultState;
+use super::faults::{FaultState, stops_processes};
 use crate::cluster::Miss;
 use crate::cluster::clock::TrueTime;
 use crate::scenario::{Fault, FaultKind, LinkKind, MessageShare};
@@ -17,6 +17,11 @@ pub(super) fn explain(
 ) -> String {
     let reason = match (fault.fault_kind().filter(|_| state.has_begun), &fault.when) {
         (Some(kind), _) => match miss {
+            // The process may have started again while the fault lasted.
+            Some(miss @ Miss::NotRunning) if !stops_processes(kind) => {
+                let lack = describe_lack_of_chances(kind, state);
+                return format!("{}, and {lack}", describe_miss(kind, miss));
+            }
             Some(miss) => describe_miss(kind, miss),
             None => describe_lack_of_chances(kind, state),
         },
@@ -37,6 +42,7 @@ const fn describe_miss(kind: FaultKind<'_>, miss: Miss) -> &'static str {
     use FaultKind::*;
     match (miss, kind) {
         (Miss::NotRunning, _) => "its target had already stopped",
+        (Miss::Stopped, _) => "its target stopped before any message, call or timer was due",
         (Miss::FewEffects, _) => "no step had more effects than `after_effects`",
         (Miss::NotAMessage, _) => "only messages between nodes are duplicated, and none matched",
         (Miss::Preceded, Pause(_)) => "another fault had already paused its target",

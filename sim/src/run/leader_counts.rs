@@ -1,5 +1,7 @@
 //! Counts how long roles had no leader, and how often they changed it. Of several roles, the largest value counts.
 
+use super::outcome::Caveat;
+use super::verdict::limit_prefix;
 use crate::check::{MAX_TERMS, RoleLane};
 use crate::scenario::Scenario;
 use interregnum_core::Span;
@@ -7,8 +9,8 @@ use std::collections::BTreeMap;
 
 /// The names of the counts: the milliseconds without a leader in total, the longest such period after the first leader,
 /// and the new leaders between the start and the calm phase.
-pub(crate) const LEADER_COUNTS: [&str; 3] =
-    ["ms_without_leader", "max_ms_without_leader", "leader_changes_after_start"];
+pub(crate) const LEADER_COUNTS: [&str; 3] = ["ms_without_leader", "max_ms_without_leader", CHANGES];
+const CHANGES: &str = "leader_changes_after_start";
 
 /// The times that divide a run.
 pub(super) struct Periods {
@@ -18,44 +20,65 @@ pub(super) struct Periods {
     pub(super) end_ns: u64,
 }
 
-/// Adds [`LEADER_COUNTS`] to `counts`. `leader_lane` counts only if there are no other lanes.
+/// Adds [`LEADER_COUNTS`] to `counts`. `leader_lane` counts only if there are no other lanes. Returns a caveat for each
+/// limit of the scenario that these counts cannot test.
 pub(super) fn count_leaders(
     lanes: &[RoleLane],
     leader_lane: Option<RoleLane>,
     periods: &Periods,
     scenario: &Scenario,
     counts: &mut BTreeMap<String, u64>,
-) {
+) -> Vec<Caveat> {
     // Nodes that start together replace each other for a few rounds of messages.
     let settling = Span::secs(1).max(scenario.network.delay.longest().times(25));
     let lanes = if lanes.is_empty() { leader_lane.as_slice() } else { lanes };
-    let values: Vec<_> = lanes.iter().map(|lane| count_lane(lane, periods, settling)).collect();
-    let is_complete = lanes.iter().all(|lane| lane.terms.len() < MAX_TERMS);
+    let starts: Vec<_> = lanes.iter().map(|lane| end_of_start(lane, periods, settling)).collect();
+    let values =
+        lanes.iter().zip(&starts).map(|(lane, start_ns)| count_lane(lane, *start_ns, periods));
+    let values: Vec<_> = values.collect();
+    let mut caveats = Vec::new();
     for (index, name) in LEADER_COUNTS.into_iter().enumerate() {
-        let Some(value) = values.iter().map(|values| values[index]).max() else { return };
-        // If early terms were dropped, the value may be too low, and must not satisfy a limit.
-        if is_complete || scenario.expect.at_most.get(name).is_none_or(|limit| value > *limit) {
-            *counts.entry(name.to_owned()).or_default() += value;
+        let Some(value) = values.iter().map(|values| values[index]).max() else { break };
+        *counts.entry(name.to_owned()).or_default() += value;
+        let cause = if lanes.iter().any(|lane| lane.terms.len() >= MAX_TERMS) {
+            "a role had so many leaders that the run may have dropped the first ones"
+        } else if name == CHANGES && starts.iter().any(|start_ns| *start_ns >= periods.calm_ns) {
+            "the start lasted until the calm phase"
+        } else {
+            continue;
+        };
+        if scenario.expect.at_most.get(name).is_some_and(|limit| value <= *limit) {
+            caveats.push(Caveat::of_whole_run(limit_prefix(name) + cause));
         }
     }
+    caveats
 }
 
-/// Returns the values of [`LEADER_COUNTS`]. The start is also over when no new leader came for the time `settling`.
-fn count_lane(lane: &RoleLane, periods: &Periods, settling: Span) -> [u64; 3] {
+/// Returns the end of the start, which is also over when no new leader came for the time `settling`.
+fn end_of_start(lane: &RoleLane, periods: &Periods, settling: Span) -> u64 {
+    let mut end_ns = u64::MAX;
+    for term in &lane.terms {
+        if term.from_ns < end_ns {
+            end_ns = term.from_ns.saturating_add(settling.as_nanos());
+        }
+    }
+    end_ns.min(periods.latest_start_ns)
+}
+
+/// Returns the values of [`LEADER_COUNTS`].
+fn count_lane(lane: &RoleLane, start_ns: u64, periods: &Periods) -> [u64; 3] {
     let to_millis = |ns: u64| ns / 1_000_000;
     let Some(first) = lane.terms.first() else {
         return [to_millis(periods.end_ns), to_millis(periods.end_ns), 0];
     };
     let gaps = lane.gaps(periods.end_ns).into_iter().map(|(from, to, _)| to - from);
     let until_first = if lane.terms.len() < MAX_TERMS { first.from_ns } else { 0 };
-    let changes = lane.terms.windows(2).skip_while(|pair| {
-        let (earlier_ns, later_ns) = (pair[0].from_ns, pair[1].from_ns);
-        later_ns < periods.latest_start_ns.min(earlier_ns.saturating_add(settling.as_nanos()))
-    });
+    let changes =
+        lane.terms[1..].iter().filter(|term| (start_ns..periods.calm_ns).contains(&term.from_ns));
     [
         to_millis(gaps.clone().fold(until_first, u64::saturating_add)),
         to_millis(gaps.max().unwrap_or(0)),
-        changes.filter(|pair| pair[1].from_ns < periods.calm_ns).count() as u64,
+        changes.count() as u64,
     ]
 }
 
@@ -66,7 +89,8 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// Returns the counts of a run of 20 s, in which leaders begin at these milliseconds.
+    /// Returns the counts of a run of 20 s, in which leaders begin at these milliseconds. A count is missing if
+    /// it cannot test its limit.
     fn counts_of(begins: &[u64], first_fault_ms: u64, limit: u64) -> [Option<u64>; 3] {
         let mut lane = RoleLane::new("leader", "led");
         begins.iter().for_each(|at| lane.begin("n0".to_owned(), TrueTime(at * MS)));
@@ -75,8 +99,10 @@ mod tests {
         scenario.expect.at_most = LEADER_COUNTS.map(|name| (name.to_owned(), limit)).into();
         let mut counts = BTreeMap::new();
         let periods = Periods { latest_start_ns, calm_ns, end_ns };
-        count_leaders(&[lane], None, &periods, &scenario, &mut counts);
-        LEADER_COUNTS.map(|name| counts.get(name).copied())
+        let caveats = count_leaders(&[lane], None, &periods, &scenario, &mut counts);
+        let is_tested =
+            |name| !caveats.iter().any(|caveat| caveat.what.starts_with(&limit_prefix(name)));
+        LEADER_COUNTS.map(|name| is_tested(name).then(|| counts[name]))
     }
 
     #[test]
@@ -84,6 +110,8 @@ mod tests {
         let begins = [100, 150, 300, 4_000, 4_050, 11_000];
         assert_eq!(counts_of(&begins, 9_000, 0), [100, 0, 2].map(Some));
         assert_eq!(counts_of(&begins, 200, 0)[2], Some(3), "a fault ends the start");
+        let restless: Vec<_> = (0..30).map(|term| term * 500).collect();
+        assert_eq!(counts_of(&restless, 15_000, 0)[2], None, "the start never ends");
     }
 
     #[test]

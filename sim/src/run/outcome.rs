@@ -194,9 +194,12 @@ pub struct Caveat {
 }
 
 impl Caveat {
+    pub(crate) const fn of_whole_run(what: String) -> Self {
+        Self { at_ns: 0, what, ends_claims: false, kinds: Vec::new() }
+    }
+
     pub(crate) fn of_idle_fault(fault: usize, TrueTime(at_ns): TrueTime, reason: &str) -> Self {
-        let what = format!("fault {fault} had no effect: {reason}");
-        Self { at_ns, what, ends_claims: false, kinds: Vec::new() }
+        Self { at_ns, ..Self::of_whole_run(format!("fault {fault} had no effect: {reason}")) }
     }
 
     /// If the caveat is that a fault of the file had no effect, returns the fault's number and the reason.

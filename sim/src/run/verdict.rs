@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Reasons that depend on chance alone. They do not count against a scenario if one of its other runs passed.
-const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
-const NO_RANDOM_FAULT: &str =
+/// Caveats that depend on chance alone. They do not count against a scenario if most of its runs passed.
+pub(super) const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
+pub(super) const NO_RANDOM_FAULT: &str =
     "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
 
 /// The result of comparing a run with the scenario's expectation.
@@ -206,12 +206,16 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     for unread in &outcome.unread_settings {
         judgement.add(Verdict::Inconclusive, unread.clone());
     }
-    if outcome.counts.get(DEVIATIONS) == Some(&0) {
-        judgement.add(Verdict::Inconclusive, BUG_NEVER_ACTED.to_owned());
+    for caveat in outcome.caveats.iter().filter(|caveat| is_by_chance(&caveat.what)) {
+        judgement.add(Verdict::Inconclusive, caveat.what.clone());
     }
     judge_outages(scenario, outcome, judgement);
     judge_faults(scenario, outcome, judgement);
     judge_counts(scenario, outcome, judgement);
+}
+
+fn is_by_chance(reason: &str) -> bool {
+    [BUG_NEVER_ACTED, NO_RANDOM_FAULT].contains(&reason)
 }
 
 /// Returns the reason if no invariant was both exercised and judged. Liveness properties do not count, because progress
@@ -259,7 +263,7 @@ fn judge_outages(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgeme
     }
 }
 
-/// Requires an effect of each listed fault, and of at least one random fault.
+/// Requires an effect of each listed fault.
 fn judge_faults(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     let causes: BTreeMap<_, _> = outcome.caveats.iter().filter_map(Caveat::idle_fault).collect();
     let targets: BTreeMap<_, _> =
@@ -271,14 +275,6 @@ fn judge_faults(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
         let cause = causes.get(index).map_or(String::new(), |cause| format!(": {cause}"));
         let reason = format!("fault {index}: {kind}{targets} had no effect{cause}");
         judgement.add(Verdict::Inconclusive, reason);
-    }
-    // The cuts of the calm phase have a kind of their own.
-    let planned = outcome.faults.iter().filter(|count| Fault::KINDS.contains(&&*count.kind));
-    let with_effect: u64 = planned.map(|count| count.bit).sum();
-    let listed_with_effect = outcome.scripted.len().saturating_sub(outcome.idle_faults.len());
-    let has_chaos = scenario.chaos.is_some() && scenario.choices.is_none();
-    if has_chaos && with_effect <= listed_with_effect as u64 {
-        judgement.add(Verdict::Inconclusive, NO_RANDOM_FAULT.to_owned());
     }
 }
 
@@ -297,21 +293,40 @@ fn judge_counts(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
         if count > *limit {
             let reason = format!("too many `{name}`: {count}, expected at most {limit}");
             judgement.add(Verdict::Failed, reason);
-        } else if let Some(cause) = describe_missing_count(outcome, name) {
-            judgement.add(Verdict::Inconclusive, format!("`{name}` cannot be limited: {cause}"));
+        } else if let Some(cause) = describe_idle_limit(outcome, name, *limit) {
+            judgement.add(Verdict::Inconclusive, limit_prefix(name) + cause);
         }
     }
 }
 
-/// Returns the reason if the run did not measure a count.
-fn describe_missing_count(outcome: &Outcome, name: &str) -> Option<&'static str> {
+/// Returns the beginning of the reason why a limit on this count cannot fail.
+pub(super) fn limit_prefix(name: &str) -> String {
+    format!("the limit on `{name}` could not be exceeded: ")
+}
+
+/// Returns the reason if a count could not have exceeded its limit.
+fn describe_idle_limit<'o>(outcome: &'o Outcome, name: &str, limit: u64) -> Option<&'o str> {
     if LEADER_COUNTS.contains(&name) && !outcome.counts.contains_key(name) {
-        return Some(
-            "the system reports no leaders, or more than the 200 of one role that a run keeps",
-        );
+        return Some("the system reports no leaders");
     }
-    let property = outcome.properties.iter().find(|property| property.id == name)?;
-    (property.verdict == Finding::NotJudged).then_some("the property is not judged in this run")
+    let is_unjudged =
+        |property: &PropertyOutcome| property.id == name && property.verdict == Finding::NotJudged;
+    if outcome.properties.iter().any(is_unjudged) {
+        return Some("the property is not judged in this run");
+    }
+    // The names of times contain their unit. A run that goes wrong lasts until the longest bound is over.
+    let unit_ns = name.split('_').find_map(|word| match word {
+        "ms" => Some(1_000_000),
+        "us" => Some(1_000),
+        _ => None,
+    });
+    let bound_ns = outcome.properties.iter().filter_map(|property| property.bound_ns).max();
+    let longest_ns =
+        outcome.calm_began_ns().saturating_add(bound_ns.unwrap_or(0)).max(outcome.virtual_ns);
+    if unit_ns.is_some_and(|unit_ns| limit >= longest_ns / unit_ns) {
+        return Some("it is longer than the run can last");
+    }
+    outcome.caveats.iter().find_map(|caveat| caveat.what.strip_prefix(&limit_prefix(name)))
 }
 
 /// Returns true if the scenario declares that faults of one of these kinds may exceed what the system tolerates.
@@ -335,8 +350,8 @@ fn count_of(outcome: &Outcome, name: &str) -> u64 {
 /// Combines the verdicts on the runs of one scenario.
 ///
 /// If the scenario expects a failure, one run that shows it is enough, provided that no run fails in another way. Any
-/// other scenario passes only if all of its runs pass, apart from those in which by chance no random fault or planted
-/// bug acted.
+/// other scenario passes only if all of its runs pass, apart from a minority in which by chance no random fault or
+/// planted bug acted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Tally")]
 pub struct VerdictTally {
@@ -346,6 +361,13 @@ pub struct VerdictTally {
     met: bool,
     // The worst verdict, apart from runs that only did not show the expected failure.
     worst: Verdict,
+    // The runs in which no random fault or planted bug acted.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    untested: u64,
+}
+
+const fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl VerdictTally {
@@ -353,7 +375,7 @@ impl VerdictTally {
     #[must_use]
     pub fn new(scenario: &Scenario) -> Self {
         let expects_failure = expects_failure(scenario);
-        Self { expects_failure, runs: 0, met: false, worst: Verdict::Passed }
+        Self { expects_failure, runs: 0, met: false, worst: Verdict::Passed, untested: 0 }
     }
 
     /// Returns true if the scenario expects a failure.
@@ -372,10 +394,9 @@ impl VerdictTally {
         let is_caught_differently = is_caught && judgement.verdict == Verdict::Inconclusive;
         let lacks_failure =
             self.expects_failure && (outcome.observed == Observed::Held || is_caught_differently);
-        let is_by_chance =
-            |reason: &String| [BUG_NEVER_ACTED, NO_RANDOM_FAULT].contains(&&**reason);
-        let is_untested =
-            !judgement.reasons.is_empty() && judgement.reasons.iter().all(is_by_chance);
+        let reasons = &judgement.reasons;
+        let is_untested = !reasons.is_empty() && reasons.iter().all(|reason| is_by_chance(reason));
+        self.untested += u64::from(is_untested);
         // Any further reason counts, because it does not depend on the expected failure.
         if !(is_untested || lacks_failure && judgement.reasons.len() == 1) {
             self.worst = self.worst.max(judgement.verdict);
@@ -385,6 +406,7 @@ impl VerdictTally {
     /// Adds the runs of another tally.
     pub fn merge(&mut self, other: &Self) {
         self.runs = self.runs.saturating_add(other.runs);
+        self.untested = self.untested.saturating_add(other.untested);
         self.met |= other.met;
         self.worst = self.worst.max(other.worst);
     }
@@ -394,9 +416,9 @@ impl VerdictTally {
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         match (self.met, self.expects_failure && self.runs > 0) {
-            (true, _) => self.worst,
+            (true, _) if self.untested <= self.runs / 2 => self.worst,
             (false, true) => Verdict::Failed,
-            (false, false) => self.worst.max(Verdict::Inconclusive),
+            _ => self.worst.max(Verdict::Inconclusive),
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct PaxosSettings {
     /// than a message and its answer can take.
     pub heartbeat: Option<Heartbeat>,
     /// A leader steps down after this many rounds without answers from a majority.
-    #[schemars(range(min = 2, max = 1_000_000))]
+    #[schemars(range(min = 2, max = 1_000_000_000))]
     pub abdication_rounds: u32,
     /// Terms of the leader's lease, which allows reads from its own state. Without a lease, every read goes through
     /// the log. Nodes with different terms ignore each other's messages.
@@ -30,16 +30,16 @@ pub struct PaxosSettings {
     #[schemars(range(max = 500_000))]
     pub clock_rate_bound_ppm: u32,
     /// A node takes a snapshot after it has applied this many slots.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
     pub snapshot_every: u64,
     /// The number of slots below a snapshot that stay in the log, for nodes that lag a little.
-    #[schemars(range(max = 1_000_000_000))]
+    #[schemars(range(max = 1_000_000_000_000_000_u64))]
     pub retained: u64,
     /// The largest number of entries in one catch-up message, and of entries sent again in one round.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
     pub batch: u64,
     /// The largest number of slots that are proposed and not yet chosen.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
     pub window: u64,
     /// Writes every acceptance twice. A node can then tell damage from a write that was torn before any node relied on
     /// it. Without this, a node treats any unreadable entry as lost.

@@ -19,7 +19,7 @@ pub struct KvLoad {
     #[schemars(range(max = 999))]
     pub staying: u32,
     /// The number of keys that the clients share.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = u32::MAX))]
     pub keys: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

@@ -55,12 +55,12 @@ pub struct RecoverySettings {
     /// The average time of a step of the job.
     pub step: Duration,
     /// The number of steps from one checkpoint to the next.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
     pub checkpoint_every: u64,
     /// The time for which all programs stop to save a checkpoint, and again to restore one.
     pub checkpoint_takes: Duration,
     /// The number of steps in a task. Each task has a result.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
     pub task: u64,
     /// The time between two heartbeats of a node. By default a little longer than a message takes.
     pub beat: Option<Duration>,

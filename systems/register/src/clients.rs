@@ -25,7 +25,7 @@ pub struct BlockLoad {
     #[schemars(range(max = 999))]
     pub staying: u32,
     /// The number of blocks that the clients use.
-    #[schemars(range(min = 1, max = 1_000_000_000))]
+    #[schemars(range(min = 1, max = u32::MAX))]
     pub blocks: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,

@@ -52,7 +52,11 @@ fn a_fault_that_came_second_says_so() {
     for (earlier, fault, expected) in [
         (&crash, &pause, "its target had already stopped"),
         (&crash, &in_step, "its target had already stopped"),
-        (&crash, &hung, "no matching operation reached the disk during the fault"),
+        (
+            &crash,
+            &hung,
+            "its target had already stopped, and no matching operation reached the disk during the fault",
+        ),
         (&pause, &pause, "another fault had already paused its target"),
         (&pause, &in_step, "its target took no step during the fault"),
         (&cut, &cut, "another fault had already cut its links"),
@@ -60,6 +64,14 @@ fn a_fault_that_came_second_says_so() {
     ] {
         assert_eq!(reason(Some(earlier), fault.clone()), expected);
     }
+}
+
+#[test]
+fn a_pause_that_a_crash_ends_says_so() {
+    let faults = ["pause", "crash"]
+        .map(|kind| json!({ "at": "1s", "for": "1s", kind: { "target": "all" } }));
+    let (_, judgement) = run("paxos", json!({ "faults": faults }));
+    assert!(judgement.reasons[0].contains("its target stopped before any"), "{judgement:?}");
 }
 
 #[test]

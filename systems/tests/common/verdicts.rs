@@ -28,6 +28,14 @@ fn a_limit_on_outages_must_be_shorter_than_the_time_that_is_watched() {
 }
 
 #[test]
+fn a_limit_on_a_time_must_be_shorter_than_the_run() {
+    for (system, name) in [("paxos", "max_ms_without_leader"), ("recovery", "stood_still_us")] {
+        let fields = json!({ "duration": "1s", "expect": { "at_most": { name: 1_000_000_000 } } });
+        assert_verdict(system, fields, Verdict::Inconclusive, "longer than the run can last");
+    }
+}
+
+#[test]
 fn a_limit_on_a_count_that_nothing_produces_is_refused() {
     let limit = |name: &str| json!({ "expect": { "at_most": { name: 0 } } });
     for system in interregnum_systems::registry().iter() {
@@ -60,12 +68,12 @@ fn random_faults_must_have_an_effect() {
 
 #[test]
 fn a_seed_without_a_random_fault_does_not_count_against_the_others() {
-    let chaos = json!({ "duration": "500ms", "chaos": { "for": "300ms", "kinds": ["crash"] } });
+    let chaos = json!({ "duration": "500ms", "chaos": { "for": "450ms", "kinds": ["crash"] } });
     let loaded = load("register", chaos).unwrap();
     let (mut all, mut untested) =
         (VerdictTally::new(&loaded.scenario), VerdictTally::new(&loaded.scenario));
     let mut untested_count = 0;
-    for outcome in (0..10).map(|seed| loaded.prepared.run(seed)) {
+    for outcome in (0..40).map(|seed| loaded.prepared.run(seed)) {
         let judgement = judge(&loaded.scenario, &outcome);
         all.add(&outcome, &judgement);
         if judgement.verdict == Verdict::Inconclusive {
@@ -109,7 +117,7 @@ fn beyond_is_advised_only_if_an_invariant_is_judged_then() {
         json!([{ "at": "1s", "for": "200ms", "blank_disk": { "target": { "nodes": [1, 2] } } }]);
     let mut fields = json!({ "duration": "2s", "faults": faults });
     assert_verdict("paxos", fields.clone(), Verdict::Inconclusive, "in `beyond`");
-    assert_verdict("recovery", fields.clone(), Verdict::Inconclusive, "claims no invariant");
+    assert_verdict("recovery", fields.clone(), Verdict::Inconclusive, "claims none of the");
     fields["beyond"] = json!(["blank-disk"]);
     assert_eq!(run("paxos", fields.clone()).1.verdict, Verdict::Passed);
     assert_verdict("recovery", fields, Verdict::Inconclusive, "no invariant was judged");

@@ -45,7 +45,7 @@ fn rot_of_log_records_spares_the_promise() {
     assert_eq!(records(&outcome), [""; 0]);
     assert_eq!(outcome.idle_faults, [0]);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
-    let said = "fault 0: rot (n1) had no effect: the disk had no record of the kind that it names";
+    let said = "fault 0: rot (n1) had no effect: the disk had no matching record";
     assert_eq!(judgement.reasons, [said]);
     let (outcome, _) = run(&rot("1ms", &Value::Null), 1);
     assert_eq!(records(&outcome), ["format", "pointer", "promise"]);
