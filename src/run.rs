@@ -21,7 +21,8 @@ use interregnum_sim::campaign::{
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
+use interregnum_sim::scenario::{ExpectedResult, Scenario};
 use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::collections::VecDeque;
@@ -97,6 +98,16 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> Exit {
         }
         Err(_) => Exit::Usage,
     }
+}
+
+/// Judges one run of these seeds. If it is the only one, no other seed can show an expected failure that it lacks.
+fn judge_among(seeds: Seeds, scenario: &Scenario, outcome: &Outcome) -> Judgement {
+    let mut judgement = judge(scenario, outcome);
+    let must_show_failure = seeds.count == 1 && scenario.expect.observed != ExpectedResult::Held;
+    if must_show_failure && judgement.verdict != Verdict::Passed {
+        judgement.verdict = Verdict::Failed;
+    }
+    judgement
 }
 
 /// Starts the threads, and opens the folder of the report if there is one.
@@ -260,12 +271,7 @@ impl RunSession<'_> {
         let prints_failures = self.progress.has_many() && !is_printed_next;
         let (program, output, progress) = (self.program, &mut self.output, &self.progress);
         let mut on_outcome = |outcome: Outcome| {
-            let mut judgement = judge(&loaded.scenario, &outcome);
-            // No other seed can show the expected failure.
-            if seeds.count == 1 && summary.expects_failure() && judgement.verdict != Verdict::Passed
-            {
-                judgement.verdict = Verdict::Failed;
-            }
+            let judgement = judge_among(seeds, &loaded.scenario, &outcome);
             let fingerprint = Some(outcome.fingerprint);
             let replay = replay_command(program, path, loaded, outcome.seed, fingerprint);
             let record = RunRecord {

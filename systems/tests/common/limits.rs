@@ -47,8 +47,9 @@ fn numbers_outside_their_schema_are_refused() {
 
 #[test]
 fn the_settings_of_single_nodes_have_the_same_limits() {
-    let settings = json!([{ "nodes": [1], "settings": { "log": { "batch": 4_000_000_000_u64 } } }]);
+    let settings = json!([{ "nodes": [1], "settings": { "log": { "abdication_rounds": 4_000_000_000_u64 } } }]);
     let mistakes = load("leadership", json!({ "node_settings": settings })).unwrap_err();
-    let expected = "node_settings[0].settings.log.batch: found `4000000000`, expected at most";
+    let expected =
+        "node_settings[0].settings.log.abdication_rounds: found `4000000000`, expected at most";
     assert!(mistakes.starts_with(expected), "{mistakes}");
 }
