@@ -241,8 +241,9 @@ fn write_folder(
     let processes =
         recordings.iter().map(|Recording { process, .. }| (process, cluster.address(process.node)));
     let processes: Vec<_> = processes.collect();
-    let settings =
-        json!({ "version": 2, "cluster": "0", "processes": processes, "record": 0, "seed": "0" });
+    let settings = json!({
+        "version": 1, "protocol_revision": 1, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
+    });
     write_whole(&out.join("scenario.json"), &format!("{scenario:#}\n"), 0o644)?;
     write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)
 }

@@ -33,17 +33,19 @@ const KEY_FILE: &str = "key";
 /// could take the port of a process that is down.
 const PORT_RANGE: std::ops::Range<u16> = 10_000..32_000;
 
-/// The version of new folders. It rises when the same inputs make a process send other messages, because older
+/// The revision of the protocols in new folders. It rises when the same inputs make a process send other messages, because older
 /// recordings then no longer fit. `regent export` writes this number, too.
 ///
-/// Version 2: the service of `leadership` keeps the changes for which its log has no room.
-const FOLDER_VERSION: u32 = 2;
+/// Revision 1: the service of `leadership` keeps the changes for which its log has no room.
+const PROTOCOL_REVISION: u32 = 1;
 
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ClusterFile {
     version: u32,
+    #[serde(default)]
+    protocol_revision: u32,
     /// The cluster's number in hexadecimal digits.
     cluster: String,
     processes: Vec<(ProcessId, SocketAddr)>,
@@ -99,7 +101,8 @@ impl ClusterFolder {
                 .map_err(|error| error.to_string())?;
         }
         let file = ClusterFile {
-            version: FOLDER_VERSION,
+            version: 1,
+            protocol_revision: PROTOCOL_REVISION,
             cluster: format!("{number:016x}"),
             processes: processes.iter().map(|process| process.id).zip(addresses).collect(),
             record: recording_limit,
@@ -129,7 +132,7 @@ impl ClusterFolder {
         let number = u64::from_str_radix(&file.cluster, 16)
             .map_err(|error| format!("{}: `cluster`: {error}", path.display()))?;
         let keys = Keys::read(&folder.join(KEY_FILE)).map_err(|error| error.to_string())?;
-        let is_outdated = file.version < FOLDER_VERSION;
+        let is_outdated = file.protocol_revision < PROTOCOL_REVISION;
         let (seed, settings) = (file.seed.0, file.settings(keys));
         Ok(Self { folder: folder.to_owned(), number, seed, is_outdated, settings })
     }

@@ -58,7 +58,8 @@ impl SlotReuse {
     }
 
     /// Returns a ballot below those of an instance, and above those of earlier instances in its slots.
-    pub(super) fn ballot_before(self, number: InstanceNumber) -> Ballot {
+    #[must_use]
+    pub fn ballot_before(self, number: InstanceNumber) -> Ballot {
         Ballot { counter: self.generation(number) * BALLOTS_PER_GENERATION, ..Ballot::NONE }
     }
 

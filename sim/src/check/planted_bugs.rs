@@ -62,13 +62,15 @@ pub struct BugExemption {
 pub struct BugSwitch<B> {
     /// The planted bug. `None` if all rules are correct.
     bug: Option<B>,
+    /// The planted bug, if it has no variant in `B`.
+    added_bug: Option<&'static PlantedBug>,
     deviations: Arc<AtomicU64>,
 }
 
 /// Traces can contain this text, so it keeps the former name of the type.
 impl<B: fmt::Debug> fmt::Debug for BugSwitch<B> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { bug, deviations } = self;
+        let Self { bug, deviations, .. } = self;
         f.debug_struct("Planted").field("bug", bug).field("deviations", deviations).finish()
     }
 }
@@ -77,7 +79,13 @@ impl<B: Copy + PartialEq> BugSwitch<B> {
     /// Creates a switch for this bug, or for correct rules.
     #[must_use]
     pub fn new(bug: Option<B>) -> Self {
-        Self { bug, deviations: Arc::new(AtomicU64::new(0)) }
+        Self { bug, added_bug: None, deviations: Arc::new(AtomicU64::new(0)) }
+    }
+
+    /// Creates a switch for a bug that has no variant in `B`.
+    #[must_use]
+    pub fn of_added(bug: &'static PlantedBug) -> Self {
+        Self { added_bug: Some(bug), ..Self::new(None) }
     }
 
     /// Returns the planted bug, if there is one.
@@ -89,11 +97,22 @@ impl<B: Copy + PartialEq> BugSwitch<B> {
     /// Returns the answer of a rule: `wrong()` if `bug` is planted, otherwise `correct`. Counts a deviation if the two
     /// differ.
     pub fn answer<T: PartialEq>(&self, bug: B, correct: T, wrong: impl FnOnce() -> T) -> T {
-        if self.bug != Some(bug) {
-            return correct;
-        }
-        std::hint::cold_path();
-        let wrong_answer = wrong();
+        if self.bug == Some(bug) { self.deviate(correct, wrong()) } else { correct }
+    }
+
+    /// Like [`Self::answer`], for the added bug with this id in the common list, such as `D29`.
+    pub fn answer_added<T: PartialEq>(
+        &self,
+        bug: &str,
+        correct: T,
+        wrong: impl FnOnce() -> T,
+    ) -> T {
+        let is_planted = self.added_bug.is_some_and(|added| added.bug == bug);
+        if is_planted { self.deviate(correct, wrong()) } else { correct }
+    }
+
+    #[cold]
+    fn deviate<T: PartialEq>(&self, correct: T, wrong_answer: T) -> T {
         if wrong_answer != correct {
             self.deviations.fetch_add(1, Ordering::Relaxed);
         }
@@ -152,6 +171,10 @@ impl<B> Hash for BugSwitch<B> {
 /// - `MUTANTS` and `EXEMPT`, which the system returns from `System::mutants` and `System::exempt`,
 /// - `Planted`, the rules with one bug or none.
 ///
+/// A new variant would break programs that match on a released `Bug`. So rows can also follow the word `added`, before
+/// `exempt`. They have no variant, and their rules call
+/// [`answer_added`](crate::check::planted_bugs::BugSwitch::answer_added).
+///
 /// The system then implements the machine's rules for `Planted`. A rule that a bug changes calls
 /// [`answer`](crate::check::planted_bugs::BugSwitch::answer).
 #[macro_export]
@@ -166,6 +189,8 @@ macro_rules! planted_bugs {
         system $system:literal, scenarios in $folder:literal;
         $($bug:literal $variant:ident = $name:literal, caught by $expected:literal $(, $searched:ident)?:
             $defect:literal $(, or by $also:expr)?;)*
+        $(added $($added_bug:literal = $added_name:literal, caught by $added_expected:literal:
+            $added_defect:literal $(, or by $added_also:expr)?;)*)?
         $(exempt $($exempt_bug:literal = $exempt_name:literal: $why:literal;)*)?
     ) => {
         /// The planted bugs, named after their defects.
@@ -183,7 +208,15 @@ macro_rules! planted_bugs {
             also: $crate::planted_bugs!(@also $($also)?),
             scenario: Some(include_str!(concat!($folder, "/", $system, "/", $name, ".json"))),
             search: $crate::planted_bugs!(@search $($searched $folder $system $name)?),
-        }),*];
+        },)* $($($crate::check::PlantedBug {
+            id: concat!($system, "/", $added_name),
+            bug: $added_bug,
+            defect: $added_defect,
+            expected: $added_expected,
+            also: $crate::planted_bugs!(@also $($added_also)?),
+            scenario: Some(include_str!(concat!($folder, "/", $system, "/", $added_name, ".json"))),
+            search: None,
+        },)*)?];
 
         /// The bugs from the common list that the system cannot have.
         pub const EXEMPT: &[$crate::check::BugExemption] = &[$($($crate::check::BugExemption {
@@ -202,7 +235,10 @@ macro_rules! planted_bugs {
             pub fn of(planted_bug: Option<&$crate::check::PlantedBug>) -> Self {
                 let bugs = [$(Bug::$variant),*];
                 let index = planted_bug.and_then(|bug| MUTANTS.iter().position(|row| row.id == bug.id));
-                Self($crate::check::planted_bugs::BugSwitch::new(index.map(|index| bugs[index])))
+                Self(match index.filter(|index| *index >= bugs.len()) {
+                    Some(index) => $crate::check::planted_bugs::BugSwitch::of_added(&MUTANTS[index]),
+                    None => $crate::check::planted_bugs::BugSwitch::new(index.map(|index| bugs[index])),
+                })
             }
         }
 

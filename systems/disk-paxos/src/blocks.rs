@@ -163,7 +163,8 @@ impl<V: OpaqueValue> BlockCheck<V> {
         self.one_proposal_counts.exercised(now);
         // The writer carries the ballot of an earlier instance in its blocks only until it begins another phase 2.
         let number = self.reuse.instance_of(block_id.0, block.bal);
-        let lower_ballots = (block_id.0, Ballot::NONE)..(block_id.0, block.bal);
+        let lower_ballots =
+            (block_id.0, Ballot::NONE)..(block_id.0, self.reuse.ballot_before(number));
         let replaced =
             self.proposed.extract_if(lower_ballots, |(first, ballot), (_, writer, _)| {
                 *writer == node && self.reuse.instance_of(*first, *ballot) < number

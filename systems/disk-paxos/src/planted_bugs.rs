@@ -83,7 +83,9 @@ interregnum_sim::planted_bugs! {
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "K2":
         "the host reports a sync as complete before the data is durable",
         or by [DISKS_SHOW, ("K4", "a processor restarts, and its last writes are lost")];
-    "D29" AdoptsEarlierGeneration = "adopts-an-earlier-generation", caught by "K6":
+
+    added
+    "D29" = "adopts-an-earlier-generation", caught by "K6":
         "a processor adopts the value of an earlier instance that used the same slots";
 
     exempt
@@ -169,7 +171,7 @@ impl Rules for Planted {
 
     fn may_adopt(&self, number: InstanceNumber, proposed_in: InstanceNumber) -> bool {
         let answer = CorrectRules.may_adopt(number, proposed_in);
-        self.answer(Bug::AdoptsEarlierGeneration, answer, || true)
+        self.answer_added("D29", answer, || true)
     }
 
     fn prefers<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {
