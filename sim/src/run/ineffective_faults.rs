@@ -30,6 +30,9 @@ pub(super) fn explain(
             let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
             return format!("`{}` was not reached{times} while the fault waited", when.seam);
         }
+        _ if matches!(fault.fault_kind(), Some(FaultKind::Partition(_))) => {
+            "its targets gave no link to cut"
+        }
         _ => "no node matched its target",
     };
     reason.to_owned()

@@ -7,8 +7,8 @@ use crate::scenario::Scenario;
 use interregnum_core::Span;
 use std::collections::BTreeMap;
 
-/// The names of the counts: the milliseconds without a leader in total, the longest such period after the first leader,
-/// and the new leaders between the start and the calm phase.
+/// The names of the counts: the milliseconds without a leader in total, the longest such period, and the new leaders
+/// between the start and the calm phase. The wait for the first leader is such a period if it lasts until that phase.
 pub(crate) const LEADER_COUNTS: [&str; 3] = ["ms_without_leader", "max_ms_without_leader", CHANGES];
 const CHANGES: &str = "leader_changes_after_start";
 
@@ -36,18 +36,25 @@ pub(super) fn count_leaders(
     let values =
         lanes.iter().zip(&starts).map(|(lane, start_ns)| count_lane(lane, *start_ns, periods));
     let values: Vec<_> = values.collect();
+    let is_vacant_at_calm = |lane: &RoleLane| {
+        let gaps = lane.gaps(periods.end_ns);
+        gaps.iter().any(|(from, to, _)| *from < periods.calm_ns && periods.calm_ns <= *to)
+    };
     let mut caveats = Vec::new();
     for (index, name) in LEADER_COUNTS.into_iter().enumerate() {
         let Some(value) = values.iter().map(|values| values[index]).max() else { break };
         *counts.entry(name.to_owned()).or_default() += value;
+        let limit = scenario.expect.at_most.get(name).copied();
         let cause = if lanes.iter().any(|lane| lane.terms.len() >= MAX_TERMS) {
             "a role had so many leaders that the run may have dropped the first ones"
         } else if name == CHANGES && starts.iter().any(|start_ns| *start_ns >= periods.calm_ns) {
             "the start lasted until the calm phase"
+        } else if name == CHANGES && limit == Some(value) && lanes.iter().any(is_vacant_at_calm) {
+            "a role had no leader when the calm phase began; make `duration` longer"
         } else {
             continue;
         };
-        if scenario.expect.at_most.get(name).is_some_and(|limit| value <= *limit) {
+        if limit.is_some_and(|limit| value <= limit) {
             caveats.push(Caveat::of_whole_run(limit_prefix(name) + cause));
         }
     }
@@ -77,7 +84,7 @@ fn count_lane(lane: &RoleLane, start_ns: u64, periods: &Periods) -> [u64; 3] {
         lane.terms[1..].iter().filter(|term| (start_ns..periods.calm_ns).contains(&term.from_ns));
     [
         to_millis(gaps.clone().fold(until_first, u64::saturating_add)),
-        to_millis(gaps.max().unwrap_or(0)),
+        to_millis(gaps.fold(if until_first < periods.calm_ns { 0 } else { until_first }, u64::max)),
         changes.count() as u64,
     ]
 }
@@ -117,6 +124,7 @@ mod tests {
     #[test]
     fn a_role_that_never_had_a_leader_lacked_one_all_the_time() {
         assert_eq!(counts_of(&[], 0, 0), [20_000, 20_000, 0].map(Some));
+        assert_eq!(counts_of(&[10_500], 0, 0), [10_500, 10_500, 0].map(Some));
     }
 
     #[test]

@@ -143,10 +143,15 @@ fn service_guarantee<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
 ) -> ServiceGuarantee<'r, S::Process> {
+    let shortest = shortest_outage_in(setup.scenario).max(system.answers_within(setup));
     ServiceGuarantee {
         property: system.service(),
         bound: system.calm_bound(setup),
-        shortest_outage: shortest_outage_in(setup.scenario).max(system.answers_within(setup)),
+        shortest_outage: setup
+            .scenario
+            .expect
+            .unserved
+            .map_or(shortest, |limit| limit.0.min(shortest)),
         required_nodes: Box::new(|view| RequiredNodes {
             serving: system.serving(setup, view),
             disks: system.core_disks(setup, view),

@@ -6,6 +6,7 @@ use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Finding, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::LEADER_COUNTS;
+use crate::run::latency::Outage;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
 use crate::scenario::{self, ChaosKind, ChaosLimits, Expectation, Fault, Scenario};
 use interregnum_core::Span;
@@ -243,23 +244,41 @@ fn describe_lack_of_invariants(scenario: &Scenario, outcome: &Outcome) -> Option
 /// Compares the longest outage with `expect.unserved`.
 fn judge_outages(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     let Some(limit) = scenario.expect.unserved else { return };
-    let started_ns = outcome.latency.start_up.map_or(0, |start| start.until_ns());
-    let watched = Span::micros(outcome.calm_began_ns().saturating_sub(started_ns) / 1_000);
     if outcome.latency.unserved_ns > limit.0.as_nanos() {
         let outage = outcome.latency.unserved();
         let reason = format!(
             "no client was served for {outage}, although enough nodes could serve; expected at most {limit}"
         );
         judgement.add(Verdict::Failed, reason);
-    } else if watched <= limit.0 {
-        let reason = format!(
-            "`expect.unserved` of {limit} could not be exceeded in the {watched} between the start and the calm phase"
-        );
+    } else if let Some(cause) = describe_idle_outage_limit(outcome, limit.0.as_nanos()) {
+        let reason = format!("`expect.unserved` of {limit} could not be exceeded: {cause}");
         judgement.add(Verdict::Inconclusive, reason);
-    } else if outcome.latency.unserved_ns == 0 {
-        let reason = "`expect.unserved` could not be exceeded: between the start and the calm phase, no client waited \
-            while enough nodes could serve";
-        judgement.add(Verdict::Inconclusive, reason.to_owned());
+    }
+}
+
+/// Returns the reason if no measured wait could have been longer than `limit_ns`.
+fn describe_idle_outage_limit(outcome: &Outcome, limit_ns: u64) -> Option<String> {
+    let (latency, calm_ns) = (&outcome.latency, outcome.calm_began_ns());
+    let longest = latency.unserved();
+    let started_ns = latency.start_up.map_or(0, |start| start.until_ns());
+    // What an outage lasts beyond the longest measured wait is due to a lack of nodes.
+    let excused = |outage: &Outage| {
+        outage.until_ns().min(calm_ns).saturating_sub(outage.at_ns + longest.lasted_ns)
+    };
+    let excused_ns: u64 = latency.outages.iter().map(excused).sum();
+    let watched_ns = calm_ns.saturating_sub(started_ns).saturating_sub(excused_ns);
+    let exceeds_later = |outage: &Outage| {
+        outage.at_ns < calm_ns && outage.until_ns().saturating_sub(longest.at_ns) > limit_ns
+    };
+    if longest.lasted_ns == 0 {
+        Some("before the calm phase, no client waited while enough nodes could serve".to_owned())
+    } else if watched_ns <= limit_ns {
+        let watched = Span::micros(watched_ns / 1_000);
+        Some(format!("between the start and the calm phase, clients could be served for {watched}"))
+    } else if longest.until_ns() >= calm_ns && latency.outages.iter().any(exceeds_later) {
+        Some("the calm phase began during a longer outage; make `duration` longer".to_owned())
+    } else {
+        None
     }
 }
 

@@ -13,7 +13,7 @@ use interregnum_sim::scenario::Ratio;
 const CONSTANT_FAULTS: [&str; 5] = ["crash", "power_loss", "pause", "partition", "clock_rate"];
 
 /// The highest `network.loss` at which healthy nodes must recover within their bounds.
-pub(super) const MAX_HEALTHY_LOSS: Ratio = Ratio::ppm(20_000);
+const MAX_HEALTHY_LOSS: Ratio = Ratio::ppm(20_000);
 
 /// The events that change which nodes are healthy.
 pub(super) const CHANGES: EventKinds = EventKinds::of(&[

@@ -4,7 +4,6 @@
 //! election needs time to reach the client. So the check counts only requests that have not changed for a while, and
 //! judges only if no fault has been in effect for long enough.
 
-use crate::healthy_nodes::MAX_HEALTHY_LOSS;
 use crate::planted_bugs::Planted;
 use crate::properties::V14;
 use interregnum_core::leadership::{
@@ -14,7 +13,7 @@ use interregnum_core::{Layers, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::scenario::{Ratio, Scenario};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
@@ -29,6 +28,9 @@ struct LeadRequest {
     /// client has lowered its priority.
     highest_in_log: Priority,
 }
+
+/// Up to this loss, the bound of a request allows for the repetitions that it needs.
+const MAX_JUDGED_LOSS: Ratio = Ratio::ppm(50_000);
 
 /// The check of V14.
 #[derive(Clone, Debug)]
@@ -58,7 +60,7 @@ pub(super) struct PriorityCheck {
 
 impl PriorityCheck {
     pub(super) fn new(scenario: &Scenario, request_bound: Span, recovery_bound: Span) -> Self {
-        let is_network_lossy = scenario.network.loss > MAX_HEALTHY_LOSS;
+        let is_network_lossy = scenario.network.loss > MAX_JUDGED_LOSS;
         let has_long_calm = scenario.calm.within.is_some_and(|within| within.0 > recovery_bound);
         Self {
             request_bound,

@@ -58,7 +58,7 @@ pub const V14: Property = Property::invariant(
     "the client with the highest priority is elected",
     "no client is elected to a role that another client has wanted with a higher priority for long: for 24 beats and \
      the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, and if the \
-     scenario moves no roles. A network that loses more than 2 % of the messages counts as a fault until the calm \
+     scenario moves no roles. A network that loses more than 5 % of the messages counts as a fault until the calm \
      phase; `calm.within` can leave time to judge after that",
 );
 

@@ -49,8 +49,8 @@ pub(super) struct RoleTableCheck {
     request_bound: Span,
     /// True if the calm phase, which follows the faults, lasts until requests of all healthy clients are in the table.
     awaits_requests: bool,
-    /// The requests that differ from the table, with their numbers, and since when.
-    open_requests: LiteMap<(RoleId, ProcessId), (WishNumber, TrueTime)>,
+    /// The requests that differ from the table, and since when.
+    open_requests: LiteMap<(RoleId, ProcessId), (Request, TrueTime)>,
     /// The time at which a user last asked a client to leave a role.
     left_at: LiteMap<(RoleId, ProcessId), TrueTime>,
     /// The roles that a user of a client has wanted for one period, and these clients.
@@ -314,9 +314,10 @@ impl RoleTableCheck {
                 }
                 continue;
             }
-            let open = self.open_requests.entry(key).or_insert((wish.number, now));
-            if open.0 != wish.number {
-                *open = (wish.number, now);
+            let request = (wish.number, wish.wants.map(|_| wish.left));
+            let open = self.open_requests.entry(key).or_insert((request, now));
+            if open.0 != request {
+                *open = (request, now);
             }
             if deadline(open.1).is_some_and(|deadline| now > deadline) {
                 self.request_waits.on_late(now);
@@ -462,6 +463,10 @@ fn is_in_table(role: &ExpectedRole, client: ProcessId, wish: Wish) -> bool {
         None => waiting.is_none() && role.leader != Some(client),
     }
 }
+
+/// The number of a wish and, if the client wants the role, the last term that it left. A client that was elected and
+/// gave the role up between two of its status messages asks again under the same number.
+type Request = (WishNumber, Option<Epoch>);
 
 impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
     fn interest(&self) -> EventKinds {

@@ -29,8 +29,8 @@
 //! - Reads under the lease need no command. While clients ask for nothing else, the time of step 2 does not run.
 //! - The leader has no queue. If there are more requests than it has room for, it refuses some as `Overloaded`, and a
 //!   client may be unlucky each time. If the workload makes that likely, a refusal counts as an answer in step 3. But
-//!   the leader must be busy and not stuck: a command was chosen before the refusal, and commands are still chosen in
-//!   the second half of the patience.
+//!   the leader must be busy and not stuck: a command was chosen before the refusal, commands are still chosen in
+//!   the second half of the patience, and more than one client is served.
 //!
 //! A leader also has to stay. If no fault begins or ends for longer than all these bounds, no node may ask for
 //! promises in a ballot above all earlier ones.
@@ -252,9 +252,11 @@ impl RecoveryJudge {
 
     /// Completes step 3 if no client is owed an answer any more, and judges the total time.
     fn judge_clients(&mut self, now: TrueTime) -> Option<Failure> {
+        let mut answered = self.clients.iter().filter(|&&best| best == ClientProgress::Answered);
+        let serves_several = self.clients.len() <= 2 || answered.nth(1).is_some();
         let is_done = |progress: &ClientProgress| match progress {
             ClientProgress::Waiting => false,
-            ClientProgress::Refused => self.is_leader_busy,
+            ClientProgress::Refused => self.is_leader_busy && serves_several,
             ClientProgress::Answered => true,
         };
         if self.clients.iter().all(is_done) {
@@ -273,6 +275,11 @@ impl RecoveryJudge {
             && self.all_answered_at.is_some()
             && now.since(calm_since) < self.command_bound()
         {
+            if self.is_command_awaited {
+                // The run ends before the bound of this command does, so it does not test step 2.
+                self.counts.checked();
+                return None;
+            }
             // No command is due yet, because the clients only read.
             self.command_chosen_at = Some(calm_since);
             return self.judge_time(now);

@@ -5,7 +5,7 @@
 
 use super::RecoverySettings;
 use super::evidence::sent_message;
-use interregnum_core::recovery::{Epoch, LIBRARY, Message, Recovery, Rules};
+use interregnum_core::recovery::{Epoch, LIBRARY, Message, Recovery, Rules, Settings};
 use interregnum_core::{Layers, NodeId, Span};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{DropCause, Event};
@@ -16,8 +16,10 @@ use std::collections::VecDeque;
 /// The messages that the network has recently lost at random.
 #[derive(Clone, Debug)]
 pub(super) struct LostMessages {
-    /// The least number of lost messages that explain an accusation.
+    /// The least number of lost messages that explain a long wait.
     needed_count: usize,
+    /// The least number of lost heartbeats that explain a silence.
+    needed_beats: usize,
     /// The longest time for which a rank waits for others.
     patience: Span,
     /// The time for which losses are kept.
@@ -44,8 +46,13 @@ impl LostMessages {
         // A node with a fast clock waits for fewer beats of a node with a slow one.
         let rate = u64::from(scenario.clocks.rate_ppm.min(500_000));
         let needed_count = (3 * (1_000_000 - rate)).div_ceil(1_000_000 + rate);
+        let Settings { beat, suspect, .. } = settings.core_settings(scenario);
+        let silence = suspect.mul_div_floor(1_000_000, 1_000_000 + rate).as_nanos();
+        let silence = silence.saturating_sub(scenario.network.delay.longest().as_nanos());
+        let slowest_beat = beat.mul_div_ceil(1_000_000, 1_000_000 - rate).as_nanos().max(1);
         Self {
             needed_count: usize::try_from(needed_count).unwrap_or(1),
+            needed_beats: usize::try_from(silence / slowest_beat).unwrap_or(1).max(1),
             patience: settings.patience(scenario),
             window: settings.longest_until_accused(scenario),
             losses: VecDeque::new(),
@@ -73,22 +80,22 @@ impl LostMessages {
 
     /// Returns true if lost heartbeats explain that `listener` no longer hears `node`.
     pub(super) fn explain_silence(&self, node: NodeId, listener: NodeId, now: TrueTime) -> bool {
-        self.are_enough(now, self.window, |loss| {
-            loss.is_heartbeat && (loss.from, loss.to) == (node, listener)
-        })
+        self.needed_beats
+            <= self.count(now, self.window, |loss| {
+                loss.is_heartbeat && (loss.from, loss.to) == (node, listener)
+            })
     }
 
     /// Returns true if lost messages explain that a rank has waited too long for `node` in this epoch.
     pub(super) fn explain_wait(&self, node: NodeId, epoch: Epoch, now: TrueTime) -> bool {
-        self.are_enough(now, self.patience, |loss| {
-            let mut ends = [loss.from, loss.to].into_iter().zip(loss.working_epochs);
-            ends.any(|(end, worked_in)| end == node && (loss.is_of_job || worked_in < epoch))
-        })
+        self.needed_count
+            <= self.count(now, self.patience, |loss| {
+                let mut ends = [loss.from, loss.to].into_iter().zip(loss.working_epochs);
+                ends.any(|(end, worked_in)| end == node && (loss.is_of_job || worked_in < epoch))
+            })
     }
 
-    fn are_enough(&self, now: TrueTime, window: Span, is_cause: impl Fn(&Loss) -> bool) -> bool {
-        let causes =
-            self.losses.iter().filter(|loss| now.since(loss.at) <= window && is_cause(loss));
-        causes.count() >= self.needed_count
+    fn count(&self, now: TrueTime, window: Span, is_cause: impl Fn(&Loss) -> bool) -> usize {
+        self.losses.iter().filter(|loss| now.since(loss.at) <= window && is_cause(loss)).count()
     }
 }

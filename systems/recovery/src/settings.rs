@@ -131,7 +131,7 @@ impl RecoverySettings {
     /// with the next heartbeat, writes the roster and answers, or it computes a step and makes a checkpoint durable.
     /// The factor four allows for lost messages. The other node may still be in the previous step, so two steps count.
     /// `recovery` allows for four such waits in a row before an epoch runs.
-    fn core_settings(&self, scenario: &Scenario) -> Settings {
+    pub(super) fn core_settings(&self, scenario: &Scenario) -> Settings {
         let (delay, sync) = (scenario.network.delay.longest(), scenario.disks.sync.longest());
         let beat = self.beat.map_or(delay.max(Span::millis(50)), |beat| beat.0);
         let work = self.step_window();

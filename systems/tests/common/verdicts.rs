@@ -25,6 +25,19 @@ fn a_limit_on_outages_must_be_shorter_than_the_time_that_is_watched() {
     let mut without_quorum = fields("1s");
     without_quorum["faults"] = json!([{ "at": "0s", "crash": { "target": "majority" } }]);
     assert_verdict("paxos", without_quorum, Verdict::Inconclusive, "no client waited");
+    let mut brief_quorum = json!({ "duration": "8s", "expect": { "unserved": "3s" } });
+    brief_quorum["faults"] = json!([{ "at": "2s", "crash": { "target": "majority" } }]);
+    assert_verdict("paxos", brief_quorum, Verdict::Inconclusive, "clients could be served for");
+}
+
+#[test]
+fn a_failover_that_the_calm_phase_cuts_short_satisfies_no_limit() {
+    let faults = json!([{ "at": "9s", "crash": { "target": "leader" } }]);
+    let changes = json!({ "at_most": { "leader_changes_after_start": 0 } });
+    for expect in [json!({ "unserved": "2.1s" }), changes] {
+        let fields = json!({ "faults": faults, "expect": expect });
+        assert_verdict("election", fields, Verdict::Inconclusive, "make `duration` longer");
+    }
 }
 
 #[test]

@@ -102,3 +102,18 @@ fn a_window_that_cannot_renew_all_sessions_is_warned_of() {
     assert_eq!(warnings(30), ["settings.log.window"]);
     assert!(warnings(9).is_empty());
 }
+
+#[test]
+fn a_client_that_yields_between_two_status_messages_makes_a_new_request() {
+    let fields = json!({
+        "cluster": { "nodes": 2 },
+        "settings": { "log": { "clock_rate_bound_ppm": 20000 } },
+        "workload": { "leaves": "0%", "moves": "100%", "periods": "50%", "priorities": 1 },
+        "network": { "delay": constant("1ms") },
+        "disks": { "sync": { "min": "750us", "mean": "1ms", "max": "2ms" } },
+        "clocks": { "rate_ppm": 20000 },
+        "duration": "10s",
+        "chaos": { "for": "10s" },
+    });
+    assert_holds(&fields, 2020..2021);
+}
