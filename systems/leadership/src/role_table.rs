@@ -300,9 +300,8 @@ impl RoleTableCheck {
             let wish = status.roles.get(id).copied().unwrap_or_default();
             let key = (*id, client);
             if is_in_table(role, client, wish) {
-                if let Some(deadline) =
-                    self.open_requests.remove(&key).and_then(|open| deadline(open.1))
-                {
+                let open = self.open_requests.remove(&key);
+                if let Some(deadline) = open.and_then(|open| deadline(open.1)) {
                     self.request_waits.on_event(deadline);
                 }
                 let is_heard = wish.wants.is_some()

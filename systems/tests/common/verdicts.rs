@@ -35,7 +35,7 @@ fn a_failover_that_the_calm_phase_cuts_short_satisfies_no_limit() {
     let faults = json!([{ "at": "9s", "crash": { "target": "leader" } }]);
     let changes = json!({ "at_most": { "leader_changes_after_start": 0 } });
     for expect in [json!({ "unserved": "2.1s" }), changes] {
-        let fields = json!({ "faults": faults, "expect": expect });
+        let fields = json!({ "cluster": { "nodes": 5 }, "faults": faults, "expect": expect });
         assert_verdict("election", fields, Verdict::Inconclusive, "make `duration` longer");
     }
 }
