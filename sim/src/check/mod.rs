@@ -19,6 +19,7 @@ pub mod linear;
 mod linearizability;
 pub mod planted_bugs;
 mod property_counts;
+mod recent_calls;
 mod role_timeline;
 mod still_cluster;
 mod strict_linearizability;
@@ -37,6 +38,7 @@ pub use layer_check::{LayerCheck, layer_event};
 pub use linearizability::{CallOutcome, Linearizability, OperationDecoder, RequestedOperation};
 pub use planted_bugs::{BugExemption, PlantedBug};
 pub use property_counts::PropertyCounts;
+pub use recent_calls::RecentCalls;
 pub use role_timeline::RoleTimeline;
 pub use still_cluster::StillCluster;
 pub use strict_linearizability::StrictLinearizability;
@@ -81,18 +83,6 @@ pub trait Check<M: Machine>: Send {
     /// method first returned it.
     fn held_back(&self) -> Option<&Failure> {
         None
-    }
-
-    /// Processes one event, and returns [`Check::held_back`]. So a run needs one dynamic call for both.
-    #[doc(hidden)]
-    fn observe_and_hold_back(
-        &mut self,
-        event: &Event<'_, M>,
-        view: View<'_, M>,
-        report: &mut Report,
-    ) -> Option<&Failure> {
-        self.observe(event, view, report);
-        self.held_back()
     }
 
     /// Returns additional counts.

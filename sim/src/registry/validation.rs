@@ -82,7 +82,9 @@ fn impossible_counts(
             (None, _) if is_drawn && name != DEVIATIONS || known.contains(&&**name) => return None,
             (None, _) => None,
             (Some(probe), Some(probes)) if !probes.contains(&probe) => {
+                let unlisted = "if the machine reports this probe, add it to `System::probes`";
                 suggest_name(probe, "probes here", probes.iter().copied())
+                    .or_else(|| Some(unlisted.to_owned()))
             }
             (Some(_), _) => return None,
         };

@@ -177,9 +177,8 @@ impl<'r, M: Machine> Observers<'r, M> {
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
             let check = &mut self.checks[usize::from(*check_index)];
-            if check.observe_and_hold_back(event, view, &mut self.report).is_some() {
-                self.report.has_findings = true;
-            }
+            check.observe(event, view, &mut self.report);
+            self.report.has_findings |= check.held_back().is_some();
         }
         self.running_check = None;
         if self.report.has_findings {

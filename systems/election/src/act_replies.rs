@@ -3,13 +3,13 @@
 
 use super::planted_bugs::Planted;
 use super::properties::F4;
-use super::refusals::REMEMBERED_CALLS;
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Message, Reply};
 use interregnum_core::{CallId, FingerprintHasher, Layers, NodeId, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{
+    Check, CopyableCheck, Failure, PropertyCounts, RecentCalls, Report, View,
+};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
-use litemap::LiteMap;
 
 /// The check of F4. It follows each act from the client to the resource and back.
 #[derive(Clone, Debug)]
@@ -17,28 +17,18 @@ pub(super) struct ActReplyCheck {
     resource: ProcessId,
     counts: PropertyCounts,
     /// The calls to act that the resource has not accepted yet: the node asked, and the time.
-    open_calls: LiteMap<CallId, (NodeId, TrueTime)>,
+    open_calls: RecentCalls<(NodeId, TrueTime)>,
 }
 
 impl ActReplyCheck {
     pub(super) const fn new(resource: ProcessId) -> Self {
-        Self { resource, counts: PropertyCounts::new(&F4), open_calls: LiteMap::new() }
-    }
-
-    /// Remembers a call. If too many are open, because acts were lost, forgets the older half.
-    fn on_call(&mut self, now: TrueTime, node: NodeId, id: CallId) {
-        self.open_calls.insert(id, (node, now));
-        if self.open_calls.len() > 2 * REMEMBERED_CALLS {
-            let mut times: Vec<_> = self.open_calls.values().map(|(_, at)| *at).collect();
-            let median = *times.select_nth_unstable(REMEMBERED_CALLS).1;
-            self.open_calls.retain(|_, (_, at)| *at >= median);
-        }
+        Self { resource, counts: PropertyCounts::new(&F4), open_calls: RecentCalls::new() }
     }
 
     /// Judges a reply that an act took effect. The call is still open if the resource has not accepted the act.
     fn on_acted(&mut self, now: TrueTime, node: NodeId, id: CallId, report: &mut Report) {
         self.counts.exercised(now);
-        if let Some((asked_node, asked_at)) = self.open_calls.remove(&id) {
+        if let Some((asked_node, asked_at)) = self.open_calls.remove(id) {
             self.counts.violated += 1;
             let summary =
                 "a client is told that it acted, although the resource has not accepted its act";
@@ -55,8 +45,8 @@ impl<D: DecreeService> CopyableCheck<ElectionProcess<D, Planted>> for ActReplyCh
     }
 
     fn fold(&self, _: View<'_, ElectionProcess<D, Planted>>, into: &mut FingerprintHasher) {
-        self.open_calls.len().fold(into);
-        self.open_calls.keys().for_each(|id| id.fold(into));
+        self.open_calls.ids().count().fold(into);
+        self.open_calls.ids().for_each(|id| id.fold(into));
     }
 }
 
@@ -84,25 +74,25 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for ActReplyCheck {
         let now = view.now();
         match *event {
             Event::Called { process, id, call: Layers::Upper(Call::Act) } => {
-                self.on_call(now, process.node, id);
+                self.open_calls.insert(id, (process.node, now));
             }
             Event::Sent {
                 from,
                 message: Layers::Upper(Message::Acted { call, accepted: true, .. }),
                 ..
             } if from == self.resource => {
-                self.open_calls.remove(call);
+                self.open_calls.remove(*call);
             }
             Event::Replied { process, id, reply: Layers::Upper(Reply::Acted { .. }) } => {
                 self.on_acted(now, process.node, id, report);
             }
             Event::Replied { id, .. } => {
-                self.open_calls.remove(&id);
+                self.open_calls.remove(id);
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. }
                 if process != self.resource =>
             {
-                self.open_calls.retain(|_, (node, _)| *node != process.node);
+                self.open_calls.retain(|(node, _)| *node != process.node);
             }
             _ => {}
         }

@@ -32,7 +32,7 @@ struct OpenCall {
 
 /// The number of latest calls without a reply that are remembered. If an act or its answer is lost, its call may never
 /// get a reply.
-pub(super) const REMEMBERED_CALLS: usize = 4_096;
+const REMEMBERED_CALLS: usize = 4_096;
 
 /// Returns the number of the client that made a call.
 const fn client_number(id: CallId) -> u64 {

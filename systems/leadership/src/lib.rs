@@ -97,12 +97,6 @@ use serde_json::Value;
 use service_restarts::ServiceRestarts;
 use unused_roles::UnusedRoles;
 
-/// Items that only the tests of this crate use. They are not part of its interface.
-#[doc(hidden)]
-pub mod internals {
-    pub use crate::forgetting::OpenCalls;
-}
-
 /// The leader-election system, with or without a planted bug.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LeadershipSystem;

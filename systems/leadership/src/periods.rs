@@ -2,14 +2,13 @@
 //!
 //! The evidence is what users ask for, and when the client answers that it leads.
 
-use crate::forgetting::OpenCalls;
 use crate::planted_bugs::Planted;
 use crate::properties::SI14;
 use interregnum_core::leadership::{
     Call, LeadershipProcess, Message, Notice, RoleId, Status, Wish,
 };
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{Check, Failure, PropertyCounts, RecentCalls, Report, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
@@ -30,7 +29,7 @@ struct Requests {
     /// True if a user wants the client to lead until it is asked to leave.
     is_endless: bool,
     /// The calls that ask for one period and have no answer yet, with the length of that period.
-    open_calls: OpenCalls<Span>,
+    open_calls: RecentCalls<Span>,
     /// The end of the longest period that has begun, on the client's clock.
     end: Deadline,
 }
@@ -38,7 +37,7 @@ struct Requests {
 impl Requests {
     /// Returns true if a user wants the client to lead until it is asked to leave, or still waits for its election.
     fn are_open(&self) -> bool {
-        self.is_endless || !self.open_calls.is_empty()
+        self.is_endless || self.open_calls.ids().next().is_some()
     }
 
     /// Returns true if all periods are over and no user has asked again.

@@ -2,14 +2,13 @@
 //!
 //! The evidence is what the client processes have heard: elections from their service, and results from stores.
 
-use crate::forgetting::OpenCalls;
 use crate::planted_bugs::Planted;
 use crate::properties::SI5;
 use interregnum_core::leadership::{
     Call, Epoch, LeadershipProcess, Message, Notice, Reply, RoleId,
 };
 use interregnum_core::{CallId, Deadline, Layers, ProcessId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{Check, Failure, PropertyCounts, RecentCalls, Report, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
@@ -18,7 +17,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub(super) struct ReplyCheck {
     /// The open requests to lead: the client process and the role.
-    open_calls: OpenCalls<(ProcessId, RoleId)>,
+    open_calls: RecentCalls<(ProcessId, RoleId)>,
     /// The last epoch in which each client heard that it leads, and the deadline.
     heard_elections: LiteMap<(RoleId, ProcessId), (Epoch, Deadline)>,
     /// The last answer of a store to each client.
@@ -32,7 +31,7 @@ pub(super) struct ReplyCheck {
 impl ReplyCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: OpenCalls::new(),
+            open_calls: RecentCalls::new(),
             heard_elections: LiteMap::new(),
             store_answers: LiteMap::new(),
             resumed: BTreeSet::new(),

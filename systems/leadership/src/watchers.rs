@@ -1,13 +1,15 @@
 //! Checks SI7: a watcher of a role misses no change of its leader.
 
-use crate::forgetting::{OpenCalls, role_entry};
+use crate::forgetting::role_entry;
 use crate::planted_bugs::Planted;
 use crate::properties::SI7;
 use interregnum_core::leadership::{
     Call, Epoch, LastKnownChange, LeaderChange, LeadershipProcess, News, Reply, RoleId,
 };
 use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{
+    Check, CopyableCheck, Failure, PropertyCounts, RecentCalls, Report, View,
+};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -16,7 +18,7 @@ use litemap::LiteMap;
 #[derive(Clone, Debug)]
 pub(super) struct WatcherCheck {
     /// The open calls of watchers: the process asked, the role, and the last change known.
-    open_calls: OpenCalls<(ProcessId, RoleId, LastKnownChange)>,
+    open_calls: RecentCalls<(ProcessId, RoleId, LastKnownChange)>,
     /// The first answer about each change.
     first_answers: LiteMap<(RoleId, u64), ChangeAnswer>,
     counts: PropertyCounts,
@@ -33,7 +35,7 @@ struct ChangeAnswer {
 impl WatcherCheck {
     pub(super) const fn new() -> Self {
         Self {
-            open_calls: OpenCalls::new(),
+            open_calls: RecentCalls::new(),
             first_answers: LiteMap::new(),
             counts: PropertyCounts::new(&SI7),
         }

@@ -7,8 +7,6 @@ mod renewals;
 mod search;
 mod table;
 
-use interregnum_core::CallId;
-use interregnum_leadership::internals::OpenCalls;
 use interregnum_leadership::register;
 use interregnum_sim::registry::{Registry, load_scenario};
 use interregnum_sim::run::outcome::{Observed, Outcome};
@@ -73,12 +71,4 @@ fn a_target_without_a_role_is_reported_at_its_line() {
         assert!(problems.iter().any(|problem| problem.message.contains(expected)), "{problems:?}");
         assert!(problems.iter().all(|problem| problem.line == 2), "{problems:?}");
     }
-}
-
-#[test]
-fn checks_forget_old_calls_before_new_calls_of_lower_clients() {
-    let (mut calls, high_client) = (OpenCalls::default(), 9 << 32);
-    (0..10_000).for_each(|number| calls.insert(CallId(high_client | number), ()));
-    (0..2_000).for_each(|number| calls.insert(CallId(number), ()));
-    assert_eq!([0, high_client].map(|id| calls.remove(CallId(id))), [Some(()), None]);
 }
