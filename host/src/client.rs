@@ -1,13 +1,14 @@
 //! Lets other programs call a node.
 
 use crate::keys::Keys;
-use crate::links::{self, Hello, Peer, encode_frame};
+use crate::links::{Hello, Link, Peer, decode_frame, encode_frame};
+use crate::secure::Timeouts;
 use interregnum_core::CallId;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 
-/// A connection to a node. It is opened again each time it breaks.
+/// A connection to a node. It is opened for the first call, and again after it has broken.
 ///
 /// If the node crashes or cannot be reached, calls and answers are lost. A client without an answer must retry, at this
 /// or another node.
@@ -26,9 +27,24 @@ impl Client {
         keys: Keys,
         on_answer: impl Fn(CallId, &[u8]) + Send + Sync + 'static,
     ) -> Self {
+        Self::with_host_name(node.to_string(), cluster, keys, on_answer)
+    }
+
+    /// Connects like [`Self::new`], to an address such as `a.example.org:7400`.
+    #[must_use]
+    pub fn with_host_name(
+        address: String,
+        cluster: u64,
+        keys: Keys,
+        on_answer: impl Fn(CallId, &[u8]) + Send + Sync + 'static,
+    ) -> Self {
+        let on_frame = Arc::new(move |frame: &[u8]| {
+            decode_frame(frame).into_iter().for_each(|(id, reply)| on_answer(CallId(id), reply));
+        });
         let hello = Hello { cluster, peer: Peer::Client };
-        let on_frame = Arc::new(move |id, reply: &[u8]| on_answer(CallId(id), reply));
-        Self { calls: links::keep_connected(node, keys, hello, on_frame) }
+        let (timeouts, counters) = (Timeouts::default(), Arc::default());
+        let link = Link { keys, hello, timeouts, counters, progress: None, on_frame };
+        Self { calls: link.open(address) }
     }
 
     /// Sends an encoded call. The upper half of `id` is the client's number, which must be unique in the cluster. No id

@@ -6,6 +6,7 @@ use crate::listener::NodeEvent;
 use interregnum_core::encoded::EncodedMachine;
 use interregnum_core::{CallId, Life, NodePart};
 use std::sync::mpsc::SyncSender;
+use std::time::Duration;
 
 /// Informs a process about its node while it runs: about injected faults, and about the ends of other processes.
 #[derive(Clone, Debug)]
@@ -59,6 +60,12 @@ pub trait NodeHooks {
     /// Answers a call from a [`Client`](crate::Client) in place of the machine. With `None`, the machine gets the call.
     fn answer_call(&mut self, _call: &[u8]) -> Option<Vec<u8>> {
         None
+    }
+
+    /// Lets the sync of an encoded record wait until this time has passed since the previous sync, so that a node that has
+    /// nothing urgent to store syncs less often.
+    fn sync_interval(&mut self, _record: &[u8]) -> Duration {
+        Duration::ZERO
     }
 
     /// Sees the machine after each batch of inputs.

@@ -1,20 +1,27 @@
-//! Stores the records of a node in a database file.
+//! Stores the records of a node in a database file, with a journal in front of it.
 //!
-//! Changes are collected in a transaction, and a sync commits it. So after a crash, the disk has everything up to the
-//! last completed sync, and perhaps some later transactions, each as a whole. After a disk error the node stops,
-//! because it is unknown which data is durable. The next start rewrites the file, so it uses only data that can be read
-//! from the disk.
+//! Changes are collected in one transaction. A sync appends them to the journal, and commits the transaction only if the
+//! journal is full. So after a crash, the disk has everything up to the last completed sync, and perhaps some later
+//! changes. After a disk error the node stops, because it is unknown which data is durable. The next start rewrites both
+//! files, so it uses only data that can be read from the disk.
 
 use crate::Error;
 use crate::faults::{DiskOperation, FaultInjector};
+use crate::journal::{self, Journal};
+use crate::progress::{Progress, Reports};
+use crate::step::random_number;
+use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{DiskImage, DiskOutcome, DiskPlace, DiskSlot, SlotContent, Volume};
 use redb::{
     Database, ReadableDatabase as _, ReadableTable as _, Table, TableDefinition, WriteTransaction,
 };
+use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::thread;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 /// The records, by volume and slot.
 const RECORDS: TableDefinition<'_, (u8, u64), &[u8]> = TableDefinition::new("records");
@@ -22,21 +29,53 @@ const RECORDS: TableDefinition<'_, (u8, u64), &[u8]> = TableDefinition::new("rec
 const CHANGE_COUNTS: TableDefinition<'_, u8, u64> = TableDefinition::new("changes");
 /// Numbers about the node, such as its identity, by name. In the file, this table is called `facts`.
 const NODE_INFO: TableDefinition<'_, &str, u64> = TableDefinition::new("facts");
+/// The encoded [`Reports`] of other processes.
+const REPORTS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("reports");
+
+/// The name of the journal's id in [`NODE_INFO`]. Releases without a journal have not stored one.
+const JOURNAL_ID: &str = "journal";
+/// The name of the number in [`NODE_INFO`] that is 1 if another process has refused this one as outdated.
+pub(crate) const OUTDATED: &str = "outdated";
 
 /// The size of the database's cache in bytes. It fits the records of a long log; the default is a gigabyte.
 const CACHE_BYTES: usize = 16 << 20;
 
-/// The most operations that join the first one in a transaction. It limits how long a sync waits while further
+/// The most operations that share a sync. It limits how long a sync waits while further
 /// operations keep arriving.
 const MAX_BATCH: usize = 4_096;
 
-/// A disk operation of the machine. Reads and syncs are numbered.
+/// A change of the database. The journal contains these, so they cannot change.
+#[derive(Debug, Serialize, Deserialize)]
+enum Change {
+    Write { volume: u8, slot: u64, records: Vec<Vec<u8>> },
+    Erase { volume: u8, slots: Range<u64> },
+    Reports(Reports),
+}
+
+/// A disk operation. Reads and syncs are numbered.
 #[derive(Debug)]
 pub(crate) enum Operation {
-    Write { at: DiskPlace, records: Vec<Vec<u8>> },
-    Erase { volume: u8, slots: Range<DiskSlot> },
-    Read { at: DiskPlace, number: u64, ticket: Vec<u8> },
-    Sync { number: u64, ticket: Vec<u8> },
+    /// A sync may wait until `patience` has passed since the previous one, if all its writes allow that.
+    Write {
+        at: DiskPlace,
+        records: Vec<Vec<u8>>,
+        patience: Duration,
+    },
+    Erase {
+        volume: u8,
+        slots: Range<DiskSlot>,
+    },
+    Read {
+        at: DiskPlace,
+        number: u64,
+        ticket: Vec<u8>,
+    },
+    Sync {
+        number: u64,
+        ticket: Vec<u8>,
+    },
+    /// Sets [`OUTDATED`], and ends with this error.
+    MarkOutdated(Error),
 }
 
 /// A completed read or sync.
@@ -69,18 +108,14 @@ impl Disk {
         let transaction =
             Database::builder().set_cache_size(CACHE_BYTES).create(path)?.begin_write()?;
         {
-            let mut table = transaction.open_table(RECORDS)?;
-            let mut changes = transaction.open_table(CHANGE_COUNTS)?;
+            let mut tables = Tables::open(&transaction)?;
             for (place, record) in records {
                 let volume = local_volume_number(place.volume)?;
-                table.insert((volume, place.slot.0), &**record)?;
-                add_changes(&mut changes, volume, 1)?;
-            }
-            let mut table = transaction.open_table(NODE_INFO)?;
-            for (name, value) in info {
-                table.insert(*name, value)?;
+                let records = vec![record.clone()];
+                tables.apply(&Change::Write { volume, slot: place.slot.0, records })?;
             }
         }
+        set_node_info(&transaction, info)?;
         Ok(transaction.commit()?)
     }
 
@@ -101,10 +136,33 @@ impl Disk {
         Ok(transaction)
     }
 
-    pub(crate) fn set_node_info(&self, name: &str, value: u64) -> Result<(), Error> {
-        let transaction = self.begin_transaction()?;
-        transaction.open_table(NODE_INFO)?.insert(name, value)?;
-        Ok(transaction.commit()?)
+    /// Commits the changes in the journal together with `info`, and returns a new journal. The caller must sync the folder.
+    pub(crate) fn recover(&self, path: &Path, info: &[(&str, u64)]) -> Result<Journal, Error> {
+        let (transaction, old_id) = (self.begin_transaction()?, self.node_info(JOURNAL_ID)?);
+        if old_id == 0 {
+            // From the commit on, a missing journal is an error.
+            Journal::create(path, 0)?;
+            crate::folder::sync_folder(path.parent().unwrap_or(path))?;
+        }
+        let mut tables = Tables::open(&transaction)?;
+        if old_id != 0 {
+            let bytes = fs::read(path).map_err(Error::with_path(path))?;
+            let damaged = || Error::new(format!("{}: this file is damaged", path.display()));
+            for entry in journal::entries(&bytes, old_id).ok_or_else(damaged)? {
+                for change in decode::<Vec<Change>>(entry).ok_or_else(damaged)? {
+                    tables.apply(&change)?;
+                }
+            }
+        }
+        drop(tables);
+        set_node_info(&transaction, info)?;
+        Journal::create(path, commit(transaction)?)
+    }
+
+    pub(crate) fn reports(&self) -> Result<Reports, Error> {
+        let table = self.0.begin_read()?.open_table(REPORTS)?;
+        let bytes = table.get(())?;
+        Ok(bytes.and_then(|bytes| decode(bytes.value())).unwrap_or_default())
     }
 
     /// Returns the number of durable changes of each volume, by its number. The table has no entry for a volume without
@@ -134,108 +192,197 @@ impl Disk {
     /// error, it calls `on_completion` with the error and ends.
     pub(crate) fn start(
         self,
+        journal: Journal,
         faults: FaultInjector,
-        mut on_completion: impl FnMut(Result<Completion, Error>) + Send + 'static,
+        progress: Arc<Progress>,
+        on_completion: impl FnMut(Result<Completion, Error>) + Send + 'static,
     ) -> Sender<Operation> {
         let (sender, operations) = channel();
+        let mut worker = Worker {
+            operations,
+            journal,
+            faults,
+            stored_reports: progress.others(),
+            progress,
+            on_completion: Box::new(on_completion),
+            synced_at: Instant::now(),
+        };
         thread::spawn(move || {
-            if let Err(error) = self.run(&operations, &faults, &mut on_completion) {
-                on_completion(Err(Error::new(format!("the disk failed: {error}"))));
-            }
+            let error = worker
+                .run(&self)
+                .unwrap_or_else(|error| Some(Error::new(format!("the disk failed: {error}"))));
+            error.into_iter().for_each(|error| (worker.on_completion)(Err(error)));
         });
         sender
     }
+}
 
-    /// Carries out operations until the queue is closed. A transaction normally ends with a sync, because nothing has
-    /// to be durable before. Further syncs that are already waiting share its commit, and all of them complete
-    /// together.
-    fn run(
-        &self,
-        operations: &Receiver<Operation>,
-        faults: &FaultInjector,
-        on_completion: &mut impl FnMut(Result<Completion, Error>),
-    ) -> Result<(), Error> {
-        while let Ok(first) = operations.recv() {
-            let transaction = self.begin_transaction()?;
-            let mut waiting_syncs = Vec::new();
-            {
-                let mut tables = OpenTables {
-                    faults,
-                    records: transaction.open_table(RECORDS)?,
-                    changes: transaction.open_table(CHANGE_COUNTS)?,
-                };
-                tables.carry_out(first, &mut waiting_syncs, on_completion)?;
-                // Before the first sync, this waits for the next operation. After it, waiting would delay the sync.
-                for _ in 0..MAX_BATCH {
-                    let next = if waiting_syncs.is_empty() {
-                        operations.recv().ok()
-                    } else {
-                        operations.try_recv().ok()
-                    };
-                    let Some(next) = next else { break };
-                    tables.carry_out(next, &mut waiting_syncs, on_completion)?;
-                }
+fn set_node_info(transaction: &WriteTransaction, info: &[(&str, u64)]) -> Result<(), Error> {
+    let mut table = transaction.open_table(NODE_INFO)?;
+    for (name, value) in info {
+        table.insert(*name, value)?;
+    }
+    Ok(())
+}
+
+/// Commits a transaction that contains all changes of the journal. Returns the journal's next id.
+fn commit(transaction: WriteTransaction) -> Result<u64, Error> {
+    let id = random_number()?.max(1);
+    set_node_info(&transaction, &[(JOURNAL_ID, id)])?;
+    transaction.commit()?;
+    Ok(id)
+}
+
+/// The operations that share a sync.
+#[derive(Default)]
+struct Batch {
+    changes: Vec<Change>,
+    /// The number by which the changes raise those in [`CHANGE_COUNTS`].
+    change_count: u64,
+    /// The shortest patience of its writes.
+    patience: Option<Duration>,
+    syncs: Vec<(u64, Vec<u8>)>,
+    outdated: Option<Error>,
+}
+
+/// The state of the thread that carries out operations.
+struct Worker {
+    operations: Receiver<Operation>,
+    journal: Journal,
+    faults: FaultInjector,
+    progress: Arc<Progress>,
+    stored_reports: Reports,
+    on_completion: Box<dyn FnMut(Result<Completion, Error>) + Send>,
+    synced_at: Instant,
+}
+
+impl Worker {
+    /// Carries out operations until the queue is closed, or returns the error of [`Operation::MarkOutdated`].
+    fn run(&mut self, disk: &Disk) -> Result<Option<Error>, Error> {
+        let mut transaction = disk.begin_transaction()?;
+        while let Ok(first) = self.operations.recv() {
+            let batch = self.collect(first, &mut Tables::open(&transaction)?)?;
+            if batch.outdated.is_some() {
+                set_node_info(&transaction, &[(OUTDATED, 1)])?;
+                commit(transaction)?;
+                return Ok(batch.outdated);
             }
-            faults.before_disk_operation(DiskOperation::Sync)?;
-            transaction.commit()?;
-            for (number, ticket) in waiting_syncs {
-                on_completion(Ok(Completion { number, ticket, outcome: DiskOutcome::Synced }));
+            self.faults.before_disk_operation(DiskOperation::Sync)?;
+            self.synced_at = Instant::now();
+            let entry = encode(&batch.changes).map_err(Error::new)?;
+            if !self.journal.append(&entry).map_err(Error::new)? {
+                self.journal.restart(commit(transaction)?);
+                transaction = disk.begin_transaction()?;
+            }
+            self.progress.add_durable_changes(batch.change_count);
+            for (number, ticket) in batch.syncs {
+                let outcome = DiskOutcome::Synced;
+                (self.on_completion)(Ok(Completion { number, ticket, outcome }));
             }
         }
-        Ok(())
+        Ok(None)
     }
-}
 
-struct OpenTables<'t> {
-    faults: &'t FaultInjector,
-    records: Table<'t, (u8, u64), &'static [u8]>,
-    changes: Table<'t, u8, u64>,
-}
+    /// Carries out operations until a sync is due, because nothing has to be durable before.
+    fn collect(&mut self, first: Operation, tables: &mut Tables<'_>) -> Result<Batch, Error> {
+        let mut batch = Batch::default();
+        self.carry_out(first, tables, &mut batch)?;
+        for _ in 0..MAX_BATCH {
+            let wait = batch.patience.unwrap_or_default().saturating_sub(self.synced_at.elapsed());
+            let next = match batch.syncs.is_empty() {
+                _ if batch.outdated.is_some() => None,
+                true => self.operations.recv().ok(),
+                false => self.operations.recv_timeout(wait).ok(),
+            };
+            let Some(next) = next else { break };
+            self.carry_out(next, tables, &mut batch)?;
+        }
+        let reports = self.progress.others();
+        if reports != self.stored_reports {
+            self.stored_reports.clone_from(&reports);
+            batch.add(Change::Reports(reports), tables)?;
+        }
+        Ok(batch)
+    }
 
-impl OpenTables<'_> {
     fn carry_out(
         &mut self,
         operation: Operation,
-        waiting_syncs: &mut Vec<(u64, Vec<u8>)>,
-        on_completion: &mut impl FnMut(Result<Completion, Error>),
+        tables: &mut Tables<'_>,
+        batch: &mut Batch,
     ) -> Result<(), Error> {
         match operation {
-            Operation::Write { at, records } => {
+            Operation::Write { at, records, patience } => {
                 self.faults.before_disk_operation(DiskOperation::Write)?;
+                batch.patience = Some(batch.patience.map_or(patience, |other| other.min(patience)));
                 let volume = local_volume_number(at.volume)?;
-                for (slot, record) in (at.slot.0..).zip(&records) {
-                    self.records.insert((volume, slot), &**record)?;
-                }
-                add_changes(&mut self.changes, volume, records.len() as u64)?;
+                batch.add(Change::Write { volume, slot: at.slot.0, records }, tables)?;
             }
             Operation::Erase { volume, slots } => {
                 self.faults.before_disk_operation(DiskOperation::Write)?;
-                let slots = (volume, slots.start.0)..(volume, slots.end.0);
-                self.records.retain_in(slots, |_, _| false)?;
-                add_changes(&mut self.changes, volume, 1)?;
+                batch.add(Change::Erase { volume, slots: slots.start.0..slots.end.0 }, tables)?;
             }
             Operation::Read { at, number, ticket } => {
                 self.faults.before_disk_operation(DiskOperation::Read)?;
-                let record = self.records.get((local_volume_number(at.volume)?, at.slot.0))?;
+                let record = tables.records.get((local_volume_number(at.volume)?, at.slot.0))?;
                 let content = record.map_or(SlotContent::Empty, |record| SlotContent::Intact {
                     home: at,
                     record: record.value().to_vec(),
                 });
-                on_completion(Ok(Completion {
-                    number,
-                    ticket,
-                    outcome: DiskOutcome::Read(Box::new(content)),
-                }));
+                let outcome = DiskOutcome::Read(Box::new(content));
+                (self.on_completion)(Ok(Completion { number, ticket, outcome }));
             }
-            Operation::Sync { number, ticket } => waiting_syncs.push((number, ticket)),
+            Operation::Sync { number, ticket } => batch.syncs.push((number, ticket)),
+            Operation::MarkOutdated(error) => batch.outdated = Some(error),
         }
         Ok(())
     }
 }
 
-/// Adds to the number of durable changes of a volume.
-fn add_changes(changes: &mut Table<'_, u8, u64>, volume: u8, count: u64) -> Result<(), Error> {
-    let before = changes.get(volume)?.map_or(0, |count| count.value());
-    changes.insert(volume, before + count)?;
-    Ok(())
+impl Batch {
+    fn add(&mut self, change: Change, tables: &mut Tables<'_>) -> Result<(), Error> {
+        self.change_count += tables.apply(&change)?;
+        self.changes.push(change);
+        Ok(())
+    }
+}
+
+struct Tables<'t> {
+    records: Table<'t, (u8, u64), &'static [u8]>,
+    change_counts: Table<'t, u8, u64>,
+    reports: Table<'t, (), &'static [u8]>,
+}
+
+impl<'t> Tables<'t> {
+    fn open(transaction: &'t WriteTransaction) -> Result<Self, Error> {
+        Ok(Self {
+            records: transaction.open_table(RECORDS)?,
+            change_counts: transaction.open_table(CHANGE_COUNTS)?,
+            reports: transaction.open_table(REPORTS)?,
+        })
+    }
+
+    /// Applies a change, and returns the number that it adds to the changes of its volume.
+    fn apply(&mut self, change: &Change) -> Result<u64, Error> {
+        let (volume, count) = match change {
+            Change::Write { volume, slot, records } => {
+                for (slot, record) in (*slot..).zip(records) {
+                    self.records.insert((*volume, slot), &**record)?;
+                }
+                (*volume, records.len() as u64)
+            }
+            Change::Erase { volume, slots } => {
+                self.records
+                    .retain_in((*volume, slots.start)..(*volume, slots.end), |_, _| false)?;
+                (*volume, 1)
+            }
+            Change::Reports(reports) => {
+                self.reports.insert((), &*encode(reports).map_err(Error::new)?)?;
+                return Ok(0);
+            }
+        };
+        let before = self.change_counts.get(volume)?.map_or(0, |count| count.value());
+        self.change_counts.insert(volume, before + count)?;
+        Ok(count)
+    }
 }

@@ -7,7 +7,20 @@ use std::path::Path;
 #[derive(Debug)]
 pub struct Error(String);
 
+const OUTDATED: &str = "this folder is older than the state that other nodes have seen of it, as after a backup was \
+                        restored; the node has lost promises, and must not run again";
+
 impl Error {
+    /// Returns true if the node has stopped, or does not start, because its data folder has gone back in time.
+    #[must_use]
+    pub fn is_outdated(&self) -> bool {
+        self.0.ends_with(OUTDATED)
+    }
+
+    pub(crate) fn outdated(folder: &Path) -> Self {
+        Self(format!("{}: {OUTDATED}", folder.display()))
+    }
+
     pub(crate) fn new(message: impl fmt::Display) -> Self {
         Self(message.to_string())
     }

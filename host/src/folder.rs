@@ -2,14 +2,19 @@
 //!
 //! A node must never start with an empty or outdated disk: it would have lost its promises, and the cluster could
 //! become inconsistent. So a folder is created explicitly, before the first start. A copied folder is refused: the disk
-//! stores the folder's inode and the id of the computer.
+//! stores the folder's inode and the id of the computer. An older state in the same folder is found by other nodes; see
+//! `progress`.
 
 use crate::Error;
-use crate::disk::Disk;
+use crate::disk::{Disk, OUTDATED};
+use crate::journal::Journal;
+use crate::progress::Progress;
+use crate::step::random_number;
 use interregnum_core::{DiskImage, DiskPlace, Life, NodeId, NodePart, ProcessId};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The owner of a data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +34,8 @@ pub struct DataFolder {
     pub(crate) image: DiskImage<Vec<u8>>,
     pub(crate) durable_changes: Vec<u64>,
     pub(crate) disk: Disk,
+    pub(crate) journal: Journal,
+    pub(crate) progress: Arc<Progress>,
     /// The lock, released when the file is closed.
     pub(crate) lock: File,
 }
@@ -36,6 +43,7 @@ pub struct DataFolder {
 const DISK_FILE: &str = "disk.redb";
 /// The name of a disk file that is not complete yet.
 const NEW_DISK_FILE: &str = "disk.new";
+const JOURNAL_FILE: &str = "journal";
 const LOCK_FILE: &str = "lock";
 
 /// Returns an id of the computer from both halves of its machine-id, or zero if there is none.
@@ -97,7 +105,7 @@ impl DataFolder {
     /// Opens the folder of a node before it starts, and counts the start.
     ///
     /// # Errors
-    /// If the folder contains no node, if the node is running, or if the folder is a copy.
+    /// If the folder contains no node, if the node is running, or if the folder is a copy or outdated.
     pub fn open(path: &Path) -> Result<Self, Error> {
         let disk_file = path.join(DISK_FILE);
         if !disk_file.exists() {
@@ -115,16 +123,26 @@ impl DataFolder {
         replace_with_copy(&disk_file, &path.join(NEW_DISK_FILE))?;
         sync_folder(path)?;
         let disk = Disk::open(&disk_file)?;
-        if (disk.node_info("computer")?, disk.node_info("folder")?) != (computer_id(), inode(path)?)
-        {
+        // Releases without a journal would lose the changes in it. They refuse the folder, because the first start moves
+        // its inode from `folder` to `inode`.
+        let stored_inode = disk.node_info("folder")?.max(disk.node_info("inode")?);
+        if (disk.node_info("computer")?, stored_inode) != (computer_id(), inode(path)?) {
             return Err(Error::new(format!(
                 "{}: this folder is a copy; a node that starts from a copy could break promises made after it was \
                  taken",
                 path.display()
             )));
         }
+        if disk.node_info(OUTDATED)? != 0 {
+            return Err(Error::outdated(path));
+        }
         let starts = disk.node_info("starts")? + 1;
-        disk.set_node_info("starts", starts)?;
+        let info = [("starts", starts), ("folder", 0), ("inode", stored_inode)];
+        let journal = disk.recover(&path.join(JOURNAL_FILE), &info)?;
+        sync_folder(path)?;
+        let durable_changes = disk.durable_changes()?;
+        let progress =
+            Progress::new(random_number()?, durable_changes.iter().sum(), disk.reports()?);
         let [_, _, _, _, _, _, node, part] = disk.node_info("process")?.to_be_bytes();
         Ok(Self {
             path: path.to_owned(),
@@ -134,8 +152,10 @@ impl DataFolder {
             },
             life: Life(u32::try_from(starts).map_err(Error::new)?),
             image: disk.image()?,
-            durable_changes: disk.durable_changes()?,
+            progress: Arc::new(progress),
+            durable_changes,
             disk,
+            journal,
             lock,
         })
     }
@@ -176,6 +196,6 @@ fn replace_with_copy(file: &Path, copy: &Path) -> Result<(), Error> {
     fs::rename(copy, file).map_err(Error::with_path(file))
 }
 
-fn sync_folder(path: &Path) -> Result<(), Error> {
+pub(crate) fn sync_folder(path: &Path) -> Result<(), Error> {
     File::open(path).and_then(|folder| folder.sync_all()).map_err(Error::with_path(path))
 }

@@ -10,9 +10,8 @@ use std::path::Path;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Key(pub(crate) [u8; 32]);
 
-/// The keys that a node accepts. It connects with the first one. A second one allows a change of keys without downtime:
-/// add the new key at the end on every node, then move it to the front, then remove the old one. Restart the nodes
-/// after each step.
+/// The keys that a node accepts. It connects with the first one. A second one allows a change of keys without downtime;
+/// `docs/regent.md` has the steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keys(pub(crate) Vec<Key>);
 
@@ -53,7 +52,7 @@ impl Keys {
         Ok(Self(vec![Key(key)]))
     }
 
-    /// Reads one or two keys, one on each line.
+    /// Reads one or two keys, one on each line. Blank lines are ignored.
     ///
     /// # Errors
     /// If the file cannot be read, has another format, or can be read by other users.
@@ -71,7 +70,8 @@ impl Keys {
             }
         }
         let text = fs::read_to_string(path).map_err(Error::with_path(path))?;
-        let keys: Option<Vec<_>> = text.lines().map(|line| parse_key(line.trim())).collect();
+        let lines = text.trim_start_matches('\u{feff}').split_whitespace();
+        let keys: Option<Vec<_>> = lines.map(parse_key).collect();
         match keys.filter(|keys| matches!(keys.len(), 1 | 2)) {
             Some(keys) => Ok(Self(keys)),
             None => Err(Error::new(format!(

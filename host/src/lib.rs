@@ -6,9 +6,10 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `folder` | the data folder of a node: identity, lock, number of starts |
-//! | `disk` | stores records; they are durable after a sync |
+//! | `disk`, `journal` | store records; they are durable after a sync |
+//! | `progress` | finds nodes whose disks have gone back in time |
 //! | `keys`, `secure` | the secret keys of a cluster, and encrypted connections |
-//! | `links`, `peers`, `listener` | outgoing and incoming connections |
+//! | `links`, `peers`, `address`, `listener` | outgoing and incoming connections |
 //! | `node` | the main loop: passes inputs to the machine and carries out its effects |
 //! | `control` | lets the program around a node give it inputs and follow its steps |
 //! | `local` | a process without disk and connections, whose owner passes its notices on |
@@ -22,6 +23,7 @@
 
 #![forbid(unsafe_code)]
 
+mod address;
 mod client;
 mod clock;
 mod control;
@@ -29,12 +31,14 @@ mod disk;
 mod error;
 mod faults;
 mod folder;
+mod journal;
 mod keys;
 mod links;
 mod listener;
 mod local;
 mod node;
 mod peers;
+mod progress;
 mod recorder;
 mod replay;
 mod secure;

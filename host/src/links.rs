@@ -3,18 +3,20 @@
 //! Each process connects to the others and uses these connections only to send. If a connection breaks, its messages
 //! are lost. While a process cannot be reached, messages to it are dropped. Machines must expect lost messages anyway.
 
+use crate::address::Address;
 use crate::keys::Keys;
-use crate::secure::{self, Reader, Writer};
-use interregnum_core::encoded::encode;
+use crate::listener::ConnectionCounters;
+use crate::progress::{Progress, Report};
+use crate::secure::{self, Reader, Timeouts, Writer};
+use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{Life, NodePart, ProcessId};
 use serde::{Deserialize, Serialize};
-use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::thread;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use std::{io, iter};
 
 /// The most frames that wait for a connection. Further ones are dropped.
 const MAX_QUEUED_FRAMES: usize = 4_096;
@@ -22,7 +24,10 @@ const MAX_QUEUED_FRAMES: usize = 4_096;
 /// Once this number of bytes is waiting, they are encrypted and sent together.
 const BATCH_BYTES: usize = 256 << 10;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The beginning of a frame with a [`Control`]. Releases without such frames take it for a message, and ignore that
+/// because no number is encoded like this.
+const CONTROL_PREFIX: [u8; 20] = [u8::MAX; 20];
+
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The first frame of a connection.
@@ -43,6 +48,24 @@ pub(crate) enum Peer {
     Sibling { part: NodePart, life: Life },
 }
 
+/// A frame between two processes that is not for their machines.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Control {
+    Report(Report),
+    /// The answer to the report of a process that has gone back in time.
+    Outdated,
+}
+
+impl Control {
+    pub(crate) fn to_frame(self) -> Vec<u8> {
+        [&CONTROL_PREFIX[..], &encode(&self).unwrap_or_default()].concat()
+    }
+
+    pub(crate) fn from_frame(frame: &[u8]) -> Option<Self> {
+        decode(frame.strip_prefix(&CONTROL_PREFIX)?)
+    }
+}
+
 /// Returns a frame. `number` is the number of a message, or the id of a call.
 pub(crate) fn encode_frame(number: u64, content: &[u8]) -> Vec<u8> {
     let mut frame = Vec::with_capacity(8 + content.len());
@@ -57,82 +80,94 @@ pub(crate) fn decode_frame(frame: &[u8]) -> Option<(u64, &[u8])> {
     Some((u64::from_le_bytes(*number), content))
 }
 
-/// Connects to a node and sends `hello`.
-fn connect(address: SocketAddr, keys: &Keys, hello: &Hello) -> io::Result<(Reader, Writer)> {
-    let stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)?;
-    let (reader, mut writer) = secure::connect(stream, keys)?;
-    writer.add_frame(&encode(hello).map_err(io::Error::other)?);
-    writer.flush()?;
-    Ok((reader, writer))
+/// Called with each frame that the other side sends back.
+pub(crate) type OnFrame = Arc<dyn Fn(&[u8]) + Send + Sync>;
+
+/// Everything that the outgoing connections of a process or a client have in common.
+#[derive(Clone)]
+pub(crate) struct Link {
+    pub(crate) keys: Keys,
+    pub(crate) hello: Hello,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) counters: Arc<ConnectionCounters>,
+    /// `None` if no reports are sent.
+    pub(crate) progress: Option<Arc<Progress>>,
+    pub(crate) on_frame: OnFrame,
 }
 
-/// Called with the number and content of each frame that the node sends back.
-pub(crate) type OnFrame = Arc<dyn Fn(u64, &[u8]) + Send + Sync>;
+struct Connection {
+    writer: Writer,
+    /// The thread ends when the connection breaks.
+    reading: JoinHandle<()>,
+    last_report: Option<Report>,
+}
 
-/// Connects to a node in a new thread, and again each time the connection breaks. Returns the queue for frames to send.
-/// The thread ends when the queue is dropped.
-pub(crate) fn keep_connected(
-    address: SocketAddr,
-    keys: Keys,
-    hello: Hello,
-    on_frame: OnFrame,
-) -> SyncSender<Vec<u8>> {
-    let (frame_sender, queued_frames) = sync_channel(MAX_QUEUED_FRAMES);
-    thread::spawn(move || {
-        loop {
-            if let Ok((reader, mut writer)) = connect(address, &keys, &hello) {
-                let is_open = Arc::new(AtomicBool::new(true));
-                read_in_thread(reader, Arc::clone(&on_frame), Arc::clone(&is_open));
-                if send_frames(&mut writer, &queued_frames, &is_open).is_ok() {
-                    return;
-                }
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.writer.close();
+    }
+}
+
+impl Link {
+    /// Returns a queue whose frames a new thread sends to the address. The thread ends when the queue is dropped.
+    pub(crate) fn open(self, address: String) -> SyncSender<Vec<u8>> {
+        let (frame_sender, queued_frames) = sync_channel(MAX_QUEUED_FRAMES);
+        thread::spawn(move || self.send_all(Address::new(address), &queued_frames));
+        frame_sender
+    }
+
+    /// Connects whenever frames wait and there is no connection. If that fails they are dropped, because old messages would
+    /// only delay new ones.
+    fn send_all(&self, mut address: Address, queue: &Receiver<Vec<u8>>) {
+        let mut connection: Option<Connection> = None;
+        for frames in batches(queue) {
+            let open = connection.take().filter(|connection| !connection.reading.is_finished());
+            connection = open.or_else(|| address.try_each(|address| self.connect(address).ok()));
+            connection.take_if(|connection| self.send(connection, &frames).is_err());
+            if connection.is_none() {
+                self.counters.add_dropped_frames(frames.len());
+                thread::sleep(RETRY_INTERVAL);
             }
-            // Frames for the broken connection are dropped, because old messages would only delay new ones.
-            while queued_frames.try_recv().is_ok() {}
-            // Frames that arrive before the next attempt are lost.
-            match queued_frames.recv_timeout(RETRY_INTERVAL) {
-                Err(RecvTimeoutError::Disconnected) => return,
-                Err(RecvTimeoutError::Timeout) => {}
-                Ok(_) => thread::sleep(RETRY_INTERVAL),
-            }
-        }
-    });
-    frame_sender
-}
-
-/// Receives frames in a new thread until the connection breaks. Then clears `is_open`.
-fn read_in_thread(mut reader: Reader, on_frame: OnFrame, is_open: Arc<AtomicBool>) {
-    thread::spawn(move || {
-        while let Ok(frame) = reader.next_frame()
-            && let Some((number, content)) = decode_frame(&frame)
-        {
-            on_frame(number, content);
-        }
-        is_open.store(false, Relaxed);
-    });
-}
-
-/// Sends frames until the queue is closed. An empty frame means that the other side has closed the connection.
-///
-/// # Errors
-/// If the connection is closed.
-pub(crate) fn send_frames(
-    writer: &mut Writer,
-    frames: &Receiver<Vec<u8>>,
-    is_open: &AtomicBool,
-) -> io::Result<()> {
-    let mut next = frames.recv().ok();
-    while let Some(frame) = next {
-        if frame.is_empty() || !is_open.load(Relaxed) {
-            return Err(io::ErrorKind::ConnectionReset.into());
-        }
-        writer.add_frame(&frame);
-        next = if writer.buffered_bytes() < BATCH_BYTES { frames.try_recv().ok() } else { None };
-        if next.is_none() {
-            writer.flush()?;
-            next = frames.recv().ok();
         }
     }
-    writer.close();
-    Ok(())
+
+    fn connect(&self, address: SocketAddr) -> io::Result<Connection> {
+        let stream = TcpStream::connect_timeout(&address, self.timeouts.acknowledgement)?;
+        let (reader, mut writer) = secure::connect(stream, &self.keys, self.timeouts)?;
+        writer.add_frame(&encode(&self.hello).map_err(io::Error::other)?);
+        self.counters.add_opened_connection();
+        let on_frame = Arc::clone(&self.on_frame);
+        let reading = thread::spawn(move || frames_of(reader).for_each(|frame| on_frame(&frame)));
+        Ok(Connection { writer, reading, last_report: None })
+    }
+
+    fn send(&self, connection: &mut Connection, frames: &[Vec<u8>]) -> io::Result<()> {
+        let report = self.progress.as_deref().map(Progress::own);
+        if let Some(report) = report.filter(|_| report != connection.last_report) {
+            connection.writer.add_frame(&Control::Report(report).to_frame());
+        }
+        connection.last_report = report;
+        send_frames(&mut connection.writer, frames)
+    }
+}
+
+/// Returns the frames of a connection until it breaks.
+pub(crate) fn frames_of(mut reader: Reader) -> impl Iterator<Item = Vec<u8>> {
+    iter::from_fn(move || reader.next_frame().ok())
+}
+
+/// Waits for a frame, and returns it with those that wait behind it. Repeats that until the queue is closed.
+pub(crate) fn batches(queue: &Receiver<Vec<u8>>) -> impl Iterator<Item = Vec<Vec<u8>>> {
+    let with_others = |first| iter::once(first).chain(queue.try_iter().take(MAX_QUEUED_FRAMES));
+    queue.iter().map(with_others).map(Iterator::collect)
+}
+
+pub(crate) fn send_frames(writer: &mut Writer, frames: &[Vec<u8>]) -> io::Result<()> {
+    for frame in frames {
+        writer.add_frame(frame);
+        if writer.buffered_bytes() >= BATCH_BYTES {
+            writer.flush()?;
+        }
+    }
+    writer.flush()
 }

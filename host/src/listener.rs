@@ -8,13 +8,16 @@ use crate::Error;
 use crate::disk::Completion;
 use crate::folder::Identity;
 use crate::keys::Keys;
-use crate::links::{Hello, Peer, RETRY_INTERVAL, decode_frame, send_frames};
-use crate::secure::{self, Reader, Writer};
+use crate::links::{
+    Control, Hello, Peer, RETRY_INTERVAL, batches, decode_frame, frames_of, send_frames,
+};
+use crate::progress::Progress;
+use crate::secure::{self, Reader, Timeouts, Writer};
 use interregnum_core::encoded::decode;
 use interregnum_core::{CallId, Life, NodePart, ProcessId};
 use std::collections::VecDeque;
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -45,6 +48,8 @@ pub(crate) enum NodeEvent {
     Exited { part: NodePart, life: Life },
     /// An injected fault of the node's clocks has changed.
     ClockFault,
+    /// Another process has seen a later state of this one's disk.
+    Outdated,
 }
 
 /// Counters of a node's connections.
@@ -52,38 +57,53 @@ pub(crate) enum NodeEvent {
 pub struct ConnectionCounters {
     refused_connections: AtomicU64,
     dropped_frames: AtomicU64,
+    opened_connections: AtomicU64,
 }
 
 impl ConnectionCounters {
-    /// Returns the number of refused connections: without the right key, from other clusters, and over the limits.
+    /// Returns the number of refused connections: without the right key, from other clusters, from outdated nodes, and over
+    /// the limits.
     #[must_use]
     pub fn refused_connections(&self) -> u64 {
         self.refused_connections.load(Relaxed)
     }
 
     /// Returns the number of messages and answers that were dropped because the receiver could not be reached in time.
+    /// Those that were under way when a connection broke are not counted.
     #[must_use]
     pub fn dropped_frames(&self) -> u64 {
         self.dropped_frames.load(Relaxed)
+    }
+
+    /// Returns the number of connections that this process has opened. It grows each time one has broken.
+    #[must_use]
+    pub fn opened_connections(&self) -> u64 {
+        self.opened_connections.load(Relaxed)
+    }
+
+    pub(crate) fn add_opened_connection(&self) {
+        self.opened_connections.fetch_add(1, Relaxed);
     }
 
     fn add_refused_connection(&self) {
         self.refused_connections.fetch_add(1, Relaxed);
     }
 
-    pub(crate) fn add_dropped_frame(&self) {
-        self.dropped_frames.fetch_add(1, Relaxed);
+    pub(crate) fn add_dropped_frames(&self, count: usize) {
+        self.dropped_frames.fetch_add(count as u64, Relaxed);
     }
 }
 
 pub(crate) struct Listener {
-    identity: Identity,
-    keys: Keys,
-    events: SyncSender<NodeEvent>,
-    counters: Arc<ConnectionCounters>,
-    open_connections: AtomicUsize,
+    pub(crate) identity: Identity,
+    pub(crate) keys: Keys,
+    pub(crate) timeouts: Timeouts,
+    pub(crate) events: SyncSender<NodeEvent>,
+    pub(crate) counters: Arc<ConnectionCounters>,
+    pub(crate) progress: Arc<Progress>,
+    pub(crate) open_connections: AtomicUsize,
     /// The connections that are not authenticated yet, oldest first.
-    unauthenticated: Mutex<VecDeque<Arc<TcpStream>>>,
+    pub(crate) unauthenticated: Mutex<VecDeque<Arc<TcpStream>>>,
 }
 
 /// Decrements the number of open connections when dropped.
@@ -97,22 +117,14 @@ impl Drop for OpenConnection<'_> {
 
 impl Listener {
     /// Accepts connections in a new thread, and passes on their messages and calls.
-    pub(crate) fn start(
-        socket: TcpListener,
-        identity: Identity,
-        keys: Keys,
-        events: SyncSender<NodeEvent>,
-        counters: Arc<ConnectionCounters>,
-    ) -> Result<(), Error> {
+    pub(crate) fn start(self, socket: TcpListener) -> Result<(), Error> {
         let address = socket.local_addr().map_err(Error::new)?;
-        if !keys.are_secret() && !address.ip().is_loopback() {
+        if !self.keys.are_secret() && !address.ip().is_loopback() {
             return Err(Error::new(format!(
                 "{address}: without a secret key, a node listens only on loopback addresses"
             )));
         }
-        let (open_connections, unauthenticated) = (AtomicUsize::new(0), Mutex::default());
-        let listener = Self { identity, keys, events, counters, open_connections, unauthenticated };
-        let listener = Arc::new(listener);
+        let listener = Arc::new(self);
         thread::spawn(move || {
             for stream in socket.incoming() {
                 match stream {
@@ -144,21 +156,14 @@ impl Listener {
 
     fn serve(&self, stream: TcpStream) {
         match self.admit(stream) {
-            Some((Peer::Process { process: from, life }, reader, _)) => {
-                self.read_messages(reader, |number, message| NodeEvent::Message {
-                    from,
-                    life,
-                    number,
-                    message,
-                });
+            Some((Peer::Process { process: from, life }, reader, writer)) => {
+                let event = |number, message| NodeEvent::Message { from, life, number, message };
+                self.read_messages(from, reader, writer, event);
             }
-            Some((Peer::Sibling { part: from, life }, reader, _)) => {
-                self.read_messages(reader, |number, notice| NodeEvent::Notice {
-                    from,
-                    life,
-                    number,
-                    notice,
-                });
+            Some((Peer::Sibling { part: from, life }, reader, writer)) => {
+                let event = |number, notice| NodeEvent::Notice { from, life, number, notice };
+                let sibling = ProcessId { part: from, ..self.identity.process };
+                self.read_messages(sibling, reader, writer, event);
             }
             Some((Peer::Client, reader, writer)) => self.serve_client(reader, writer),
             None => self.counters.add_refused_connection(),
@@ -184,17 +189,31 @@ impl Listener {
     }
 
     fn authenticate(&self, stream: TcpStream) -> Option<(Peer, Reader, Writer)> {
-        let (mut reader, writer) = secure::accept(stream, &self.keys).ok()?;
-        let hello: Hello = decode(&reader.first_frame().ok()?)?;
+        let (mut reader, writer) = secure::accept(stream, &self.keys, self.timeouts).ok()?;
+        let hello: Hello = decode(&reader.first_frame(self.timeouts).ok()?)?;
         (hello.cluster == self.identity.cluster).then_some((hello.peer, reader, writer))
     }
 
     /// Passes on all messages or notices of a connection. `to_event` gets the number and the content of each.
-    fn read_messages(&self, mut reader: Reader, to_event: impl Fn(u64, Vec<u8>) -> NodeEvent) {
-        while let Ok(frame) = reader.next_frame()
-            && let Some((number, content)) = decode_frame(&frame)
-        {
-            if self.events.send(to_event(number, content.to_vec())).is_err() {
+    fn read_messages(
+        &self,
+        from: ProcessId,
+        reader: Reader,
+        mut writer: Writer,
+        to_event: impl Fn(u64, Vec<u8>) -> NodeEvent,
+    ) {
+        let mut frames = frames_of(reader);
+        while let Some(frame) = frames.next() {
+            if let Some(Control::Report(report)) = Control::from_frame(&frame) {
+                if !self.progress.accept(from, report) {
+                    self.counters.add_refused_connection();
+                    let _ = send_frames(&mut writer, &[Control::Outdated.to_frame()]);
+                    // Closing the connection with unread data could destroy that answer.
+                    return frames.for_each(drop);
+                }
+            } else if let Some((number, content)) = decode_frame(&frame)
+                && self.events.send(to_event(number, content.to_vec())).is_err()
+            {
                 return;
             }
         }
@@ -204,7 +223,9 @@ impl Listener {
         let (answer_queue, queued_answers) = sync_channel(MAX_QUEUED_ANSWERS);
         thread::spawn(move || {
             // If the connection breaks, the remaining answers are lost.
-            let _ = send_frames(&mut writer, &queued_answers, &AtomicBool::new(true));
+            let _ = batches(&queued_answers)
+                .take_while(|answers| !answers.iter().any(Vec::is_empty))
+                .try_for_each(|answers| send_frames(&mut writer, &answers));
             writer.close();
         });
         while let Ok(frame) = reader.next_frame()

@@ -8,12 +8,13 @@ use crate::clock::{NodeClocks, now};
 use crate::control::{NodeControl, NodeHooks};
 use crate::disk::{Completion, Operation};
 use crate::faults::{FaultInjector, NodeFaults};
-use crate::folder::{DataFolder, Identity};
+use crate::folder::DataFolder;
 use crate::keys::Keys;
-use crate::links::encode_frame;
+use crate::links::{Control, Hello, Link, Peer, encode_frame};
 use crate::listener::{ConnectionCounters, Listener, NodeEvent};
 use crate::peers::Peers;
 use crate::recorder::Recorder;
+use crate::secure::Timeouts;
 use crate::step::{StepHost, begin_life, random_number};
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, ProcessRng, checksum};
 use interregnum_core::recorded::{ClockPeriod, RecordedInput};
@@ -24,8 +25,10 @@ use interregnum_core::{
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{SocketAddr, TcpListener};
 use std::num::NonZeroU32;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender, sync_channel};
+use std::time::Duration;
 
 /// The addresses of a cluster's processes, and the settings that they share.
 #[derive(Clone, Debug)]
@@ -54,6 +57,9 @@ pub struct Node {
     machine_config: EncodedMachineConfig,
     folder: DataFolder,
     cluster: ClusterSettings,
+    /// The address of each process, which may contain a host name.
+    addresses: BTreeMap<ProcessId, String>,
+    timeouts: Timeouts,
     listener: TcpListener,
     counters: Arc<ConnectionCounters>,
     faults: FaultInjector,
@@ -91,9 +97,12 @@ impl Node {
         let faults = FaultInjector::new(random_number()?);
         let (event_sender, events) = sync_channel(MAX_QUEUED_EVENTS);
         let counters = Arc::default();
+        let addresses = cluster.processes.iter().map(|(id, address)| (*id, address.to_string()));
         Ok(Self {
             machine_config,
             folder,
+            addresses: addresses.collect(),
+            timeouts: Timeouts::default(),
             cluster,
             listener,
             counters,
@@ -101,6 +110,21 @@ impl Node {
             event_sender,
             events,
         })
+    }
+
+    /// Sets the addresses of other processes, such as `a.example.org:7400`. A name is looked up for the first connection, and
+    /// again while its process cannot be reached.
+    #[must_use]
+    pub fn with_host_names(mut self, names: impl IntoIterator<Item = (ProcessId, String)>) -> Self {
+        self.addresses.extend(names);
+        self
+    }
+
+    /// Sets the longest round trip between nodes, from 100 ms to 10 s; the default is 1 s. A connection that takes longer is
+    /// replaced, so messages flow again about this long after a cut has healed.
+    #[must_use]
+    pub fn with_round_trip(self, longest: Duration) -> Self {
+        Self { timeouts: Timeouts::for_round_trip(longest), ..self }
     }
 
     /// Returns the counters of the node's connections.
@@ -118,7 +142,7 @@ impl Node {
     /// Runs the process until its machine stops itself. Returns the machine's reason.
     ///
     /// # Errors
-    /// If the disk fails, or if the machine requests an effect that this host does not support.
+    /// If the disk fails or is outdated, or if the machine requests an effect that this host does not support.
     pub fn run(self) -> Result<&'static str, Error> {
         self.run_with(&mut ())
     }
@@ -126,7 +150,7 @@ impl Node {
     /// Runs the process like [`Self::run`], with hooks.
     ///
     /// # Errors
-    /// If the disk fails, or if the machine requests an effect that this host does not support.
+    /// If the disk fails or is outdated, or if the machine requests an effect that this host does not support.
     pub fn run_with(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
         let faults = self.faults.clone();
         let result = self.run_to_end(hooks);
@@ -135,26 +159,54 @@ impl Node {
         result
     }
 
-    fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
-        let Self { folder, cluster, listener, counters, faults, event_sender, .. } = self;
-        let DataFolder { path, identity, life, image, durable_changes, disk, lock: _lock } = folder;
-        let Identity { process: own_process, .. } = identity;
-        Listener::start(
-            listener,
+    /// Accepts connections, and returns the outgoing ones.
+    fn connect(&self) -> Result<Peers, Error> {
+        let DataFolder { identity, life, .. } = self.folder;
+        let (keys, timeouts, progress) = (&self.cluster.keys, self.timeouts, &self.folder.progress);
+        let listener = Listener {
             identity,
-            cluster.keys.clone(),
-            event_sender.clone(),
-            Arc::clone(&counters),
-        )?;
+            keys: keys.clone(),
+            timeouts,
+            events: self.event_sender.clone(),
+            counters: self.connection_counters(),
+            progress: Arc::clone(progress),
+            open_connections: 0.into(),
+            unauthenticated: Default::default(),
+        };
+        listener.start(self.listener.try_clone().map_err(Error::new)?)?;
+        let events = self.event_sender.clone();
+        let on_frame = Arc::new(move |frame: &[u8]| {
+            if let Some(Control::Outdated) = Control::from_frame(frame) {
+                let _ = events.send(NodeEvent::Outdated);
+            }
+        });
+        let peer = Peer::Process { process: identity.process, life };
+        let link = Link {
+            keys: keys.clone(),
+            hello: Hello { cluster: identity.cluster, peer },
+            timeouts,
+            counters: self.connection_counters(),
+            progress: Some(Arc::clone(progress)),
+            on_frame,
+        };
+        Ok(Peers::new((identity.process, life), self.addresses.clone(), link))
+    }
+
+    fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
+        let peers = self.connect()?;
+        let Self { folder, cluster, counters, faults, event_sender, .. } = self;
+        let DataFolder { path, identity, life, image, durable_changes, lock: _lock, .. } = folder;
         // Sending fails only after the loop below has ended.
         let on_completion = move |completion| drop(event_sender.send(NodeEvent::Disk(completion)));
-        let operations = disk.start(faults.clone(), on_completion);
+        let operations =
+            folder.disk.start(folder.journal, faults.clone(), folder.progress, on_completion);
         let clocks = NodeClocks::new(faults.clock_faults());
         let mut recorder = Recorder::create(&path, life, cluster.recording_limit)?;
         let (host, clock_period) =
             begin_life(life, &clocks, durable_changes, random_number()?, &mut recorder);
         let running = RunningNode {
-            own_process,
+            own_process: identity.process,
+            folder: path,
             hooks,
             host,
             recorder,
@@ -162,7 +214,7 @@ impl Node {
             timer_rng: ProcessRng::new(random_number()?),
             outgoing_effects: Vec::new(),
             halt_reason: None,
-            peers: Peers::new(identity, life, cluster),
+            peers,
             sent_message_count: 0,
             sent_notice_count: 0,
             ended_siblings: BTreeMap::new(),
@@ -187,6 +239,7 @@ type StepMachine<'s> = &'s mut dyn FnMut(Input<EncodedMachine>, &mut StepHost);
 /// runs one step of it.
 struct RunningNode<'h> {
     own_process: ProcessId,
+    folder: PathBuf,
     hooks: &'h mut dyn NodeHooks,
     host: StepHost,
     recorder: Recorder,
@@ -320,6 +373,10 @@ impl RunningNode<'_> {
                 self.ended_siblings.insert(part, life);
                 (RecordedInput::Exited { part, life }, Input::Exited { part, life })
             }
+            NodeEvent::Outdated => {
+                self.start_operation(Operation::MarkOutdated(Error::outdated(&self.folder)));
+                return Ok(());
+            }
             NodeEvent::ClockFault => {
                 self.clocks = NodeClocks::new(self.faults.clock_faults());
                 self.record_wall_clock_change();
@@ -422,21 +479,24 @@ impl RunningNode<'_> {
                         at,
                         number: self.requested_operation_count,
                         ticket,
-                    })?;
+                    });
                     self.requested_operation_count += 1;
                 }
                 Effect::Sync { volume: _, ticket } => {
                     self.start_operation(Operation::Sync {
                         number: self.requested_operation_count,
                         ticket,
-                    })?;
+                    });
                     self.requested_operation_count += 1;
                 }
                 Effect::Write { at, records } => {
-                    self.start_operation(Operation::Write { at, records: records.into_vec() })?;
+                    let records = records.into_vec();
+                    let intervals = records.iter().map(|record| self.hooks.sync_interval(record));
+                    let patience = intervals.min().unwrap_or_default();
+                    self.start_operation(Operation::Write { at, records, patience });
                 }
                 Effect::Erase { volume: Volume::Local(volume), slots } => {
-                    self.start_operation(Operation::Erase { volume, slots })?;
+                    self.start_operation(Operation::Erase { volume, slots });
                 }
                 Effect::Erase { .. } => return Err(unsupported("a shared disk")),
                 Effect::Notify { to, notice } => self.notify(to, &notice),
@@ -462,12 +522,13 @@ impl RunningNode<'_> {
             None => true,
         };
         if is_dropped {
-            self.counters.add_dropped_frame();
+            self.counters.add_dropped_frames(1);
         }
     }
 
-    fn start_operation(&self, operation: Operation) -> Result<(), Error> {
-        self.operations.send(operation).map_err(|_| Error::new("the disk failed"))
+    fn start_operation(&self, operation: Operation) {
+        // If the disk's thread has ended, its error is in the queue of events.
+        let _ = self.operations.send(operation);
     }
 
     /// Sends a message. The cluster may lack its receiver; then nothing is sent.
@@ -479,7 +540,7 @@ impl RunningNode<'_> {
         } else {
             let Some(queue) = self.peers.message_queue(to) else { return };
             if self.faults.send(to.node, queue, encode_frame(number, &message)).is_err() {
-                self.counters.add_dropped_frame();
+                self.counters.add_dropped_frames(1);
             }
         }
         self.sent_message_count += 1;
@@ -493,7 +554,7 @@ impl RunningNode<'_> {
             return self.hooks.send_notice(to, number, notice);
         };
         if queue.try_send(encode_frame(number, notice)).is_err() {
-            self.counters.add_dropped_frame();
+            self.counters.add_dropped_frames(1);
         }
     }
 }

@@ -16,12 +16,29 @@ const PROLOGUE: &[u8] = b"interregnum 1";
 /// The length of a handshake message in bytes: a public key and a tag.
 const HANDSHAKE_BYTES: usize = 48;
 
-/// The time limit for a handshake.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time limits of a connection. They follow from the longest round trip that is to be expected.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeouts {
+    /// The wait for an acknowledgement of data, or of a new connection. TCP doubles its pause after each retransmission, so
+    /// after a cut a new connection works sooner than the old one.
+    pub(crate) acknowledgement: Duration,
+    /// The wait for a handshake, which also needs the other side's processor. After the same time without data, a
+    /// connection is probed.
+    handshake: Duration,
+}
 
-/// A connection ends if the other side acknowledges no data for this time, in milliseconds.
-#[cfg(target_os = "linux")]
-const ACKNOWLEDGE_WITHIN_MS: u32 = 10_000;
+impl Timeouts {
+    pub(crate) fn for_round_trip(round_trip: Duration) -> Self {
+        let acknowledgement = round_trip.clamp(Duration::from_millis(100), Duration::from_secs(10));
+        Self { acknowledgement, handshake: (acknowledgement * 4).max(Duration::from_secs(1)) }
+    }
+}
+
+impl Default for Timeouts {
+    fn default() -> Self {
+        Self::for_round_trip(Duration::from_secs(1))
+    }
+}
 
 /// The longest Noise message in bytes. The protocol sets this limit.
 const MAX_NOISE_MESSAGE_BYTES: usize = 65_535;
@@ -81,25 +98,50 @@ fn read_until_deadline(
             read => filled += read,
         }
     }
-    Ok(())
+    stream.set_read_timeout(None)
+}
+
+/// Lets the kernel close the connection if the other side has vanished.
+fn set_timeouts(stream: &TcpStream, timeouts: Timeouts) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::net::sockopt;
+        let millis = u32::try_from(timeouts.acknowledgement.as_millis()).unwrap_or(u32::MAX);
+        sockopt::set_tcp_user_timeout(stream, millis)?;
+        sockopt::set_tcp_keepidle(stream, timeouts.handshake)?;
+        sockopt::set_tcp_keepintvl(stream, timeouts.acknowledgement)?;
+    }
+    #[cfg(unix)]
+    rustix::net::sockopt::set_socket_keepalive(stream, true)?;
+    stream.set_write_timeout(Some(timeouts.handshake))
 }
 
 /// Performs the handshake for a connection that this side opened.
-pub(crate) fn connect(mut stream: TcpStream, keys: &Keys) -> io::Result<(Reader, Writer)> {
+pub(crate) fn connect(
+    mut stream: TcpStream,
+    keys: &Keys,
+    timeouts: Timeouts,
+) -> io::Result<(Reader, Writer)> {
+    set_timeouts(&stream, timeouts)?;
     let mut noise = new_handshake(&keys.0[0], true).map_err(invalid_data)?;
     let (mut message, mut payload) = ([0; HANDSHAKE_BYTES], [0; HANDSHAKE_BYTES]);
     noise.write_message(&[], &mut message).map_err(invalid_data)?;
-    stream.set_write_timeout(Some(HANDSHAKE_TIMEOUT))?;
     stream.write_all(&message)?;
-    read_until_deadline(&mut stream, &mut message, Instant::now() + HANDSHAKE_TIMEOUT)?;
+    read_until_deadline(&mut stream, &mut message, Instant::now() + timeouts.handshake)?;
     noise.read_message(&message, &mut payload).map_err(invalid_data)?;
     new_connection(stream, noise)
 }
 
 /// Performs the handshake for a connection that the other side opened. Only the first frame authenticates it.
-pub(crate) fn accept(mut stream: TcpStream, keys: &Keys) -> io::Result<(Reader, Writer)> {
+pub(crate) fn accept(
+    mut stream: TcpStream,
+    keys: &Keys,
+    timeouts: Timeouts,
+) -> io::Result<(Reader, Writer)> {
+    set_timeouts(&stream, timeouts)?;
     let (mut message, mut payload) = ([0; HANDSHAKE_BYTES], [0; HANDSHAKE_BYTES]);
-    read_until_deadline(&mut stream, &mut message, Instant::now() + HANDSHAKE_TIMEOUT)?;
+    read_until_deadline(&mut stream, &mut message, Instant::now() + timeouts.handshake)?;
     let accepted = keys.0.iter().find_map(|key| {
         let mut noise = new_handshake(key, false).ok()?;
         noise.read_message(&message, &mut payload).ok()?;
@@ -107,18 +149,11 @@ pub(crate) fn accept(mut stream: TcpStream, keys: &Keys) -> io::Result<(Reader, 
     });
     let mut noise = accepted.ok_or_else(|| invalid_data("unknown key"))?;
     noise.write_message(&[], &mut message).map_err(invalid_data)?;
-    stream.set_write_timeout(Some(HANDSHAKE_TIMEOUT))?;
     stream.write_all(&message)?;
     new_connection(stream, noise)
 }
 
 fn new_connection(stream: TcpStream, noise: HandshakeState) -> io::Result<(Reader, Writer)> {
-    stream.set_nodelay(true)?;
-    // Detects a computer that has vanished, so that its connection is closed.
-    #[cfg(unix)]
-    rustix::net::sockopt::set_socket_keepalive(&stream, true)?;
-    #[cfg(target_os = "linux")]
-    rustix::net::sockopt::set_tcp_user_timeout(&stream, ACKNOWLEDGE_WITHIN_MS)?;
     let noise = Arc::new(noise.into_stateless_transport_mode().map_err(invalid_data)?);
     let reader = Reader {
         stream: stream.try_clone()?,
@@ -135,11 +170,10 @@ fn new_connection(stream: TcpStream, noise: HandshakeState) -> io::Result<(Reade
 
 impl Reader {
     /// Returns the first frame, which proves that the other side has the key. It must arrive within the time limit.
-    pub(crate) fn first_frame(&mut self) -> io::Result<Vec<u8>> {
-        self.deadline = Some(Instant::now() + HANDSHAKE_TIMEOUT);
+    pub(crate) fn first_frame(&mut self, timeouts: Timeouts) -> io::Result<Vec<u8>> {
+        self.deadline = Some(Instant::now() + timeouts.handshake);
         let frame = self.next_frame()?;
         self.deadline = None;
-        self.stream.set_read_timeout(None)?;
         Ok(frame)
     }
 
