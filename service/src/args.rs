@@ -45,7 +45,7 @@ pub(crate) enum Command {
     Watch(WatchArgs),
     /// Stop the program that leads a role, and start the one that waits on another node
     Move(MoveArgs),
-    /// Stop all programs of a node, and start none there until --undo
+    /// Stop all programs of a node, and start none there until --undo; the node may be down
     Drain(DrainArgs),
     /// Convert the recordings of a cluster on this computer for `interregnum judge`
     Export(ExportArgs),
@@ -61,14 +61,14 @@ The program gets REGENT_ROLE, REGENT_NODE and REGENT_EPOCH. The epoch grows with
 Exit codes:
   the program's  it has ended by itself; 128 + N after signal N
   2              wrong usage
-  69             the service cannot be reached, or refuses the program
+  69             the service cannot be reached, refuses the program, or has no cgroup for it (--require-cgroup)
   75             the role was not obtained (--try, --timeout)
   76             the role was lost (--once)
   126, 127       the program cannot be executed, or was not found";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct InitArgs {
-    /// The nodes, such as a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400
+    /// The nodes, such as a=10.0.0.1:7400,b=10.0.0.2:7400,c=c.example.org:7400
     #[arg(long, value_delimiter = ',', value_name = "NAME=ADDRESS", value_parser = parse_member)]
     pub(crate) nodes: Vec<Member>,
     /// The time after which a silent node loses its roles, from 1s to 1h [default: 10s]
@@ -109,6 +109,12 @@ pub(crate) struct LeadArgs {
     /// Exit with 76 after losing the role, instead of waiting for it again
     #[arg(long)]
     pub(crate) once: bool,
+    /// Keep the role until this time after the program's start, so that a job from cron runs on only one node
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub(crate) hold: Option<Span>,
+    /// Exit with 69 if the program would get no cgroup
+    #[arg(long)]
+    pub(crate) require_cgroup: bool,
     /// Print only warnings and errors
     #[arg(long, short)]
     pub(crate) quiet: bool,
@@ -128,6 +134,12 @@ pub(crate) struct StatusArgs {
     /// Show only this role
     #[arg(value_parser = parse_role)]
     pub(crate) role: Option<RoleName>,
+    /// First wait until this node's service can be restarted without stopping a program
+    #[arg(long)]
+    pub(crate) wait_restartable: bool,
+    /// Exit with 1 if that wait takes longer than this
+    #[arg(long, value_name = "TIME", value_parser = parse_time, requires = "wait_restartable")]
+    pub(crate) timeout: Option<Span>,
     /// The form of the output
     #[arg(long, value_enum, default_value = "text")]
     pub(crate) format: Format,

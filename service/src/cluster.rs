@@ -8,6 +8,7 @@
 //! | `a/generation-0/` | the node's copy of the log, and its recording |
 //! | `a/generation-0/p2/` | the recordings of the programs that had the number 2 |
 
+use crate::address;
 use crate::args::{Place, parse_time};
 use crate::exit::Failure;
 use interregnum_core::encoded::checksum;
@@ -35,7 +36,8 @@ const RECORDING_BYTES: u64 = 256 << 20;
 pub(crate) struct Member {
     #[serde(deserialize_with = "name")]
     pub(crate) name: String,
-    pub(crate) address: SocketAddr,
+    #[serde(deserialize_with = "node_address")]
+    pub(crate) address: String,
 }
 
 /// The content of `cluster.toml`.
@@ -45,7 +47,7 @@ pub(crate) struct Settings {
     /// A random text, which differs between generations.
     pub(crate) id: String,
     pub(crate) generation: u32,
-    #[serde(deserialize_with = "term")]
+    #[serde(default = "default_term", deserialize_with = "term")]
     pub(crate) term: Span,
     /// The longest term of earlier generations.
     #[serde(default, deserialize_with = "optional_term")]
@@ -59,6 +61,14 @@ pub(crate) struct Settings {
 
 fn name<'de, D: Deserializer<'de>>(text: D) -> Result<String, D::Error> {
     parse_name(&String::deserialize(text)?).map_err(de::Error::custom)
+}
+
+fn node_address<'de, D: Deserializer<'de>>(text: D) -> Result<String, D::Error> {
+    address::parse(&String::deserialize(text)?).map_err(de::Error::custom)
+}
+
+pub(crate) const fn default_term() -> Span {
+    Span::secs(10)
 }
 
 fn term<'de, D: Deserializer<'de>>(text: D) -> Result<Span, D::Error> {
@@ -95,9 +105,11 @@ pub(crate) fn parse_term(text: &str) -> Result<Span, String> {
 }
 
 pub(crate) fn parse_member(text: &str) -> Result<Member, String> {
-    let example = "expected a name with an IP address and a port, such as a=10.0.0.1:7400";
-    let (name, address) = text.split_once('=').ok_or(example)?;
-    Ok(Member { name: parse_name(name.trim())?, address: address.trim().parse().or(Err(example))? })
+    let example = "such as a=10.0.0.1:7400";
+    let (name, address) =
+        text.split_once('=').ok_or(format!("expected a name with an address, {example}"))?;
+    let address = address::parse(address.trim()).map_err(|error| format!("{error}, {example}"));
+    Ok(Member { name: parse_name(name.trim())?, address: address? })
 }
 
 impl Settings {
@@ -117,9 +129,6 @@ impl Settings {
             return Err(format!("expected a generation of at most {MAX_GENERATION}"));
         }
         for (index, Member { name, address }) in self.nodes.iter().enumerate() {
-            if address.port() == 0 || address.ip().is_unspecified() {
-                return Err(format!("other nodes cannot reach node {name} at {address}"));
-            }
             if self.nodes[..index].iter().any(|other| other.name == *name) {
                 return Err(format!("two nodes have the name {name}"));
             }
@@ -200,8 +209,31 @@ impl Cluster {
         self.settings.nodes.get(node.index()).map_or("?", |member| &member.name)
     }
 
-    pub(crate) fn address(&self, node: NodeId) -> SocketAddr {
-        self.settings.nodes[node.index()].address
+    pub(crate) fn address(&self, node: NodeId) -> &str {
+        &self.settings.nodes[node.index()].address
+    }
+
+    /// Returns the address at which a node of this computer listens.
+    pub(crate) fn listening_address(&self, node: NodeId) -> Result<SocketAddr, Failure> {
+        let (text, name) = (self.address(node), self.name(node));
+        if let Ok(address) = text.parse() {
+            return Ok(address);
+        }
+        let is_loopback = |address: &SocketAddr| address.ip().is_loopback();
+        let is_remote =
+            |other| address::resolve(self.address(other)).iter().any(|at| !is_loopback(at));
+        match address::resolve(text).into_iter().filter(address::is_own).min_by_key(is_loopback) {
+            // Debian gives the computer's own name the address 127.0.1.1.
+            Some(own) if is_loopback(&own) && self.nodes().any(is_remote) => {
+                Err(Failure::usage(format!(
+                    "on this computer {text} means {own}, where the others cannot reach node {name}; correct /etc/hosts"
+                )))
+            }
+            Some(own) => Ok(own),
+            None => Err(Failure::failed(format!(
+                "node {name} cannot listen at {text}: the name is unknown, or has no address of this computer"
+            ))),
+        }
     }
 
     pub(crate) fn find(&self, name: &str) -> Result<NodeId, Failure> {
@@ -282,7 +314,9 @@ mod tests {
     use proptest::test_runner::{Config, RngSeed};
 
     fn settings(term: Span, group: Option<String>) -> Settings {
-        let nodes = ["a=127.0.0.1:1", "b=[::1]:2"].map(|text| parse_member(text).unwrap()).into();
+        let nodes = ["a=127.0.0.1:1", "b=[::1]:2", "c=C.example:3"]
+            .map(|text| parse_member(text).unwrap())
+            .into();
         let earlier_term = Some(term);
         Settings {
             id: "1f".to_owned(),
@@ -302,6 +336,14 @@ mod tests {
         fn written_settings_are_read_unchanged(millis in 1_000..=3_600_000_u64, group in "\\PC*") {
             let settings = settings(Span::millis(millis), Some(group));
             prop_assert_eq!(Settings::parse(&settings.to_toml()), Ok(settings));
+        }
+
+        #[test]
+        fn accepted_addresses_are_read_unchanged(text in "[aZ0.\":_-]{0,5}:[0-9+]{0,3}|\\PC{0,20}") {
+            if let Ok(member) = parse_member(&format!("a={text}")) {
+                let settings = Settings { nodes: vec![member], ..settings(Span::secs(1), None) };
+                prop_assert_eq!(Settings::parse(&settings.to_toml()), Ok(settings));
+            }
         }
 
         #[test]

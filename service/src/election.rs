@@ -12,6 +12,7 @@ use std::time::Duration;
 pub(crate) type Process<N = RoleName> = LeadershipProcess<CorrectRules, N>;
 pub(crate) type Service = leadership::Service<CorrectRules, RoleName>;
 pub(crate) type Call<N = RoleName> = <Process<N> as Machine>::Call;
+pub(crate) type Record = <Process as Machine>::Record;
 pub(crate) type Notice = <Process as Machine>::Notice;
 
 /// The largest error of a clock's rate. `chrony` may change the rate by 83,333 ppm.
@@ -34,6 +35,12 @@ pub(crate) fn beat(term: Span) -> Span {
 /// sessions outlast the search.
 pub(crate) fn heartbeat(term: Span) -> Window {
     Window { min: term.mul_div_floor(1, 40), max: term.mul_div_floor(1, 30) }
+}
+
+/// Returns the shortest time between two syncs that store only renewals. It is below two heartbeat rounds, after which the
+/// log takes a disk for hanging. With the default term, it allows 2.8 syncs a second.
+pub(crate) fn idle_sync_interval(term: Span) -> Span {
+    term.mul_div_floor(36, 1_000)
 }
 
 /// Returns the epoch that programs see. The generation is its upper half, so it exceeds all epochs of earlier generations.

@@ -36,19 +36,14 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     if !executed.is_ok_and(|executed| executed == recordings) {
         return Err(Failure::failed(
             "the processes behave differently when they are executed again; all starts must be recorded completely, with \
-             one term and this version",
+             one term, one clock and this version",
         ));
     }
     let roles = number_roles(&mut recordings);
     let mut recordings = execute::<RoleId>(&cluster, &recordings, &mut |_, _, _| {})?;
     mark_ends(&mut recordings, cluster.settings.term);
     let summary = format!("{}{}", leaders.describe(&cluster), legend(&cluster, &roles));
-    write_folder(
-        &cluster,
-        &recordings,
-        &scenario(&cluster, &recordings, &roles, &summary),
-        &args.out,
-    )?;
+    write_folder(&recordings, &scenario(&cluster, &recordings, &roles, &summary), &args.out)?;
     log::result(format!("{summary}\nJudge the recording with:"));
     log::result(format!("  interregnum judge {0} --out {0}/report", args.out.display()));
     Ok(exit::SUCCESS)
@@ -223,12 +218,7 @@ fn scenario(
     })
 }
 
-fn write_folder(
-    cluster: &Cluster,
-    recordings: &[Recording],
-    scenario: &Value,
-    out: &Path,
-) -> Result<(), Failure> {
+fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Result<(), Failure> {
     fs::create_dir_all(out).map_err(Failure::of_file(out))?;
     for recording in recordings {
         write_recording(&out.join(recording.process.to_string().replace('/', "-")), recording)?;
@@ -238,8 +228,8 @@ fn write_folder(
     fs::write(out.join("calls"), calls).map_err(Failure::of_file(out))?;
     // The format requires a key. That of the cluster must stay secret.
     Keys::create(&out.join(KEY_FILE))?;
-    let processes =
-        recordings.iter().map(|Recording { process, .. }| (process, cluster.address(process.node)));
+    // It requires IP addresses, too, but nothing connects to them.
+    let processes = recordings.iter().map(|recording| (recording.process, "127.0.0.1:1"));
     let processes: Vec<_> = processes.collect();
     let settings = json!({
         "version": 1, "protocol_revision": 1, "cluster": "0", "processes": processes, "record": 0, "seed": "0",

@@ -3,22 +3,20 @@
 //! A data folder cannot be copied, so each computer creates its own.
 
 use crate::args::{InitArgs, Place};
-use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, Settings, write_whole};
+use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, Settings, default_term, write_whole};
 use crate::election::Election;
 use crate::exit::{self, Failure, Outcome};
 use crate::protocol::PeerRequest;
 use crate::serve::ProgramFile;
-use crate::{log, peers};
+use crate::{address, log, peers};
+use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;
-use interregnum_core::{NodeId, Span};
 use interregnum_host::{DataFolder, Keys, random_number};
 use std::fs::{self, DirBuilder};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 use std::time::Duration;
-
-const DEFAULT_TERM: Span = Span::secs(10);
 
 pub(crate) fn init(place: &Place, args: &InitArgs) -> Outcome {
     let cluster = match (args.again, args.nodes.is_empty(), &place.node) {
@@ -60,7 +58,7 @@ fn first_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> 
     let settings = Settings {
         id: new_id()?,
         generation: 0,
-        term: args.term.unwrap_or(DEFAULT_TERM),
+        term: args.term.unwrap_or(default_term()),
         earlier_term: None,
         group: None,
         record: args.record,
@@ -92,7 +90,8 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
     let Cluster { folder, settings: old } = cluster;
     let timeout = Duration::from_secs(1);
     for member in &old.nodes {
-        if TcpStream::connect_timeout(&member.address, timeout).is_ok() {
+        let answers = |address| TcpStream::connect_timeout(address, timeout).is_ok();
+        if address::resolve(&member.address).iter().any(answers) {
             return Err(Failure::failed(format!(
                 "node {} still runs at {}; stop the services of all nodes first",
                 member.name, member.address
@@ -129,8 +128,8 @@ fn join(cluster: &Cluster, name: &str) -> Outcome {
         }
     }
     let others = cluster.nodes().filter(|other| *other != node);
-    let reports = peers::ask(cluster, &cluster.keys()?, others, PeerRequest::Report);
-    if reports.values().flatten().any(|report| report.known_nodes.contains(&node)) {
+    let reports = peers::ask(cluster, &cluster.keys()?, others, |_| PeerRequest::Report);
+    if reports.values().any(|report| report.known_nodes.contains(&node)) {
         return Err(Failure::failed(format!(
             "node {name} has run before, and with an empty folder it would break its promises to the others; found the \
              cluster anew with `regent init --again`"
@@ -148,7 +147,7 @@ fn join(cluster: &Cluster, name: &str) -> Outcome {
 }
 
 fn is_own_address(cluster: &Cluster, node: NodeId) -> bool {
-    TcpListener::bind((cluster.address(node).ip(), 0)).is_ok()
+    address::resolve(cluster.address(node)).iter().any(address::is_own)
 }
 
 fn create_node(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
@@ -182,7 +181,8 @@ fn print_next_steps(cluster: &Cluster, own_nodes: &[NodeId]) {
         log::result(format!("  regent serve --node {}", cluster.name(*node)));
     }
     for node in cluster.nodes().filter(|node| !own_nodes.contains(node)) {
-        let (name, host) = (cluster.name(node), cluster.address(node).ip());
+        let (name, address) = (cluster.name(node), cluster.address(node));
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         log::result(format!(
             "Copy {SETTINGS_FILE} and {KEY_FILE} to the cluster's folder on {host}, and run there:\n  \
              regent init --node {name}\n  regent serve --node {name}"

@@ -6,7 +6,7 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `args`, `exit`, `log` | the command line, exit codes, and lines for the operator |
-//! | `cluster`, `init` | `cluster.toml` and the folders of the nodes, and their creation |
+//! | `cluster`, `address`, `init` | `cluster.toml` and the folders of the nodes, and their creation |
 //! | `election` | the configuration of the machines, which follows from the term |
 //! | `protocol`, `socket` | the messages on a node's local socket, and their transport |
 //! | `peers` | requests to the services of other nodes |
@@ -20,6 +20,8 @@
 
 use std::process::ExitCode;
 
+#[cfg(target_os = "linux")]
+mod address;
 #[cfg(target_os = "linux")]
 mod args;
 #[cfg(target_os = "linux")]

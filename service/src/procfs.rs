@@ -1,6 +1,7 @@
 //! Facts about processes from `/proc`.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
@@ -38,7 +39,7 @@ fn stat(pid: i32) -> Option<Stat> {
 impl ProcessStart {
     /// Returns `None` if the process cannot be seen, for example from another container.
     pub(crate) fn of(pid: i32) -> Option<Self> {
-        Some(Self { pid, started_at: stat(pid)?.started_at })
+        Some(Self { pid, started_at: stat(pid).filter(|_| shows_own_ids())?.started_at })
     }
 
     /// Returns true if the process has certainly ended.
@@ -55,24 +56,63 @@ impl ProcessStart {
     }
 }
 
-/// Returns a text that changes with each start of the computer.
+fn read_text(path: &str) -> String {
+    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+}
+
+fn own_status(field: &str) -> Option<String> {
+    let status = read_text("/proc/self/status");
+    status.lines().find_map(|line| Some(line.strip_prefix(field)?.trim().to_owned()))
+}
+
+/// Returns false if `/proc` was mounted in an outer namespace, where the same ids belong to other processes.
+fn shows_own_ids() -> bool {
+    own_status("NSpid:").is_none_or(|ids| ids == std::process::id().to_string())
+}
+
+/// Returns a text that changes with each start of the computer. It is empty if it is unknown: some containers replace it
+/// with one that changes with each of their own starts.
 pub(crate) fn boot_id() -> String {
-    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
+    const PATH: &str = "/proc/sys/kernel/random/boot_id";
+    let is_replaced = read_text("/proc/self/mountinfo").contains(PATH);
+    if is_replaced { String::new() } else { read_text(PATH).trim().to_owned() }
+}
+
+/// Returns true if a process is known to have another clock than this one.
+pub(crate) fn has_other_clock(pid: i32) -> bool {
+    let offsets = fs::read_to_string(format!("/proc/{pid}/timens_offsets"));
+    offsets.is_ok_and(|offsets| offsets != read_text("/proc/self/timens_offsets"))
+}
+
+/// Returns a text that is the same for two processes only if ids of processes and users, start times and the folders of
+/// cgroups mean the same to both.
+pub(crate) fn namespaces() -> String {
+    let link = |kind| fs::read_link(format!("/proc/self/ns/{kind}")).unwrap_or_default();
+    let mounts = read_text("/proc/self/mountinfo");
+    let mounts: BTreeSet<_> = cgroup_mounts(&mounts).collect();
+    let (links, clock) =
+        (["pid", "user", "cgroup"].map(link), read_text("/proc/self/timens_offsets"));
+    format!("{links:?} {mounts:?} {clock}")
 }
 
 /// Returns true if this process was started with the signal ignored, as by `nohup`.
 pub(crate) fn is_ignored(signal: i32) -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    let mask = own_status("SigIgn:").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
     mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }
 
 /// Returns the folder of a process's cgroup v2.
-pub(crate) fn cgroup_folder(pid: i32) -> Option<PathBuf> {
-    let memberships = fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;
-    let mounts = fs::read("/proc/self/mountinfo").ok()?;
-    find_cgroup_folder(&memberships, &String::from_utf8_lossy(&mounts))
+pub(crate) fn cgroup_folder(pid: impl std::fmt::Display) -> Option<PathBuf> {
+    let memberships = read_text(&format!("/proc/{pid}/cgroup"));
+    find_cgroup_folder(&memberships, &read_text("/proc/self/mountinfo"))
+}
+
+/// Returns the root and the mount point of each mount of cgroup v2.
+fn cgroup_mounts(mounts: &str) -> impl Iterator<Item = (&str, &str)> {
+    mounts.lines().filter(|line| line.contains(" - cgroup2 ")).filter_map(|line| {
+        let mut fields = line.split(' ').skip(3);
+        fields.next().zip(fields.next())
+    })
 }
 
 fn find_cgroup_folder(memberships: &str, mounts: &str) -> Option<PathBuf> {
@@ -81,9 +121,7 @@ fn find_cgroup_folder(memberships: &str, mounts: &str) -> Option<PathBuf> {
     if cgroup.iter().any(|name| name == "..") {
         return None;
     }
-    mounts.lines().filter(|line| line.contains(" - cgroup2 ")).find_map(|line| {
-        let mut fields = line.split(' ').skip(3);
-        let (root, mount_point) = (fields.next()?, fields.next()?);
+    cgroup_mounts(mounts).find_map(|(root, mount_point)| {
         Some(PathBuf::from(mount_point).join(cgroup.strip_prefix(root).ok()?))
     })
 }

@@ -3,8 +3,9 @@
 //! A `regent lead` outlives upgrades of its service, and nodes are upgraded one by one. So names never change, a new field
 //! needs a default, and a receiver ignores unknown fields and messages.
 
-use interregnum_core::{Life, NodeId, NodePart, Span};
+use interregnum_core::{Life, LocalTime, NodeId, NodePart, Span};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// The reason why a free role has no leader.
@@ -14,16 +15,21 @@ pub(crate) const UNWANTED: &str = "no program wants the role";
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Request {
-    /// The first message of a `regent lead`. It has a ticket if it was connected before.
+    /// The first message of a `regent lead`. It has a ticket if it was connected before. `sent_at` is the reading of its
+    /// clock, by which the service converts deadlines.
     Join {
         role: String,
         ticket: Option<Ticket>,
+        sent_at: Option<LocalTime>,
     },
     /// An encoded notice of the election's client.
     Notice {
         number: u64,
         bytes: Vec<u8>,
+        sent_at: Option<LocalTime>,
     },
+    /// The `regent lead` cannot use the cgroup that it was given.
+    NoCgroup,
     /// The program has stopped. The reason is for the log.
     Stopped {
         reason: String,
@@ -57,6 +63,10 @@ pub(crate) enum Request {
 pub(crate) enum Response {
     Accepted,
     Refused {
+        reason: String,
+    },
+    /// The request is not complete yet, and must be repeated.
+    Pending {
         reason: String,
     },
     Welcome(Welcome),
@@ -130,9 +140,14 @@ pub(crate) struct NodeStatus {
     pub(crate) name: String,
     pub(crate) address: String,
     pub(crate) state: NodeState,
-    /// `None` if the node did not answer.
+    /// `None` if the node did not answer, and no order for it is known.
     pub(crate) drained: Option<bool>,
     pub(crate) version: Option<String>,
+    /// True if a restart of its service stops no program. `None` if the answering service is too old to tell.
+    pub(crate) can_restart: Option<bool>,
+    pub(crate) restart_obstacle: Option<String>,
+    /// `None` if the node did not answer.
+    pub(crate) programs_without_cgroup: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,8 +171,10 @@ pub(crate) struct RoleStatus {
     /// The node that has the role in the table, even if it is silent.
     pub(crate) holder: Option<String>,
     pub(crate) epoch: Option<u64>,
-    /// The process id of the leader's `regent lead`.
+    /// The process id of the leader's `regent lead`, as its service sees it.
     pub(crate) pid: Option<i32>,
+    /// True if the leader's program has a cgroup.
+    pub(crate) has_cgroup: Option<bool>,
     /// The node of each waiting program.
     pub(crate) waiting: Vec<String>,
     /// The reason why no program is known to lead.
@@ -190,11 +207,24 @@ impl std::fmt::Display for Change {
 }
 
 /// A request to the service of another node. The answer is a [`NodeReport`], or the text of an error.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum PeerRequest {
     Report,
-    Drain { is_drained: bool },
+    /// An order for the receiver. Without a version, it replaces the known one.
+    Drain {
+        is_drained: bool,
+        version: Option<u64>,
+    },
+    /// Orders for other nodes, by their names.
+    KeepOrders(BTreeMap<String, DrainOrder>),
+}
+
+/// The result of a `regent drain`. The greater of two orders holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct DrainOrder {
+    pub(crate) version: u64,
+    pub(crate) is_drained: bool,
 }
 
 /// The state of a node that is not in the replicated table.
@@ -205,12 +235,15 @@ pub(crate) struct NodeReport {
     /// The nodes that have ever had a session.
     pub(crate) known_nodes: Vec<NodeId>,
     pub(crate) programs: Vec<ProgramReport>,
+    pub(crate) has_majority: Option<bool>,
+    pub(crate) drain_orders: Option<BTreeMap<String, DrainOrder>>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct ProgramReport {
     pub(crate) part: NodePart,
     pub(crate) pid: Option<i32>,
+    pub(crate) has_cgroup: Option<bool>,
     /// The rest of its term, if the `regent lead` does not answer.
     pub(crate) silent_for: Option<Span>,
 }

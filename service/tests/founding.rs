@@ -12,6 +12,8 @@ fn mistakes_are_refused_with_their_reason() {
     cluster.fail(0, &init("a=127.0.0.1:1,b=127.0.0.1:1"), 2, "two nodes have the address");
     cluster.fail(0, &init("../a=127.0.0.1:1"), 2, "expected a name");
     cluster.fail(0, &init("a=127.0.0.1"), 2, "such as a=10.0.0.1:7400");
+    cluster.fail(0, &init("a=10.0.0.256:1"), 2, "expected an IP address or a host name");
+    cluster.fail(0, &init("a=localhost:0"), 2, "other nodes cannot reach");
     assert!(!cluster.path("a/new").exists());
     cluster.fail(0, &["init", "--nodes", "a=127.0.0.1:1"], 2, "cluster.toml exists");
     cluster.fail(1, &["init"], 2, "this node exists already");
@@ -24,6 +26,15 @@ fn mistakes_are_refused_with_their_reason() {
     let last_node = format!("[[nodes]]\nname = \"c\"\naddress = \"{}\"", cluster.addresses[2]);
     cluster.edit_settings(0, &last_node, "");
     cluster.fail(0, &["serve"], 2, "does not fit cluster.toml");
+}
+
+#[test]
+fn the_term_may_be_left_out_and_the_key_may_have_blank_lines() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.edit_settings(0, "term = \"2s\"", "");
+    fs::write(cluster.path("a/key"), format!("\n{} \r\n", cluster.read("a/key"))).unwrap();
+    cluster.serve(0, &[]);
+    cluster.await_text("a.log", "with a term of 10s");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The options, exit codes and signals of `regent lead`.
 
-use crate::support::{Cluster, Process, REGENT, ROLE, STUBBORN, signal, text};
-use nix::sys::signal::Signal::{SIGHUP, SIGSTOP, SIGTERM, SIGUSR1};
+use crate::support::{Cluster, Process, REGENT, ROLE, text};
+use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -141,57 +141,31 @@ fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
     );
 }
 
-/// Fails at once if `unshare` does not work with these options.
-fn require_container(options: &[&str]) {
-    let output = Command::new("unshare").args(options).arg("true").output().unwrap();
-    assert!(output.status.success(), "no namespace for processes can be created: {output:?}");
-}
-
 #[test]
-#[ignore = "needs namespaces"]
-fn the_first_process_of_a_container_needs_no_cgroup() {
-    let container = ["--pid", "--fork", "--kill-child", "--mount-proc"];
-    require_container(&container);
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    cluster.serve_all(&["--no-cgroups"]);
-    let start = |node| {
-        let mut command = cluster.command_of(node, Path::new("unshare"));
-        command.args(container).args([REGENT, "lead", ROLE, "--", "sh", "-c", STUBBORN]);
-        Process::spawn(&mut command, &cluster.path("containers.log"))
-    };
-    let first = start(0);
-    let epoch = cluster.await_start_after(0).epoch;
-    let second = start(1);
-    cluster.await_waiting(1);
-    cluster.succeed(0, &["move", ROLE, "b"]);
-    let epoch = cluster.await_start_after(epoch).epoch;
-    cluster.await_waiting(1);
-    drop(second);
-    let epoch = cluster.await_start_after(epoch).epoch;
-    // Now only the guard can kill the program.
-    let _third = start(2);
-    signal(first.children().trim().parse().unwrap(), SIGSTOP);
-    cluster.await_start_after(epoch);
-    cluster.assert_one_at_a_time();
-    assert!(!cluster.read("containers.log").contains("warning"));
-}
-
-#[test]
-#[ignore = "needs namespaces"]
-fn a_container_ends_if_its_program_cannot_be_killed() {
-    // Without the capability to kill, root cannot signal the processes of other users.
-    let container =
-        ["--pid", "--fork", "--kill-child", "--mount-proc", "setpriv", "--bounding-set", "-kill"];
-    require_container(&container);
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    cluster.serve_all(&["--no-cgroups"]);
-    let mut command = cluster.command_of(0, Path::new("unshare"));
-    command.args(container).args([REGENT, "lead", ROLE, "--", "setpriv", "--reuid", "54321"]);
-    let mut lead = Process::spawn(
-        command.args(["sh", "-c", "echo ready; exec sleep 300"]),
-        &cluster.path("lead.log"),
-    );
-    cluster.await_text("lead.log", "ready");
-    cluster.services[0] = None;
-    assert_eq!(lead.exit_code(), Some(76));
+fn a_worker_behind_a_shell_gets_the_signal_and_its_grace() {
+    let cluster = Cluster::start("4s");
+    let worker =
+        "trap 'sleep 0.3; echo saved; exit' TERM; echo ready; while :; do sleep 0.05; done";
+    // The second worker ignores the signal. The first process gets as long as it needs.
+    let stubborn = "trap '' TERM; echo ready; exec sleep 300";
+    let slow = "trap 'sleep 1.5; echo saved; exit 3' TERM; echo ready; sleep 300 & wait";
+    let cases = [
+        (SIGTERM, format!("sh -c \"{worker}\"; true"), 143, true),
+        (SIGINT, format!("sh -c \"{worker}\" & wait"), 130, true),
+        (SIGTERM, format!("sh -c \"{stubborn}\"; true"), 143, false),
+        (SIGTERM, slow.to_owned(), 3, true),
+    ];
+    for (sent, script, code, is_saved) in cases {
+        let lead = ["lead", ROLE, "--grace", "1s", "--", "sh", "-c", &script];
+        let lead = [&["env", "--default-signal=INT", REGENT][..], &lead].concat();
+        let mut lead = cluster.spawn_program(0, &lead, "lead.log");
+        cluster.await_text("lead.log", "ready");
+        lead.signal(sent);
+        assert_eq!(
+            (lead.exit_code(), cluster.read("lead.log").contains("saved")),
+            (Some(code), is_saved),
+            "{script}"
+        );
+        fs::remove_file(cluster.path("lead.log")).unwrap();
+    }
 }

@@ -2,8 +2,12 @@
 
 #![cfg(target_os = "linux")]
 
+mod containers;
+mod cron;
 mod founding;
 mod leading;
+mod maintenance;
+mod network;
 mod operators;
 mod recording;
 mod schedules;

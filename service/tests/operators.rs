@@ -147,3 +147,33 @@ fn metrics_show_the_leader_and_escape_names() {
     assert!(get(address, "GET / HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 404"));
     assert!(get(address, "\0\r\n\r\n").starts_with("HTTP/1.1 400"));
 }
+
+#[test]
+fn silent_clients_do_not_keep_a_scrape_waiting() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &[]);
+    let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
+    cluster.serve(0, &["--metrics", &address.to_string()]);
+    let connect = |_| wait_for("the port of the metrics", || TcpStream::connect(address).ok());
+    let mut silent: Vec<_> = (0..40).map(connect).collect();
+    assert!(get(address, "GET /metrics HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 200"));
+    // The scrape has overtaken this client, which may still ask.
+    let (last, mut answer) = (silent.last_mut().unwrap(), String::new());
+    last.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").unwrap();
+    last.read_to_string(&mut answer).unwrap();
+    assert!(answer.starts_with("HTTP/1.1 200"));
+}
+
+#[test]
+fn a_missing_cgroup_is_shown_and_can_be_refused() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
+    cluster.serve(0, &["--no-cgroups", "--metrics", &address.to_string()]);
+    cluster.serve(1, &[]);
+    let _lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    cluster.await_status(1, "no cgroup", |status| status["roles"][0]["has_cgroup"] == false);
+    assert!(cluster.succeed(1, &["status"]).contains("Programs with no cgroup: 1 on node a."));
+    let metrics = get(address, "GET /metrics HTTP/1.1\r\n\r\n");
+    assert!(metrics.contains("\nregent_programs_without_cgroup 1\n"), "{metrics}");
+    let refused = "other: not started without a cgroup: the service runs with `--no-cgroups`";
+    cluster.fail(0, &["lead", "other", "--require-cgroup", "--", "true"], 69, refused);
+}

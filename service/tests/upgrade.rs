@@ -1,15 +1,17 @@
 //! A rolling upgrade. `REGENT_PREVIOUS` names the command of the previous release.
 
 use crate::support::{Cluster, REGENT, ROLE, is_running};
+use std::env;
 use std::path::Path;
-use std::time::Duration;
-use std::{env, thread};
 
 #[test]
 #[ignore = "needs REGENT_PREVIOUS"]
 fn a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var_os("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
-    replace_all_services(Path::new(&previous));
+    let mut cluster = replace_all_services(Path::new(&previous));
+    // That release would not read the journal.
+    (cluster.services[0], cluster.binary) = (None, previous.into());
+    cluster.fail(0, &["serve"], 1, "this folder is a copy");
 }
 
 #[test]
@@ -19,19 +21,17 @@ fn a_program_runs_on_while_all_services_are_restarted() {
 }
 
 /// Starts a cluster with the command `previous`, and replaces its services one by one with those of this version.
-fn replace_all_services(previous: &Path) {
+fn replace_all_services(previous: &Path) -> Cluster {
     let mut cluster = Cluster::found(previous, &["--term", "4s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
-    // Only a session with thirty renewals is taken over.
-    thread::sleep(Duration::from_secs(7));
     cluster.binary = REGENT.into();
     for node in 0..3 {
+        cluster.succeed(node, &["status", "--wait-restartable", "--timeout", "1m"]);
         cluster.serve(node, &[]);
-        cluster.await_all_up(node);
-        thread::sleep(Duration::from_secs(2));
     }
+    cluster.succeed(2, &["status", "--wait-restartable", "--timeout", "1m"]);
     assert_eq!(cluster.starts(), [first]);
     assert!(is_running(first.main));
     // An old `regent lead` hands the role to a new one, and gets it back.
@@ -45,4 +45,5 @@ fn replace_all_services(previous: &Path) {
         assert_eq!(cluster.await_start_after(epoch).node, node);
     }
     cluster.assert_one_at_a_time();
+    cluster
 }

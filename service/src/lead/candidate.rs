@@ -4,8 +4,9 @@
 //! is held back until it has. The election allows any delay of a notice.
 
 use super::enclosure::Enclosure;
+use crate::args::LeadArgs;
 use crate::election::{Election, Notice, Process, beat, encode_call, public_epoch};
-use crate::exit::Failure;
+use crate::exit::{self, Failure};
 use crate::log;
 use crate::protocol::{Request, Welcome};
 use interregnum_core::encoded::decode;
@@ -35,7 +36,7 @@ pub(super) struct Candidate {
 
 impl Candidate {
     pub(super) fn start(
-        role: RoleName,
+        args: &LeadArgs,
         welcome: Welcome,
         can_see_service: bool,
     ) -> Result<Self, Failure> {
@@ -49,11 +50,25 @@ impl Candidate {
             log::note(format!("warning: nothing is recorded: {error}"));
             start(0)
         })?;
-        let enclosure = Enclosure::choose(&welcome, can_see_service);
+        let enclosure = match Enclosure::cgroup(&welcome) {
+            Ok(cgroup) => cgroup,
+            Err(reason) if args.require_cgroup => {
+                let message = format!("{}: not started without a cgroup: {reason}", args.role);
+                return Err(Failure::new(exit::UNAVAILABLE, message));
+            }
+            // A service in the same container would be killed with the program.
+            Err(_) if std::process::id() == 1 && !can_see_service => Enclosure::Container,
+            Err(reason) => {
+                log::note(format!(
+                    "warning: the program gets no cgroup, because {reason}. Processes that leave its process group may outlive its term"
+                ));
+                Enclosure::ProcessGroup(None)
+            }
+        };
         Ok(Self {
             welcome,
             enclosure,
-            role,
+            role: args.role,
             client,
             call_count: 0,
             wants: false,
@@ -98,9 +113,20 @@ impl Candidate {
     }
 
     /// Handles a notice of the service. `running` is the epoch of the program, if one runs.
-    pub(super) fn on_notice(&mut self, number: u64, bytes: Vec<u8>, running: Option<Epoch>) {
+    pub(super) fn on_notice(
+        &mut self,
+        number: u64,
+        bytes: Vec<u8>,
+        running: Option<Epoch>,
+    ) -> Result<(), Failure> {
         let life = self.welcome.service_life;
         match decode::<Notice>(&bytes) {
+            Some(Layers::Upper(leadership::Notice::Elected { until, .. }))
+                if until.remaining(now()) > self.welcome.term =>
+            {
+                let message = "the clock of the service is ahead, as in another time namespace; upgrade the service";
+                return Err(Failure::new(exit::UNAVAILABLE, message));
+            }
             Some(Layers::Upper(leadership::Notice::Yield { epoch, .. })) if running.is_some() => {
                 if running <= Some(epoch) {
                     self.held_notice = Some((life, number, bytes));
@@ -108,6 +134,7 @@ impl Candidate {
             }
             _ => self.client.deliver_notice(SERVICE, life, number, bytes),
         }
+        Ok(())
     }
 
     pub(super) const fn is_asked_to_yield(&self) -> bool {
@@ -121,6 +148,8 @@ impl Candidate {
 
     pub(super) fn take_notices(&mut self) -> Vec<Request> {
         let notices = self.client.take_notices().into_iter();
-        notices.map(|(number, _, bytes)| Request::Notice { number, bytes }).collect()
+        notices
+            .map(|(number, _, bytes)| Request::Notice { number, bytes, sent_at: Some(now()) })
+            .collect()
     }
 }

@@ -1,7 +1,7 @@
 //! The means by which all processes of a program are found and killed.
 
 use crate::cgroup::Cgroup;
-use crate::log;
+use crate::procfs;
 use crate::protocol::Welcome;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -19,20 +19,14 @@ pub(super) enum Enclosure {
 }
 
 impl Enclosure {
-    /// Returns the best enclosure that this process can use. Warns if that is a process group.
-    ///
-    /// If the service runs in the same container, it would be killed with the program. So that container cannot be used.
-    pub(super) fn choose(welcome: &Welcome, can_see_service: bool) -> Self {
-        let reason = match welcome.cgroup.clone().map(Cgroup) {
-            Ok(cgroup) if cgroup.may_kill() => return Self::Cgroup(cgroup),
-            _ if std::process::id() == 1 && !can_see_service => return Self::Container,
-            Ok(cgroup) => format!("this process cannot write to {}", cgroup.0.display()),
-            Err(reason) => reason,
-        };
-        log::note(format!(
-            "warning: the program gets no cgroup, because {reason}. Processes that leave its process group may outlive its term"
-        ));
-        Self::ProcessGroup(None)
+    /// Returns the program's cgroup, or the reason why this process cannot use one.
+    pub(super) fn cgroup(welcome: &Welcome) -> Result<Self, String> {
+        let folder = welcome.cgroup.clone()?;
+        // In a container, the same cgroup has another path.
+        let own = procfs::cgroup_folder("self").zip(folder.file_name());
+        let folders = own.map(|(own, name)| own.join(name)).into_iter().chain([folder.clone()]);
+        let cgroup = folders.map(Cgroup).find(Cgroup::may_kill);
+        cgroup.map(Self::Cgroup).ok_or(format!("this process cannot write to {}", folder.display()))
     }
 
     /// Returns the number by which `kill` addresses all processes, if there is one.

@@ -29,7 +29,9 @@ use crate::log;
 use crate::protocol::{Request, Response, Standing, Welcome};
 use crate::socket::{LocalService, Sender};
 use candidate::Candidate;
+use enclosure::Enclosure;
 use events::Event;
+use interregnum_core::leadership::Epoch;
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
 use nix::sys::signal::Signal;
@@ -66,6 +68,7 @@ pub(crate) fn lead(place: &Place, args: &LeadArgs) -> Outcome {
         give_up_at: patience.map(|patience| now().after(patience)),
         next_beat: now(),
         started_at: now(),
+        hold: None,
         end_signal: None,
         ending: None,
     };
@@ -98,10 +101,18 @@ struct Lead<'a> {
     give_up_at: Option<LocalTime>,
     next_beat: LocalTime,
     started_at: LocalTime,
+    hold: Option<Hold>,
     /// A signal that has asked this process to end.
     end_signal: Option<Signal>,
     /// The result of this process once it is known, and the latest time at which it exits.
     ending: Option<(Outcome, LocalTime)>,
+}
+
+/// A role that is kept after its program has ended, for `--hold`.
+struct Hold {
+    epoch: Epoch,
+    until: LocalTime,
+    exit_code: u8,
 }
 
 impl Lead<'_> {
@@ -124,7 +135,7 @@ impl Lead<'_> {
         let program = self.program.as_ref().map(|program| program.next_look(now()));
         let end = match &self.ending {
             Some((_, at)) => self.program.is_none().then_some(*at),
-            None => self.give_up_at,
+            None => self.give_up_at.or(self.hold.as_ref().map(|hold| hold.until)),
         };
         program.into_iter().chain(end).fold(self.next_beat, LocalTime::min).since(now())
     }
@@ -133,7 +144,8 @@ impl Lead<'_> {
         match event {
             Event::Connected(sender) => {
                 let ticket = self.candidate.as_ref().map(|candidate| candidate.welcome.ticket);
-                sender.send(&Request::Join { role: self.args.role.to_string(), ticket });
+                let role = self.args.role.to_string();
+                sender.send(&Request::Join { role, ticket, sent_at: Some(now()) });
                 self.sender = Some(sender);
             }
             Event::Disconnected => self.sender = None,
@@ -161,9 +173,11 @@ impl Lead<'_> {
             Response::Standing(standing) => self.set_standing(standing),
             Response::Notice { number, bytes } => {
                 let epoch = self.program.as_ref().map(Program::epoch);
-                self.candidate
-                    .iter_mut()
-                    .for_each(|candidate| candidate.on_notice(number, bytes.clone(), epoch));
+                if let Some(candidate) = &mut self.candidate
+                    && let Err(failure) = candidate.on_notice(number, bytes, epoch)
+                {
+                    self.end(Err(failure));
+                }
             }
             Response::Forgotten => {
                 self.program.iter_mut().for_each(|program| program.stop(Stop::Forgotten));
@@ -190,15 +204,21 @@ impl Lead<'_> {
         let can_see_service = self.sender.as_ref().is_none_or(Sender::can_see_peer);
         match &mut self.candidate {
             Some(candidate) => candidate.welcome = welcome,
-            None => match Candidate::start(self.args.role, welcome, can_see_service) {
+            None => match Candidate::start(self.args, welcome, can_see_service) {
                 Ok(candidate) => self.candidate = Some(candidate),
                 Err(failure) => self.end(Err(failure)),
             },
         }
+        if self.candidate.iter().any(|own| !matches!(own.enclosure, Enclosure::Cgroup(_))) {
+            self.send(&Request::NoCgroup);
+        }
     }
 
     fn set_standing(&mut self, standing: Standing) {
-        let is_waiting = self.program.is_none() && self.ending.is_none() && !self.args.only_try;
+        let is_waiting = self.program.is_none()
+            && self.hold.is_none()
+            && self.ending.is_none()
+            && !self.args.only_try;
         if let Some(obstacle) = standing
             .obstacle
             .as_ref()
@@ -216,7 +236,7 @@ impl Lead<'_> {
         if asks_to_end || (signal == Signal::SIGHUP && self.program.is_none()) {
             self.end_signal = Some(signal);
         }
-        if let Some(program) = self.program.as_ref().filter(|_| signal != Signal::SIGCHLD) {
+        if let Some(program) = self.program.as_mut().filter(|_| signal != Signal::SIGCHLD) {
             program.pass_on(signal, is_from_terminal);
         }
     }
@@ -224,7 +244,9 @@ impl Lead<'_> {
     /// Does all that is due. Returns the result of this process when it may exit.
     fn advance(&mut self) -> Option<Outcome> {
         self.supervise_program();
-        if self.program.is_none() {
+        self.end_hold_if_due();
+        let is_idle = self.program.is_none() && self.hold.is_none();
+        if is_idle {
             self.end_if_due();
             let wants = self.ending.is_none() && !self.standing.is_drained;
             self.candidate.iter_mut().for_each(|candidate| candidate.set_wish(wants));
@@ -233,7 +255,7 @@ impl Lead<'_> {
             self.next_beat = now().after(beat(self.term));
             self.candidate.iter_mut().for_each(Candidate::beat);
         }
-        if self.program.is_none() {
+        if is_idle {
             self.start_if_elected();
         }
         let notices =
@@ -246,6 +268,19 @@ impl Lead<'_> {
         self.candidate.iter().for_each(|candidate| candidate.enclosure.remove());
         self.send(&Request::Done);
         Some(outcome)
+    }
+
+    /// Ends this process once the time of `--hold` is over, or something else asks for the role.
+    fn end_hold_if_due(&mut self) {
+        let epoch = self.candidate.as_ref().and_then(Candidate::tenure).map(|tenure| tenure.epoch);
+        let is_cut_short =
+            self.end_signal.is_some() || self.standing.is_drained || self.ending.is_some();
+        let is_over =
+            |hold: &mut Hold| is_cut_short || hold.until <= now() || epoch != Some(hold.epoch);
+        if let Some(hold) = self.hold.take_if(is_over) {
+            self.candidate.iter_mut().for_each(Candidate::release);
+            self.end(Ok(hold.exit_code));
+        }
     }
 
     fn end_if_due(&mut self) {
@@ -297,11 +332,17 @@ impl Lead<'_> {
             program.stop(Stop::Drained);
         }
         let Some(stop) = program.supervise() else { return };
-        candidate.release();
+        if let Stop::Exited(exit_code) = stop {
+            let rest = self.args.hold.filter(|_| !candidate.is_asked_to_yield());
+            let until = program.started_at.after(rest.unwrap_or_default());
+            self.hold = Some(Hold { epoch: program.epoch(), until, exit_code });
+        } else {
+            candidate.release();
+        }
         self.program = None;
         self.send(&Request::Stopped { reason: stop.to_string() });
         match stop {
-            Stop::Exited(code) => self.end(Ok(code)),
+            Stop::Exited(_) => {}
             _ if self.args.once => {
                 self.end(Err(Failure::new(
                     exit::ROLE_LOST,

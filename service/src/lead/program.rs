@@ -44,6 +44,12 @@ impl fmt::Display for Stop {
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    FirstProcess,
+    AllProcesses,
+}
+
 pub(super) struct Program {
     /// The first process, until it is reaped.
     main: Option<Pid>,
@@ -51,6 +57,9 @@ pub(super) struct Program {
     guard: Option<Guard>,
     tenure: Tenure,
     grace: Span,
+    pub(super) started_at: LocalTime,
+    /// The processes that a signal to `regent lead` has asked to end.
+    asked_to_end: Option<Reach>,
     /// The reason to stop, and the end of the grace.
     stop: Option<(Stop, LocalTime)>,
     /// The time of the first SIGKILL.
@@ -84,8 +93,17 @@ impl Program {
         if has_own_group {
             command.process_group(0);
         }
-        let mut program =
-            Self { main: None, enclosure, guard: None, tenure, grace, stop: None, killed_at: None };
+        let mut program = Self {
+            main: None,
+            enclosure,
+            guard: None,
+            tenure,
+            grace,
+            started_at: now(),
+            asked_to_end: None,
+            stop: None,
+            killed_at: None,
+        };
         program.start_guard()?;
         let main = spawn(&mut command)?;
         program.main = Some(main);
@@ -128,14 +146,24 @@ impl Program {
         }
     }
 
-    pub(super) fn pass_on(&self, signal: Signal, is_from_terminal: bool) {
-        let has_got_it = is_from_terminal && !matches!(self.enclosure, Enclosure::ProcessGroup(_));
-        if let Some(main) = self.main.filter(|_| !has_got_it) {
-            let _ = kill(main, signal);
-            // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
-            if matches!(signal, Signal::SIGTERM | Signal::SIGINT | Signal::SIGQUIT) {
-                let _ = kill(main, Signal::SIGCONT);
+    /// Passes SIGTERM on to all processes, and other signals to the first one.
+    pub(super) fn pass_on(&mut self, signal: Signal, is_from_terminal: bool) {
+        let have_got_it = is_from_terminal && !matches!(self.enclosure, Enclosure::ProcessGroup(_));
+        let reach = match signal {
+            _ if have_got_it => Reach::AllProcesses,
+            Signal::SIGTERM => {
+                self.enclosure.terminate(self.main);
+                Reach::AllProcesses
             }
+            _ => {
+                let _ = self.main.map(|main| kill(main, signal));
+                Reach::FirstProcess
+            }
+        };
+        if matches!(signal, Signal::SIGTERM | Signal::SIGINT | Signal::SIGQUIT) {
+            self.asked_to_end = self.asked_to_end.max(Some(reach));
+            // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
+            let _ = self.main.map(|main| kill(main, Signal::SIGCONT));
         }
     }
 
@@ -199,8 +227,12 @@ impl Program {
             if self.main.take_if(|main| *main == pid).is_some() {
                 // If the deadline is near, the guard or the service may have killed it.
                 self.enforce_deadline(now());
-                // Processes that it leaves behind get no grace.
-                self.stop.get_or_insert((Stop::Exited(code), now()));
+                // Processes that it leaves behind get their grace only if the program was asked to end.
+                if self.asked_to_end == Some(Reach::FirstProcess) && self.stop.is_none() {
+                    self.enclosure.terminate(None);
+                }
+                let grace = self.asked_to_end.map_or(Span::ZERO, |_| self.grace);
+                self.stop.get_or_insert((Stop::Exited(code), now().after(grace)));
             } else if self.guard.take_if(|guard| guard.pid == pid).is_some() {
                 self.instruct_guard();
             }

@@ -1,6 +1,7 @@
 //! The commands of operators. Each asks the service on this computer.
 
 mod moves;
+mod restart;
 mod status;
 mod watch;
 

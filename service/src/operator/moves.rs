@@ -6,7 +6,7 @@ use crate::cluster::Cluster;
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use crate::protocol::{Request, RoleStatus};
+use crate::protocol::{Request, Response, RoleStatus};
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
@@ -63,7 +63,18 @@ pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     let is_there = |role: &RoleStatus| role.holder.as_ref() == Some(target);
     let mut led = ask_status(&service, false)?.roles;
     led.retain(is_there);
-    service.ask(&Request::Drain { node: target.clone(), is_drained: !args.undo })?;
+    let request = Request::Drain { node: target.clone(), is_drained: !args.undo };
+    let (started_at, mut is_noted) = (now(), false);
+    while let Response::Pending { reason } = service.ask(&request)? {
+        if now().since(started_at) > patience(&cluster) {
+            return Err(Failure::failed(format!(
+                "{reason}; it follows the order at its next start"
+            )));
+        }
+        if !std::mem::replace(&mut is_noted, true) {
+            log::note(format!("waiting, because {reason}"));
+        }
+    }
     if args.undo {
         log::result(format!("Node {target} may lead again."));
         return Ok(exit::SUCCESS);

@@ -1,6 +1,7 @@
 //! `regent status`.
 
 use super::ask_status;
+use super::restart::await_restartable;
 use crate::args::{Format, Place, StatusArgs};
 use crate::cluster::Cluster;
 use crate::exit::{self, Failure, Outcome};
@@ -10,7 +11,12 @@ use crate::socket::LocalService;
 use interregnum_core::Span;
 
 pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
-    let mut status = ask_status(&LocalService::find(&Cluster::read(place)?, place)?, true)?;
+    let cluster = Cluster::read(place)?;
+    let service = LocalService::find(&cluster, place)?;
+    let mut status = match args.wait_restartable {
+        true => await_restartable(&service, cluster.settings.term, args.timeout)?,
+        false => ask_status(&service, true)?,
+    };
     if let Some(name) = args.role {
         status.roles.retain(|role| role.role == name.as_str());
         if status.roles.is_empty() {
@@ -32,6 +38,7 @@ fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
         holder: None,
         epoch: None,
         pid: None,
+        has_cgroup: None,
         waiting: Vec::new(),
         reason: Some(if status.has_majority { UNWANTED.to_owned() } else { no_majority() }),
         term_ends_in_ms: None,
@@ -39,7 +46,10 @@ fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
 }
 
 fn text(status: &ClusterStatus) -> String {
-    let nodes = table(["NODE", "ADDRESS", "STATE", "VERSION"], status.nodes.iter().map(node_row));
+    let nodes = table(
+        ["NODE", "ADDRESS", "STATE", "VERSION", "RESTART"],
+        status.nodes.iter().map(node_row),
+    );
     let roles = match status.roles.is_empty() {
         true if status.has_majority => "No program wants a role.".to_owned(),
         true => String::new(),
@@ -59,7 +69,16 @@ fn text(status: &ClusterStatus) -> String {
             status.node
         )
     });
-    let parts = [nodes, roles].into_iter().chain(warning).filter(|part| !part.is_empty());
+    let without_cgroup = status.nodes.iter().filter_map(|node| {
+        let count = node.programs_without_cgroup.filter(|count| *count > 0)?;
+        Some(format!("{count} on node {}", node.name))
+    });
+    let mut without_cgroup = without_cgroup.collect::<Vec<_>>().join(", ");
+    if !without_cgroup.is_empty() {
+        without_cgroup = format!("Programs with no cgroup: {without_cgroup}.");
+    }
+    let parts =
+        [nodes, roles, without_cgroup].into_iter().chain(warning).filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join("\n\n")
 }
 
@@ -67,7 +86,7 @@ fn or_dash(value: Option<impl ToString>) -> String {
     value.map_or("-".to_owned(), |value| value.to_string())
 }
 
-fn node_row(node: &NodeStatus) -> [String; 4] {
+fn node_row(node: &NodeStatus) -> [String; 5] {
     let state = match node.state {
         NodeState::Up => "up",
         NodeState::Silent => "silent",
@@ -81,12 +100,17 @@ fn node_row(node: &NodeStatus) -> [String; 4] {
         node.address.clone(),
         format!("{state}{drained}"),
         or_dash(node.version.as_ref()),
+        match &node.restart_obstacle {
+            Some(obstacle) => format!("not now: {obstacle}"),
+            None => or_dash(node.can_restart.map(|_| "safe")),
+        },
     ]
 }
 
 fn role_row(role: &RoleStatus) -> [String; 6] {
     let waiting = or_dash(Some(role.waiting.join(",")).filter(|nodes| !nodes.is_empty()));
-    let reason = role.reason.clone().unwrap_or_default();
+    let remark = (role.has_cgroup == Some(false)).then(|| "no cgroup".to_owned());
+    let reason = role.reason.clone().or(remark).unwrap_or_default();
     [
         role.role.clone(),
         or_dash(role.leader.as_ref()),

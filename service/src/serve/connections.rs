@@ -1,5 +1,6 @@
 //! The local socket of a node. Each connection has a thread.
 
+use super::clock_lag::ClockLag;
 use super::programs::Caller;
 use super::state::{Shared, Watcher};
 use super::status::cluster_status;
@@ -7,9 +8,8 @@ use crate::args::parse_role;
 use crate::cluster::suggestion;
 use crate::election::encode_call;
 use crate::exit::Failure;
-use crate::peers;
-use crate::procfs::ProcessStart;
-use crate::protocol::{PeerRequest, Request, Response, Ticket, Welcome};
+use crate::procfs::{self, ProcessStart};
+use crate::protocol::{Request, Response, Ticket, Welcome};
 use crate::socket::{self, RETRY_INTERVAL, Receiver, Sender, with_short_path};
 use interregnum_core::leadership::{Call, RoleName};
 use interregnum_core::{CallId, ProcessId};
@@ -91,12 +91,19 @@ fn serve_connection(
         connection,
         process: ProcessStart::of(credentials.pid()),
         user: credentials.uid(),
+        clock_lag: None,
     };
     let (sender, mut receiver) = socket::split(stream)?;
     let accepted = |()| Some(Response::Accepted);
     let response = match receiver.receive(Some(REQUEST_TIMEOUT))? {
-        Some(Request::Join { role, ticket }) => parse_role(&role)
-            .and_then(|role| serve_program(shared, role, ticket, caller, (&sender, &mut receiver))),
+        Some(Request::Join { sent_at: None, .. }) if procfs::has_other_clock(credentials.pid()) => {
+            Err("in another time namespace, `regent lead` must be upgraded".to_owned())
+        }
+        Some(Request::Join { role, ticket, sent_at }) => {
+            let clock_lag = sent_at.map(|sent_at| ClockLag::of_message(sent_at, now()));
+            let (caller, ends) = (Caller { clock_lag, ..caller }, (&sender, &mut receiver));
+            parse_role(&role).and_then(|role| serve_program(shared, role, ticket, caller, ends))
+        }
         Some(Request::Watch { .. }) if is_full => {
             Err(format!("the service has {MAX_CONNECTIONS} connections"))
         }
@@ -109,7 +116,7 @@ fn serve_connection(
             Ok(Some(Response::Status(cluster_status(shared, asks_nodes))))
         }
         Some(Request::Move { role, to }) => move_role(shared, &role, &to, connection).map(accepted),
-        Some(Request::Drain { node, is_drained }) => drain(shared, &node, is_drained).map(accepted),
+        Some(Request::Drain { node, is_drained }) => shared.drain(&node, is_drained).map(Some),
         _ => Err("this version of the service does not know the request".to_owned()),
     };
     let response = response.unwrap_or_else(|reason| Some(Response::Refused { reason }));
@@ -135,10 +142,13 @@ fn serve_program(
         match request {
             // Until the election starts, notices would only fill its queue. Clients repeat them.
             Request::Notice { .. } if !has_started => {}
-            Request::Notice { number, bytes } => {
+            Request::Notice { number, bytes, sent_at } => {
+                let lag = sent_at.map(|sent_at| ClockLag::of_message(sent_at, program.heard_at));
+                program.clock_lag = program.clock_lag.into_iter().chain(lag).min();
                 drop(state);
                 shared.control.deliver_notice(part, life, number, bytes);
             }
+            Request::NoCgroup => program.lacks_cgroup = true,
             Request::Stopped { reason } => shared.note_stop(&mut state, part, role, &reason),
             Request::Done => {
                 program.is_done = true;
@@ -244,16 +254,4 @@ fn move_role(shared: &Shared, role: &str, target: &str, connection: u64) -> Resu
     drop(state);
     shared.control.call(CallId(connection), encode_call(Call::HandOver { role, to }));
     Ok(())
-}
-
-fn drain(shared: &Shared, name: &str, is_drained: bool) -> Result<(), String> {
-    let node = shared.cluster.find(name).map_err(|failure| failure.message)?;
-    let request = PeerRequest::Drain { is_drained };
-    let answer = match node == shared.node {
-        true => Some(shared.answer_peer(request)),
-        false => {
-            peers::ask(&shared.cluster, &shared.keys, [node].into_iter(), request).remove(&node)
-        }
-    };
-    answer.ok_or_else(|| format!("the service of node {name} does not answer"))?.map(drop)
 }

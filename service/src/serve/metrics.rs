@@ -7,16 +7,18 @@ use crate::protocol::{NodeState, RoleStatus};
 use crate::socket::RETRY_INTERVAL;
 use interregnum_host::ConnectionCounters;
 use std::io::{self, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::sync::Arc;
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The time limit for a request, and for each write of its answer. Requests are served one at a time.
+/// The time limit for a request, and for each write of its answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_REQUEST_BYTES: usize = 8 << 10;
+/// The most connections. A further one closes the oldest, so silent clients cannot keep a scrape waiting.
+const MAX_CONNECTIONS: usize = 32;
 
-/// Answers requests in a new thread.
+/// Answers requests, each in a new thread.
 pub(super) fn start(
     address: SocketAddr,
     shared: Arc<Shared>,
@@ -25,16 +27,26 @@ pub(super) fn start(
     let listener = TcpListener::bind(address)
         .map_err(|error| Failure::failed(format!("`--metrics {address}`: {error}")))?;
     thread::spawn(move || {
+        let mut open: Vec<Weak<TcpStream>> = Vec::new();
         for stream in listener.incoming() {
-            if stream.and_then(|stream| answer(stream, || metrics(&shared, &counters))).is_err() {
+            let Ok(stream) = stream.map(Arc::new) else {
                 thread::sleep(RETRY_INTERVAL);
+                continue;
+            };
+            open.retain(|other| other.strong_count() > 0);
+            if open.len() == MAX_CONNECTIONS {
+                let _ = open.remove(0).upgrade().map(|oldest| oldest.shutdown(Shutdown::Both));
             }
+            open.push(Arc::downgrade(&stream));
+            let (shared, counters) = (Arc::clone(&shared), Arc::clone(&counters));
+            let serve = move || answer(&stream, || metrics(&shared, &counters));
+            let _ = thread::Builder::new().spawn(serve);
         }
     });
     Ok(())
 }
 
-fn answer(mut stream: TcpStream, metrics: impl Fn() -> String) -> io::Result<()> {
+fn answer(mut stream: &TcpStream, metrics: impl Fn() -> String) -> io::Result<()> {
     let (mut bytes, mut length) = ([0; MAX_REQUEST_BYTES], 0);
     let deadline = Instant::now() + TIMEOUT;
     let (status, body) = loop {
@@ -86,55 +98,37 @@ fn metrics(shared: &Shared, counters: &ConnectionCounters) -> String {
         .iter()
         .map(|node| (label("node", &node.name), (node.state == NodeState::Up).into()));
     let leads_here = |role: &RoleStatus| (role.leader.as_ref() == Some(&status.node)).into();
-    let families: [(&str, &str, Samples); 11] = [
-        (
-            "has_majority",
-            "1 if this node is part of a working majority.",
-            single(status.has_majority.into()),
-        ),
-        ("node_up", "1 if the node renews its session.", nodes.collect()),
-        ("drained", "1 if this node is drained.", single(is_drained.into())),
-        ("programs", "Programs that lead or wait on this node.", single(program_count as u64)),
-        (
-            "role_has_leader",
-            "1 if a program leads the role.",
-            by_role(&|role| role.leader.is_some().into()),
-        ),
-        ("role_leads_here", "1 if a program on this node leads the role.", by_role(&leads_here)),
-        (
-            "role_waiting",
-            "Programs that wait for the role.",
-            by_role(&|role| role.waiting.len() as u64),
-        ),
-        ("role_epoch", "The latest epoch of the role.", by_role(&|role| role.epoch.unwrap_or(0))),
-        (
-            "leader_changes_total",
-            "Changes of leaders that this service has seen.",
-            single(change_count),
-        ),
-        (
-            "refused_connections_total",
-            "Connections without the right key or cluster.",
-            single(counters.refused_connections()),
-        ),
-        (
-            "dropped_messages_total",
-            "Messages that did not fit into a queue.",
-            single(counters.dropped_frames()),
-        ),
-    ];
-    to_text(&families)
+    let own = status.nodes.get(shared.node.index());
+    let without_cgroup = own.and_then(|own| own.programs_without_cgroup).unwrap_or(0);
+    let (refused, opened) = (counters.refused_connections(), counters.opened_connections());
+    let mut text = String::new();
+    let mut add = |name, help, samples| text += &family(name, help, samples);
+    let help = "1 if this node is part of a working majority.";
+    add("has_majority", help, single(status.has_majority.into()));
+    add("node_up", "1 if the node renews its session.", nodes.collect());
+    add("drained", "1 if this node is drained.", single(is_drained.into()));
+    add("programs", "Programs that lead or wait on this node.", single(program_count as u64));
+    add("programs_without_cgroup", "Those of them with no cgroup.", single(without_cgroup as u64));
+    let help = "1 if a program leads the role.";
+    add("role_has_leader", help, by_role(&|role| role.leader.is_some().into()));
+    add("role_leads_here", "1 if a program on this node leads the role.", by_role(&leads_here));
+    let help = "Programs that wait for the role.";
+    add("role_waiting", help, by_role(&|role| role.waiting.len() as u64));
+    add("role_epoch", "The latest epoch of the role.", by_role(&|role| role.epoch.unwrap_or(0)));
+    let help = "Changes of leaders that this service has seen.";
+    add("leader_changes_total", help, single(change_count));
+    let help = "Connections without the right key or cluster, or from outdated nodes.";
+    add("refused_connections_total", help, single(refused));
+    let help = "Connections to other nodes; one more each time that one has broken.";
+    add("opened_connections_total", help, single(opened));
+    let help = "Messages for nodes that could not be reached.";
+    add("dropped_messages_total", help, single(counters.dropped_frames()));
+    text
 }
 
-/// Prints metrics, each with its name, its help text and its samples.
-fn to_text(families: &[(&str, &str, Samples)]) -> String {
-    let mut text = String::new();
-    for (name, help, samples) in families {
-        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
-        text += &format!("# HELP regent_{name} {help}\n# TYPE regent_{name} {kind}\n");
-        text.extend(
-            samples.iter().map(|(labels, value)| format!("regent_{name}{labels} {value}\n")),
-        );
-    }
+fn family(name: &str, help: &str, samples: Samples) -> String {
+    let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+    let mut text = format!("# HELP regent_{name} {help}\n# TYPE regent_{name} {kind}\n");
+    text.extend(samples.iter().map(|(labels, value)| format!("regent_{name}{labels} {value}\n")));
     text
 }

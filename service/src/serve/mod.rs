@@ -2,13 +2,18 @@
 //!
 //! | module | holds |
 //! | --- | --- |
-//! | `state` | the state that all threads share, and the hooks by which the election's main loop updates it |
+//! | `state`, `hooks` | the state that all threads share, and the hooks by which the election's main loop updates it |
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
 //! | `programs`, `program_file`, `kill_time` | the node's `regent lead` processes, in memory and on disk |
+//! | `clock_lag` | converts deadlines to the clock of a `regent lead` |
+//! | `drains` | the orders of `regent drain` |
 //! | `connections` | the local socket, with a thread for each connection |
 //! | `status`, `metrics` | the answers to operators and to Prometheus |
 
+mod clock_lag;
 mod connections;
+mod drains;
+mod hooks;
 mod kill_time;
 mod metrics;
 mod program_file;
@@ -21,15 +26,16 @@ pub(crate) use program_file::ProgramFile;
 
 use crate::args::{Place, ServeArgs};
 use crate::cluster::{Cluster, SETTINGS_FILE, Settings};
-use crate::election::{Election, duration};
+use crate::election::{Election, duration, heartbeat};
 use crate::exit::{Failure, Outcome};
 use crate::log;
-use interregnum_core::NodeId;
+use hooks::Hooks;
 use interregnum_core::leadership::RoleName;
+use interregnum_core::{NodeId, ProcessId};
 use interregnum_host::{ClusterSettings, ConnectionCounters, DataFolder, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
-use state::{Hooks, Shared};
+use state::Shared;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -39,15 +45,20 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let node = own_node(&cluster, place)?;
     let keys = cluster.keys()?;
+    let address = cluster.listening_address(node)?;
     let folder = open_folder(&cluster, node)?;
     let life = folder.life();
     let election = Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
     let settings = ClusterSettings {
-        processes: ClusterSettings::one_each(cluster.nodes().map(|node| cluster.address(node))),
+        processes: [(ProcessId::main(node), address)].into(),
         keys: keys.clone(),
         recording_limit: cluster.recording_limit(),
     };
-    let host = Node::new(election.machine::<RoleName>(), folder, settings)?;
+    let names = cluster.nodes().map(|node| (ProcessId::main(node), cluster.address(node).into()));
+    // The log ignores answers that take longer than a heartbeat round.
+    let host = Node::new(election.machine::<RoleName>(), folder, settings)?
+        .with_host_names(names)
+        .with_round_trip(duration(heartbeat(election.term).min));
     let file = ProgramFile::read(&cluster.node_folder(node))?;
     let kill_time = KillTimeFile::open(&cluster.node_folder(node))?;
     let programs = Programs::recover(file, kill_time.time, election.term, !args.no_cgroups);
@@ -58,13 +69,19 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
         metrics::start(address, Arc::clone(&shared), host.connection_counters())?;
     }
     connections::start(Arc::clone(&shared))?;
-    let (name, address) = (shared.cluster.name(node), shared.cluster.address(node));
+    let name = shared.cluster.name(node);
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
     await_earlier_generation(&shared)?;
     let counters = host.connection_counters();
     thread::spawn(move || report_refused_connections(&counters));
-    let reason = host.run_with(&mut Hooks { shared: &shared, kill_time })?;
+    let mut hooks = Hooks { shared: &shared, kill_time, session: None };
+    let reason = host.run_with(&mut hooks).map_err(with_remedy)?;
     Err(Failure::failed(format!("node {name} stops: {reason}")))
+}
+
+fn with_remedy(error: interregnum_host::Error) -> Failure {
+    let remedy = ". Stop all services, and found the cluster anew with `regent init --again` on another computer";
+    Failure::failed(format!("{error}{}", if error.is_outdated() { remedy } else { "" }))
 }
 
 /// Makes a panic of any thread end the process. Without the thread that kills programs, the node must not renew its session.
@@ -84,7 +101,8 @@ fn report_refused_connections(counters: &ConnectionCounters) {
         let count = counters.refused_connections();
         if count > reported {
             log::event(format!(
-                "refused {} connections; if they come from a node, its key or its {SETTINGS_FILE} differs",
+                "refused {} connections; if they come from a node, its key or its {SETTINGS_FILE} differs, or its data is \
+                 from a backup",
                 count - std::mem::replace(&mut reported, count)
             ));
             thread::sleep(Duration::from_secs(60));
@@ -112,7 +130,7 @@ fn open_folder(cluster: &Cluster, node: NodeId) -> Result<DataFolder, Failure> {
             path.display()
         )));
     }
-    let folder = DataFolder::open(&path)?;
+    let folder = DataFolder::open(&path).map_err(with_remedy)?;
     if folder.identity() != cluster.identity(node) {
         return Err(Failure::usage(format!(
             "{}: this folder does not fit {SETTINGS_FILE}; only `regent init --again` may change the id, and the names and \

@@ -4,6 +4,7 @@ use crate::cgroup::Cgroup;
 use crate::cluster::write_whole;
 use crate::exit::Failure;
 use crate::procfs::ProcessStart;
+use crate::protocol::DrainOrder;
 use interregnum_core::{Life, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,7 +26,12 @@ pub(crate) struct ProgramFile {
     pub(crate) longest_term: Span,
     /// The start of the computer in which the programs ran.
     pub(super) boot_id: String,
+    /// The namespaces in which the ids and cgroups of the programs are valid.
+    pub(super) namespaces: Option<String>,
     pub(super) is_drained: bool,
+    /// The latest known order for each node, by its name.
+    #[serde(default)]
+    pub(super) drain_orders: BTreeMap<String, DrainOrder>,
     /// The last life of each number. A life that was used twice would inherit the epoch of its first user.
     pub(super) lives: BTreeMap<u8, Life>,
     /// The programs by their numbers, which are the election's parts of a node.

@@ -3,6 +3,7 @@
 //! The election frees a role at once if it hears that the leader has ended. So a program counts as ended only when its
 //! `regent lead` is gone and its cgroup is empty. A lost connection is only silence, and the election waits for the deadline.
 
+use super::clock_lag::ClockLag;
 use super::program_file::{ProgramFile, StoredProgram};
 use crate::cgroup::Cgroup;
 use crate::election::beat;
@@ -20,6 +21,9 @@ const MAX_PROGRAMS: u8 = u8::MAX - STORE.0;
 /// The time between two looks at a program that is about to end.
 const POLL_INTERVAL: Span = Span::millis(5);
 
+/// No process has this user.
+const NO_USER: u32 = u32::MAX;
+
 /// The process at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Caller {
@@ -27,6 +31,8 @@ pub(super) struct Caller {
     pub(super) connection: u64,
     pub(super) process: Option<ProcessStart>,
     pub(super) user: u32,
+    /// `None` if it has not sent a reading of its clock.
+    pub(super) clock_lag: Option<ClockLag>,
 }
 
 /// The part of a program's state that a restart of the service loses.
@@ -40,6 +46,9 @@ pub(super) struct Program {
     pub(super) heard_at: LocalTime,
     /// The time at which its cgroup is killed, unless it gets a later deadline.
     pub(super) kill_at: Option<LocalTime>,
+    pub(super) clock_lag: Option<ClockLag>,
+    /// True if the `regent lead` has said that it uses no cgroup.
+    pub(super) lacks_cgroup: bool,
     /// True if the `regent lead` has said that it ends.
     pub(super) is_done: bool,
     /// The standing that was last sent.
@@ -55,6 +64,8 @@ impl Program {
             sender: None,
             heard_at: now(),
             kill_at,
+            clock_lag: None,
+            lacks_cgroup: false,
             is_done: false,
             standing,
         }
@@ -91,14 +102,22 @@ impl Programs {
         term: Span,
         uses_cgroups: bool,
     ) -> Self {
-        let boot_id = procfs::boot_id();
-        if file.boot_id != boot_id {
+        let (boot_id, namespaces) = (procfs::boot_id(), procfs::namespaces());
+        let old_boot_id = std::mem::replace(&mut file.boot_id, boot_id.clone());
+        if old_boot_id != boot_id && !old_boot_id.is_empty() && !boot_id.is_empty() {
             file.programs.clear();
-            file.boot_id = boot_id;
         }
+        let has_moved =
+            file.namespaces.replace(namespaces.clone()).is_some_and(|old| old != namespaces);
         let mut programs = BTreeMap::new();
         for (part, stored) in &mut file.programs {
-            programs.insert(*part, Program::new(&stored.role, Some(kill_at)));
+            // From here, its process and its cgroup would look as if they had ended. So it must join anew, and its role waits
+            // for its deadline.
+            if has_moved && stored.process.take().is_some() {
+                (stored.user, stored.cgroup) = (NO_USER, Err("the service has moved".to_owned()));
+            }
+            programs
+                .insert(*part, Program::new(&stored.role, Some(kill_at).filter(|_| !has_moved)));
             stored.term = stored.term.max(term);
         }
         Self { file, programs, term, uses_cgroups }
@@ -175,6 +194,7 @@ impl Programs {
             sender.close();
         } else {
             (program.connection, program.heard_at) = (caller.connection, now());
+            program.clock_lag = caller.clock_lag;
             program.sender.replace(sender.clone()).iter().for_each(Sender::close);
         }
         Some(cgroup)
@@ -261,12 +281,14 @@ impl Programs {
 
     pub(super) fn reports(&self, now: LocalTime) -> Vec<ProgramReport> {
         let report = |(part, program): (&u8, &Program)| {
-            let process = self.file.programs.get(part).and_then(|stored| stored.process);
+            let stored = self.file.programs.get(part);
+            let process = stored.and_then(|stored| stored.process);
             let rest = program.kill_at.map_or(Span::ZERO, |kill_at| kill_at.since(now));
             let silent_for = program.is_silent(self.term, now).then_some(rest);
             ProgramReport {
                 part: NodePart(*part),
                 pid: process.map(|process| process.pid),
+                has_cgroup: stored.map(|stored| stored.cgroup.is_ok() && !program.lacks_cgroup),
                 silent_for,
             }
         };
@@ -285,7 +307,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let write = |file, text| fs::write(folder.path().join(file), text).unwrap();
         let mut programs = Programs::recover(ProgramFile::default(), now(), Span::secs(1), false);
-        let caller = Caller { connection: 1, process: None, user: 0 };
+        let caller = Caller { connection: 1, process: None, user: 0, clock_lag: None };
         let (part, life) = programs.admit(RoleName::new("job").unwrap(), caller, "").unwrap();
         programs.file.programs.get_mut(&part.0).unwrap().cgroup =
             Ok(Cgroup(folder.path().to_owned()));

@@ -3,19 +3,19 @@
 //! The election's main loop takes the lock in its hooks. So no thread may hold the lock while it gives that loop an input.
 //! The thread that kills programs needs it, too. So no thread may hold it while it waits for a disk or for the log.
 
-use super::kill_time::KillTimeFile;
 use super::programs::Programs;
 use super::table::{Cause, Table, Transition, patience};
 use crate::cluster::Cluster;
-use crate::election::{Notice, Process, beat, duration, public_epoch};
+use crate::election::{duration, public_epoch};
 use crate::exit::Failure;
 use crate::log;
-use crate::protocol::{Change, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED};
+use crate::protocol::{
+    Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED,
+};
 use crate::socket::Sender;
-use interregnum_core::encoded::{EncodedMachine, decode};
-use interregnum_core::leadership::{self, RoleName};
-use interregnum_core::{Layers, Life, LocalTime, NodeId, NodePart, ProcessId};
-use interregnum_host::{Keys, NodeControl, NodeHooks, now};
+use interregnum_core::leadership::{self, RoleName, SessionId};
+use interregnum_core::{Life, LocalTime, NodeId, NodePart, ProcessId};
+use interregnum_host::{Keys, NodeControl, now};
 use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
 use std::sync::{Condvar, Mutex, MutexGuard};
@@ -45,6 +45,8 @@ pub(super) struct State {
     logged_states: BTreeMap<NodeId, NodeState>,
     /// The start of the election. A new generation first waits for the terms of the earlier one.
     pub(super) starts_at: LocalTime,
+    /// The latest session for which this node has asked the others if it is drained.
+    pub(super) informed_session: Option<SessionId>,
     /// The number of changes of leaders since the service started.
     pub(super) change_count: u64,
 }
@@ -72,6 +74,7 @@ impl Shared {
             stop_reasons: BTreeMap::new(),
             logged_states: BTreeMap::new(),
             starts_at: now(),
+            informed_session: None,
             change_count: 0,
         });
         Self {
@@ -233,7 +236,7 @@ impl Shared {
     }
 
     /// Logs a change of a leader with its reason, and sends it to the role's watchers.
-    fn announce(
+    pub(super) fn announce(
         &self,
         state: &mut State,
         Transition { role, epoch, leader, previous }: Transition,
@@ -260,12 +263,15 @@ impl Shared {
 
     /// Answers a request of this node's operator or of another service.
     pub(super) fn answer_peer(&self, request: PeerRequest) -> Result<NodeReport, String> {
-        if let PeerRequest::Drain { is_drained } = request {
-            self.lock().programs.file.is_drained = is_drained;
-            let text = if is_drained { "is drained" } else { "is no longer drained" };
-            log::event(format!("node {} {text}", self.cluster.name(self.node)));
-            self.publish(&mut self.lock());
-            self.save().map_err(|failure| failure.message)?;
+        match request {
+            PeerRequest::Report => {}
+            PeerRequest::KeepOrders(orders) => self.keep_orders(orders)?,
+            PeerRequest::Drain { is_drained, version } => {
+                let name = self.cluster.name(self.node);
+                let order = version.map(|version| DrainOrder { version, is_drained });
+                let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
+                self.keep_orders([(name.to_owned(), order)].into())?;
+            }
         }
         let state = self.lock();
         Ok(NodeReport {
@@ -273,58 +279,8 @@ impl Shared {
             is_drained: state.programs.is_drained(),
             known_nodes: state.table.known_nodes(),
             programs: state.programs.reports(now()),
+            has_majority: Some(state.table.has_majority(now())),
+            drain_orders: Some(state.programs.file.drain_orders.clone()),
         })
-    }
-}
-
-/// Connects the election's main loop with the shared state.
-pub(super) struct Hooks<'s> {
-    pub(super) shared: &'s Shared,
-    pub(super) kill_time: KillTimeFile,
-}
-
-impl NodeHooks for Hooks<'_> {
-    fn send_notice(&mut self, to: NodePart, number: u64, bytes: &[u8]) {
-        let (life, deadline) = match decode::<Notice>(bytes) {
-            Some(Layers::Upper(leadership::Notice::Elected { life, until, .. })) => {
-                (life, Some(until))
-            }
-            Some(Layers::Upper(leadership::Notice::Yield { life, .. })) => (life, None),
-            _ => return,
-        };
-        // The `regent lead` kills one beat before the deadline. The service does it only if that has not happened.
-        let (now, margin) = (now(), beat(self.shared.cluster.settings.term).mul_div_floor(1, 2));
-        let kill_at = deadline.map(|deadline| now.after(deadline.remaining(now) - margin));
-        kill_at.into_iter().for_each(|kill_at| self.kill_time.set(kill_at));
-        let mut state = self.shared.lock();
-        let Some(program) = state.programs.get_mut(to, life) else { return };
-        program.kill_at = kill_at.or(program.kill_at);
-        if let Some(sender) = &program.sender {
-            sender.send(&Response::Notice { number, bytes: bytes.to_vec() });
-        }
-    }
-
-    fn answer_call(&mut self, call: &[u8]) -> Option<Vec<u8>> {
-        let request = serde_json::from_slice(call)
-            .or(Err("this version does not know the request".to_owned()));
-        let answer = request.and_then(|request| self.shared.answer_peer(request));
-        Some(serde_json::to_vec(&answer).unwrap_or_default())
-    }
-
-    fn observe(&mut self, machine: &EncodedMachine) {
-        let Some(Process::Service(service)) = machine.downcast_ref::<Process>() else { return };
-        let mut state = self.shared.lock();
-        if let Some(transitions) = state.table.update(service, self.shared.node, now()) {
-            transitions
-                .into_iter()
-                .for_each(|transition| self.shared.announce(&mut state, transition));
-            self.shared.publish(&mut state);
-        }
-        let longest_term = state.table.longest_term;
-        if longest_term > state.programs.file.longest_term {
-            state.programs.file.longest_term = longest_term;
-            drop(state);
-            self.shared.save().unwrap_or_else(|failure| log::event(failure.message));
-        }
     }
 }

@@ -8,7 +8,7 @@ use crate::peers;
 use crate::protocol::{
     ClusterStatus, NodeReport, NodeState, NodeStatus, PeerRequest, RoleStatus, UNWANTED,
 };
-use interregnum_core::leadership::RoleName;
+use interregnum_core::leadership::{MIN_RENEWALS, RoleName};
 use interregnum_core::{NodeId, Span};
 use interregnum_host::now;
 use std::collections::BTreeMap;
@@ -24,19 +24,28 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         let state = shared.lock().table.node_state(*node, now());
         asks_nodes && *node != shared.node && matches!(state, NodeState::Up | NodeState::Unknown)
     };
-    let mut reports =
-        peers::ask(cluster, &shared.keys, cluster.nodes().filter(may_answer), PeerRequest::Report);
-    reports.insert(shared.node, shared.answer_peer(PeerRequest::Report));
-    let reports: BTreeMap<_, _> =
-        reports.into_iter().filter_map(|(node, report)| Some((node, report.ok()?))).collect();
+    let asked = cluster.nodes().filter(may_answer);
+    let mut reports = peers::ask(cluster, &shared.keys, asked, |_| PeerRequest::Report);
+    reports.extend(shared.answer_peer(PeerRequest::Report).map(|own| (shared.node, own)));
     let state = shared.lock();
     let table = &state.table;
-    let node_status = |node| NodeStatus {
-        name: cluster.name(node).to_owned(),
-        address: cluster.address(node).to_string(),
-        state: table.node_state(node, now()),
-        drained: reports.get(&node).map(|report| report.is_drained),
-        version: reports.get(&node).map(|report| report.version.clone()),
+    let node_status = |node| {
+        let (name, report) = (cluster.name(node), reports.get(&node));
+        let order = state.programs.file.drain_orders.get(name).map(|order| order.is_drained);
+        let obstacle = restart_obstacle(shared, table, &reports, node);
+        let without_cgroup = |report: &NodeReport| {
+            report.programs.iter().filter(|program| program.has_cgroup == Some(false)).count()
+        };
+        NodeStatus {
+            name: name.to_owned(),
+            address: cluster.address(node).to_owned(),
+            state: table.node_state(node, now()),
+            drained: report.map(|report| report.is_drained).or(order),
+            version: report.map(|report| report.version.clone()),
+            can_restart: Some(obstacle.is_none()),
+            restart_obstacle: obstacle,
+            programs_without_cgroup: report.map(without_cgroup),
+        }
     };
     // A restarted node that has not caught up would show leaders of long ago.
     let roles = table.roles.iter().filter(|_| table.has_caught_up());
@@ -51,6 +60,46 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
             .map(|(name, role)| role_status(shared, table, &reports, *name, role))
             .collect(),
     }
+}
+
+/// Returns the reason why a restart of a node's service could stop a program now.
+fn restart_obstacle(
+    shared: &Shared,
+    table: &Table,
+    reports: &BTreeMap<NodeId, NodeReport>,
+    node: NodeId,
+) -> Option<String> {
+    let (cluster, now) = (&shared.cluster, now());
+    if !table.has_majority(now) {
+        return Some(format!("node {} has no majority", cluster.name(shared.node)));
+    }
+    let renewals = |node| {
+        table
+            .open_session(node)
+            .filter(|session| session.next.is_none())
+            .map_or(0, |session| session.seq)
+    };
+    // For a moment after a restart, the table still shows the old session. Programs get a new deadline with the second renewal.
+    let is_back = |node: &NodeId| {
+        let has_majority = |report: &NodeReport| report.has_majority != Some(false);
+        table.node_state(*node, now) == NodeState::Up
+            && reports.get(node).is_some_and(has_majority)
+            && renewals(*node) >= 2
+    };
+    let (down, running): (Vec<_>, Vec<_>) =
+        cluster.nodes().partition(|node| table.node_state(*node, now) == NodeState::Down);
+    if down.contains(&node) {
+        return None;
+    }
+    if let Some(absent) = running.iter().find(|node| !is_back(node)) {
+        return Some(format!("node {} is starting, or does not answer", cluster.name(*absent)));
+    }
+    // One or two nodes lose their majority in any restart, and programs outlast that if it is short.
+    if let Some(first) = down.first().filter(|_| running.len() - 1 <= down.len() + 1) {
+        return Some(format!("node {} is down, so no majority would remain", cluster.name(*first)));
+    }
+    (renewals(node) < MIN_RENEWALS)
+        .then(|| format!("node {} has been up for less than 1.5 terms", cluster.name(node)))
 }
 
 fn role_status(
@@ -92,6 +141,7 @@ fn role_status(
         holder,
         epoch: Some(public_epoch(shared.cluster.settings.generation, role.epoch)),
         pid: program.and_then(|program| program.pid),
+        has_cgroup: program.and_then(|program| program.has_cgroup),
         waiting: role.waiting.iter().map(|program| node_name(program.node)).collect(),
         reason,
         term_ends_in_ms: silence.map(|(_, rest)| millis(rest)),

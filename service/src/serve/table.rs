@@ -1,6 +1,6 @@
 //! A summary of the replicated table of roles, for the threads beside the election's main loop.
 
-use crate::election::Service;
+use crate::election::{Service, beat};
 use crate::protocol::NodeState;
 use interregnum_core::consensus::{Consensus as _, LogSlot};
 use interregnum_core::leadership::{
@@ -158,6 +158,19 @@ impl Table {
             Some((session, at)) if silence(*at) > patience(session.lasts) => NodeState::Silent,
             Some(_) => NodeState::Up,
         }
+    }
+
+    /// Returns the session of a node if it is open. Until this node has caught up, it knows only old ones.
+    pub(super) fn open_session(&self, node: NodeId) -> Option<&Session> {
+        let session = self.sessions.get(&node).map(|(session, _)| session);
+        session.filter(|session| session.is_open && self.has_caught_up())
+    }
+
+    /// Returns the term of a node whose session is established, and whose last renewal is at most two beats old.
+    pub(super) fn term_if_renewed_in_time(&self, node: NodeId, now: LocalTime) -> Option<Span> {
+        let (session, at) = self.sessions.get(&node)?;
+        let is_in_time = session.seq > 0 && now.since(*at) <= beat(session.lasts).times(2);
+        is_in_time.then_some(session.lasts)
     }
 
     /// Returns the time until a node's session expires without another renewal.

@@ -1,11 +1,13 @@
 //! A cluster of real processes. Each node has a folder and a cgroup of its own, like a computer.
 
 mod links;
+mod network;
 mod process;
 
 pub(crate) use process::{Process, is_running, signal};
 
 use links::Links;
+use network::Network;
 use serde_json::Value;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -95,6 +97,7 @@ pub(crate) struct Cluster {
     pub(crate) binary: PathBuf,
     pub(crate) links: Links,
     pub(crate) addresses: [SocketAddr; 3],
+    network: Option<Network>,
     cgroup: Option<PathBuf>,
     pub(crate) folder: TempDir,
 }
@@ -102,18 +105,32 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Founds a cluster with these options of `regent init`. No service runs yet.
     pub(crate) fn found(binary: &Path, options: &[&str]) -> Self {
+        Self::found_with(binary, options, None)
+    }
+
+    /// Founds a cluster whose nodes have network namespaces.
+    pub(crate) fn found_on_network(options: &[&str]) -> Self {
+        Self::found_with(Path::new(REGENT), options, Some(Network::new()))
+    }
+
+    pub(crate) fn network(&self) -> &Network {
+        self.network.as_ref().unwrap()
+    }
+
+    fn found_with(binary: &Path, options: &[&str], network: Option<Network>) -> Self {
         static COUNT: AtomicU8 = AtomicU8::new(0);
         // Each cluster has loopback addresses of its own, so that ports never collide.
         let (number, pid) = (COUNT.fetch_add(1, Relaxed), std::process::id());
-        let network = u8::try_from(pid % 250 + 1).unwrap();
-        let addresses =
-            [1, 2, 3].map(|host| (Ipv4Addr::new(127, network, number, host), 17_400).into());
+        let loopback = [127, u8::try_from(pid % 250 + 1).unwrap(), number];
+        let [a, b, c] = if network.is_some() { [10, 0, 0] } else { loopback };
+        let addresses = [1, 2, 3].map(|host| (Ipv4Addr::new(a, b, c, host), 17_400).into());
         let cluster = Self {
             services: [None, None, None],
             leads: [None, None, None],
             binary: binary.to_owned(),
             links: Links::default(),
             addresses,
+            network,
             cgroup: create_cgroup(&format!("regent-test-{pid}-{number}")),
             folder: tempfile::tempdir().unwrap(),
         };
@@ -189,6 +206,7 @@ impl Cluster {
         command
             .args(["-c", r#"echo $$ > "$0" && exec "$@""#])
             .arg(processes.unwrap_or("/dev/null".into()))
+            .args(self.network.iter().flat_map(|network| network.prefix(node)))
             .arg(program);
         command
             .current_dir(self.path(NODES[node]))
@@ -222,6 +240,14 @@ impl Cluster {
     /// Starts a command. All its output is added to the file `log`.
     pub(crate) fn spawn(&self, node: usize, arguments: &[&str], log: &str) -> Process {
         Process::spawn(self.command_of(node, &self.binary).args(arguments), &self.path(log))
+    }
+
+    /// Starts another program than `regent`, like [`Self::spawn`].
+    pub(crate) fn spawn_program(&self, node: usize, words: &[&str], log: &str) -> Process {
+        Process::spawn(
+            self.command_of(node, Path::new(words[0])).args(&words[1..]),
+            &self.path(log),
+        )
     }
 
     /// Starts the service of a node. Its log is `a.log` and so on.

@@ -1,0 +1,111 @@
+//! Draining a node, even one that is down.
+//!
+//! All nodes that answer store the order. A node that was down has lost its session, so it asks the others for their orders
+//! at the beginning of each session, before it lets a program start.
+
+use super::state::Shared;
+use crate::election::{beat, duration};
+use crate::protocol::{DrainOrder, NodeReport, NodeState, PeerRequest, Response};
+use crate::{log, peers};
+use interregnum_core::NodeId;
+use interregnum_core::leadership::SessionId;
+use interregnum_host::now;
+use std::collections::BTreeMap;
+use std::thread;
+
+impl Shared {
+    /// Stores the orders that are newer than the known ones, and follows that for this node.
+    pub(super) fn keep_orders(&self, orders: BTreeMap<String, DrainOrder>) -> Result<(), String> {
+        let (mut state, mut has_changed) = (self.lock(), false);
+        let file = &mut state.programs.file;
+        for (name, order) in orders {
+            if file.drain_orders.get(&name) < Some(&order) {
+                let text = if order.is_drained { "is drained" } else { "is no longer drained" };
+                log::event(format!("node {name} {text}"));
+                if name == self.cluster.name(self.node) {
+                    file.is_drained = order.is_drained;
+                }
+                file.drain_orders.insert(name, order);
+                has_changed = true;
+            }
+        }
+        self.publish(&mut state);
+        drop(state);
+        if has_changed { self.save().map_err(|failure| failure.message) } else { Ok(()) }
+    }
+
+    /// Returns an order that replaces the known one.
+    pub(super) fn next_order(&self, name: &str, is_drained: bool) -> DrainOrder {
+        let known = self.lock().programs.file.drain_orders.get(name).copied();
+        DrainOrder { version: known.map_or(1, |known| known.version + 1), is_drained }
+    }
+
+    /// Sends a request to each other node that may be up, and to `target`. Keeps the orders in the answers.
+    fn exchange_orders(
+        &self,
+        target: Option<NodeId>,
+        request: impl Fn(NodeId) -> PeerRequest,
+    ) -> Result<BTreeMap<NodeId, NodeReport>, String> {
+        // A node that has just opened its session may see those as down that have started together with it.
+        let may_answer = |node: &NodeId| {
+            target.is_none_or(|target| target == *node)
+                || self.lock().table.node_state(*node, now()) != NodeState::Down
+        };
+        let nodes = self.cluster.nodes().filter(|node| *node != self.node).filter(may_answer);
+        let reports = peers::ask(&self.cluster, &self.keys, nodes, request);
+        let mut orders = reports.values().filter_map(|report| report.drain_orders.clone());
+        orders.try_for_each(|orders| self.keep_orders(orders))?;
+        Ok(reports)
+    }
+
+    /// Returns true if this node and those that have answered are a majority.
+    fn is_majority(&self, reports: &BTreeMap<NodeId, NodeReport>) -> bool {
+        (reports.len() + 1) * 2 > self.cluster.settings.nodes.len()
+    }
+
+    /// Asks for the orders that this node has missed before a session, until a majority has answered or the session is over.
+    ///
+    /// Programs may start after the first attempt. Otherwise, a node that reaches only the log's leader would win roles
+    /// and never use them.
+    pub(super) fn learn_orders(&self, session: SessionId) {
+        while self.lock().table.open_session(self.node).is_some_and(|open| open.id == session) {
+            let reports = self.exchange_orders(None, |_| PeerRequest::Report);
+            let mut state = self.lock();
+            state.informed_session = state.informed_session.max(Some(session));
+            drop(state);
+            if reports.is_ok_and(|reports| self.is_majority(&reports)) {
+                return;
+            }
+            thread::sleep(duration(beat(self.cluster.settings.term)));
+        }
+    }
+
+    /// Carries out an operator's request.
+    pub(super) fn drain(&self, name: &str, is_drained: bool) -> Result<Response, String> {
+        let target = self.cluster.find(name).map_err(|failure| failure.message)?;
+        let reports = self.exchange_orders(Some(target), |_| PeerRequest::Report)?;
+        if target != self.node && !reports.contains_key(&target) && !self.is_majority(&reports) {
+            return Err(format!("neither node {name} nor a majority of the nodes answers"));
+        }
+        let order = self.next_order(name, is_drained);
+        // An older service knows no versions. After its upgrade, a stored order could replace a later one.
+        let is_old = reports.get(&target).is_some_and(|report| report.drain_orders.is_none());
+        let orders = BTreeMap::from_iter((!is_old).then(|| (name.to_owned(), order)));
+        self.keep_orders(orders.clone())?;
+        let reports = self.exchange_orders(Some(target), |node| match node == target {
+            true => PeerRequest::Drain { is_drained, version: Some(order.version) },
+            false => PeerRequest::KeepOrders(orders.clone()),
+        })?;
+        if target == self.node || reports.contains_key(&target) {
+            Ok(Response::Accepted)
+        } else if !self.is_majority(&reports) {
+            Err(format!("node {name} does not answer, and no majority has stored the order"))
+        } else if self.lock().table.node_state(target, now()) == NodeState::Down {
+            Ok(Response::Accepted)
+        } else {
+            Ok(Response::Pending {
+                reason: format!("node {name} does not answer, and its term is not over"),
+            })
+        }
+    }
+}

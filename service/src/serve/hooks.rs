@@ -1,0 +1,96 @@
+//! The calls by which the election's main loop reaches the rest of the service.
+
+use super::kill_time::KillTimeFile;
+use super::state::Shared;
+use crate::election::{Notice, Process, Record, beat, duration, idle_sync_interval};
+use crate::log;
+use crate::protocol::Response;
+use interregnum_core::consensus::LogEntry;
+use interregnum_core::encoded::{EncodedMachine, decode, encode};
+use interregnum_core::leadership::{self, Change, Command, SessionId};
+use interregnum_core::{Layers, NodePart, paxos};
+use interregnum_host::{NodeHooks, now};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+pub(super) struct Hooks<'s> {
+    pub(super) shared: &'s Arc<Shared>,
+    pub(super) kill_time: KillTimeFile,
+    /// The open session of this node.
+    pub(super) session: Option<SessionId>,
+}
+
+impl NodeHooks for Hooks<'_> {
+    fn send_notice(&mut self, to: NodePart, number: u64, bytes: &[u8]) {
+        let Some(Layers::Upper(mut notice)) = decode::<Notice>(bytes) else { return };
+        let (life, deadline) = match &mut notice {
+            leadership::Notice::Elected { life, until, .. } => (*life, Some(until)),
+            leadership::Notice::Yield { life, .. } => (*life, None),
+            _ => return,
+        };
+        // The `regent lead` kills one beat before the deadline. The service does it only if that has not happened.
+        let (now, beat) = (now(), beat(self.shared.cluster.settings.term));
+        let kill_at =
+            deadline.as_ref().map(|at| now.after(at.remaining(now) - beat.mul_div_floor(1, 2)));
+        kill_at.into_iter().for_each(|kill_at| self.kill_time.set(kill_at));
+        let mut state = self.shared.lock();
+        let may_be_drained = state.informed_session != self.session;
+        let Some(program) = state.programs.get_mut(to, life) else { return };
+        // The election repeats the notice in each beat.
+        if may_be_drained && program.kill_at.is_none() {
+            return;
+        }
+        program.kill_at = kill_at.or(program.kill_at);
+        if let Some((deadline, lag)) = deadline.zip(program.clock_lag) {
+            *deadline = lag.convert(*deadline, beat.mul_div_floor(1, 4)).unwrap_or(*deadline);
+        }
+        if let Some((sender, bytes)) =
+            program.sender.as_ref().zip(encode::<Notice>(&Layers::Upper(notice)).ok())
+        {
+            sender.send(&Response::Notice { number, bytes });
+        }
+    }
+
+    /// Lets the renewals of all nodes share their syncs, unless one is late.
+    fn sync_interval(&mut self, record: &[u8]) -> Duration {
+        if let Some(Layers::Lower(paxos::Record::Accepted { entry, .. })) = decode::<Record>(record)
+            && let LogEntry::Order(Command { change: Change::Renew { node, .. }, .. }) = entry
+            && let Some(term) = self.shared.lock().table.term_if_renewed_in_time(node, now())
+        {
+            return duration(idle_sync_interval(term.min(self.shared.cluster.settings.term)));
+        }
+        Duration::ZERO
+    }
+
+    fn answer_call(&mut self, call: &[u8]) -> Option<Vec<u8>> {
+        let request = serde_json::from_slice(call)
+            .or(Err("this version does not know the request".to_owned()));
+        let answer = request.and_then(|request| self.shared.answer_peer(request));
+        Some(serde_json::to_vec(&answer).unwrap_or_default())
+    }
+
+    fn observe(&mut self, machine: &EncodedMachine) {
+        let Some(Process::Service(service)) = machine.downcast_ref::<Process>() else { return };
+        let mut state = self.shared.lock();
+        if let Some(transitions) = state.table.update(service, self.shared.node, now()) {
+            transitions
+                .into_iter()
+                .for_each(|transition| self.shared.announce(&mut state, transition));
+            self.shared.publish(&mut state);
+        }
+        let session = state.table.open_session(self.shared.node).map(|session| session.id);
+        if std::mem::replace(&mut self.session, session) != session
+            && let Some(session) = session
+        {
+            let shared = Arc::clone(self.shared);
+            thread::spawn(move || shared.learn_orders(session));
+        }
+        let longest_term = state.table.longest_term;
+        if longest_term > state.programs.file.longest_term {
+            state.programs.file.longest_term = longest_term;
+            drop(state);
+            self.shared.save().unwrap_or_else(|failure| log::event(failure.message));
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Restarts, changes of the key, backups, and the cost of an idle node.
+
+use crate::support::{Cluster, NODES, REGENT, ROLE, is_running};
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+/// Follows the steps of the manual.
+#[test]
+#[ignore = "needs cgroup v2"]
+fn a_program_runs_on_while_the_key_is_changed() {
+    let mut cluster = Cluster::start("3s");
+    cluster.require_cgroups();
+    let first = cluster.lead_everywhere();
+    let (old, new) = (cluster.read("a/key"), "5a".repeat(32));
+    for keys in [format!("{old}{new}\n"), format!("{new}\r\n\r\n{old}"), format!("{new}\n\n")] {
+        NODES.iter().for_each(|name| fs::write(cluster.path(name).join("key"), &keys).unwrap());
+        for node in 0..3 {
+            cluster.succeed(node, &["status", "--wait-restartable", "--timeout", "1m"]);
+            cluster.serve(node, &[]);
+        }
+    }
+    let status = cluster.succeed(2, &["status", "--wait-restartable"]);
+    assert_eq!(status.matches("safe").count(), 3, "{status}");
+    assert!(cluster.starts() == [first] && is_running(first.main));
+}
+
+#[test]
+fn the_status_says_why_a_node_cannot_be_restarted() {
+    let mut cluster = Cluster::start("2s");
+    let has_obstacle = |cluster: &Cluster, text: &str| {
+        cluster.await_status(0, text, |status| status["nodes"][0]["restart_obstacle"] == text)
+    };
+    cluster.succeed(0, &["status", "--wait-restartable"]);
+    cluster.serve(0, &[]);
+    has_obstacle(&cluster, "node a has been up for less than 1.5 terms");
+    cluster.services[1] = None;
+    let status = has_obstacle(&cluster, "node b is down, so no majority would remain");
+    assert_eq!([0, 1].map(|node| status["nodes"][node]["can_restart"].clone()), [false, true]);
+    cluster.succeed(0, &["status"]);
+    let wait = ["status", "--wait-restartable", "--timeout", "100ms"];
+    cluster.fail(0, &wait, 1, "node a cannot be restarted yet: node b is down");
+}
+
+#[test]
+fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
+    let mut cluster = Cluster::start("2s");
+    cluster.services[0] = None;
+    let _lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    assert!(cluster.succeed(1, &["drain", "a"]).contains("Node a is drained"));
+    cluster.await_status(2, "a drained node", |status| status["nodes"][0]["drained"] == true);
+    // The other node remembers the order, even after a restart.
+    cluster.services[1] = None;
+    cluster.fail(2, &["drain", "b"], 1, "neither node b nor a majority of the nodes answers");
+    cluster.serve(2, &[]);
+    cluster.serve(0, &[]);
+    cluster.await_text("lead.log", "waiting, because node a is drained");
+    cluster.serve(1, &[]);
+    cluster.await_all_up(0);
+    cluster.services[0] = None;
+    assert!(!cluster.read("lead.log").contains("leads"));
+    cluster.succeed(1, &["drain", "a", "--undo"]);
+    cluster.serve(0, &[]);
+    cluster.await_text("lead.log", "leads");
+}
+
+#[test]
+fn a_node_is_refused_after_a_backup_was_restored_in_place() {
+    let mut cluster = Cluster::start("2s");
+    let copy = |cluster: &Cluster, from: &str, to: &str| {
+        let mut command = Command::new("cp");
+        command.arg("-aT").args([cluster.path(from), cluster.path(to)]);
+        assert!(command.status().unwrap().success());
+    };
+    let epoch = |cluster: &Cluster| {
+        let text = cluster.succeed(1, &["lead", ROLE, "--", "printenv", "REGENT_EPOCH"]);
+        text.trim().parse::<u64>().unwrap()
+    };
+    // The node does not restart after the backup, so its count of starts shows nothing.
+    cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGSTOP);
+    copy(&cluster, "a/a", "backup");
+    cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGCONT);
+    cluster.services[2] = None;
+    let last = (0..5).map(|_| epoch(&cluster)).last().unwrap();
+    cluster.services = [None, None, None];
+    copy(&cluster, "backup", "a/a");
+    (0..2).for_each(|node| cluster.serve(node, &[]));
+    let refusal = "must not run again. Stop all services, and found the cluster anew";
+    cluster.await_text("a.log", refusal);
+    assert_eq!(cluster.services[0].as_mut().unwrap().exit_code(), Some(1));
+    // Node c has not seen the later state, and would form a majority with it.
+    cluster.services[1] = None;
+    cluster.fail(0, &["serve"], 1, refusal);
+    cluster.succeed(1, &["init", "--again"]);
+    fs::copy(cluster.path("b/cluster.toml"), cluster.path("a/cluster.toml")).unwrap();
+    cluster.succeed(0, &["init"]);
+    (0..2).for_each(|node| cluster.serve(node, &[]));
+    assert!(epoch(&cluster) > last);
+}
+
+#[test]
+#[ignore = "needs strace"]
+fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &[]);
+    let strace =
+        ["strace", "-Dfqq", "-esignal=none", "-efsync,fdatasync", "-o../syncs", REGENT, "serve"];
+    let service = cluster.spawn_program(0, &strace, "a.log");
+    (1..3).for_each(|node| cluster.serve(node, &[]));
+    cluster.await_all_up(0);
+    let costs = || {
+        let text = fs::read_to_string(format!("/proc/{}/io", service.pid())).unwrap();
+        let value =
+            |name| text.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
+        let bytes = value("wchar: ").max(value("write_bytes: ")).unwrap();
+        (cluster.read("syncs").matches("sync(").count() as u64, bytes)
+    };
+    thread::sleep(Duration::from_secs(2));
+    let (started_at, before) = (Instant::now(), costs());
+    thread::sleep(Duration::from_secs(10));
+    let (after, millis) = (costs(), u64::try_from(started_at.elapsed().as_millis()).unwrap());
+    let (syncs, bytes) =
+        ((after.0 - before.0) * 60_000 / millis, (after.1 - before.1) * 60_000 / millis);
+    println!("{syncs} syncs and {} KiB a minute", bytes >> 10);
+    assert!((1..=180).contains(&syncs) && bytes <= 2 << 20);
+}
