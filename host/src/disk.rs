@@ -8,13 +8,14 @@
 use crate::Error;
 use crate::faults::{DiskOperation, FaultInjector};
 use crate::journal::{self, Journal};
-use crate::progress::{Progress, Reports};
+use crate::progress::{Progress, Report, Reports};
 use crate::step::random_number;
 use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{DiskImage, DiskOutcome, DiskPlace, DiskSlot, SlotContent, Volume};
 use redb::{
     Database, ReadableDatabase as _, ReadableTable as _, Table, TableDefinition, WriteTransaction,
 };
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use std::path::Path;
@@ -29,8 +30,10 @@ const RECORDS: TableDefinition<'_, (u8, u64), &[u8]> = TableDefinition::new("rec
 const CHANGE_COUNTS: TableDefinition<'_, u8, u64> = TableDefinition::new("changes");
 /// Numbers about the node, such as its identity, by name. In the file, this table is called `facts`.
 const NODE_INFO: TableDefinition<'_, &str, u64> = TableDefinition::new("facts");
-/// The encoded [`Reports`] of other processes.
-const REPORTS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("reports");
+/// The encoded parts of [`Progress`], by the two following names.
+const PROGRESS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("progress");
+const STARTS: &str = "starts";
+const REPORTS: &str = "reports";
 
 /// The name of the journal's id in [`NODE_INFO`]. Releases without a journal have not stored one.
 const JOURNAL_ID: &str = "journal";
@@ -136,8 +139,13 @@ impl Disk {
         Ok(transaction)
     }
 
-    /// Commits the changes in the journal together with `info`, and returns a new journal. The caller must sync the folder.
-    pub(crate) fn recover(&self, path: &Path, info: &[(&str, u64)]) -> Result<Journal, Error> {
+    /// Commits the changes in the journal together with `info`, and counts a new start. Returns a new journal. The caller must
+    /// sync the folder.
+    pub(crate) fn recover(
+        &self,
+        path: &Path,
+        info: &[(&str, u64)],
+    ) -> Result<(Journal, Progress), Error> {
         let (transaction, old_id) = (self.begin_transaction()?, self.node_info(JOURNAL_ID)?);
         if old_id == 0 {
             // From the commit on, a missing journal is an error.
@@ -154,15 +162,10 @@ impl Disk {
                 }
             }
         }
+        let progress = tables.add_start()?;
         drop(tables);
         set_node_info(&transaction, info)?;
-        Journal::create(path, commit(transaction)?)
-    }
-
-    pub(crate) fn reports(&self) -> Result<Reports, Error> {
-        let table = self.0.begin_read()?.open_table(REPORTS)?;
-        let bytes = table.get(())?;
-        Ok(bytes.and_then(|bytes| decode(bytes.value())).unwrap_or_default())
+        Ok((Journal::create(path, commit(transaction)?)?, progress))
     }
 
     /// Returns the number of durable changes of each volume, by its number. The table has no entry for a volume without
@@ -198,11 +201,12 @@ impl Disk {
         on_completion: impl FnMut(Result<Completion, Error>) + Send + 'static,
     ) -> Sender<Operation> {
         let (sender, operations) = channel();
+        let stored_reports = progress.others().clone();
         let mut worker = Worker {
             operations,
             journal,
             faults,
-            stored_reports: progress.others(),
+            stored_reports,
             progress,
             on_completion: Box::new(on_completion),
             synced_at: Instant::now(),
@@ -297,7 +301,7 @@ impl Worker {
             let Some(next) = next else { break };
             self.carry_out(next, tables, &mut batch)?;
         }
-        let reports = self.progress.others();
+        let reports = self.progress.others().clone();
         if reports != self.stored_reports {
             self.stored_reports.clone_from(&reports);
             batch.add(Change::Reports(reports), tables)?;
@@ -350,7 +354,7 @@ impl Batch {
 struct Tables<'t> {
     records: Table<'t, (u8, u64), &'static [u8]>,
     change_counts: Table<'t, u8, u64>,
-    reports: Table<'t, (), &'static [u8]>,
+    progress: Table<'t, &'static str, &'static [u8]>,
 }
 
 impl<'t> Tables<'t> {
@@ -358,8 +362,20 @@ impl<'t> Tables<'t> {
         Ok(Self {
             records: transaction.open_table(RECORDS)?,
             change_counts: transaction.open_table(CHANGE_COUNTS)?,
-            reports: transaction.open_table(REPORTS)?,
+            progress: transaction.open_table(PROGRESS)?,
         })
+    }
+
+    fn stored<T: DeserializeOwned + Default>(&self, name: &str) -> Result<T, Error> {
+        Ok(self.progress.get(name)?.and_then(|bytes| decode(bytes.value())).unwrap_or_default())
+    }
+
+    fn add_start(&mut self) -> Result<Progress, Error> {
+        let counts = self.change_counts.iter()?.map(|entry| entry.map(|(_, count)| count.value()));
+        let present = Report { start: random_number()?, changes: counts.sum::<Result<_, _>>()? };
+        let progress = Progress::new(self.stored(STARTS)?, present, self.stored(REPORTS)?);
+        self.progress.insert(STARTS, &*encode(&progress.starts).map_err(Error::new)?)?;
+        Ok(progress)
     }
 
     /// Applies a change, and returns the number that it adds to the changes of its volume.
@@ -377,7 +393,7 @@ impl<'t> Tables<'t> {
                 (*volume, 1)
             }
             Change::Reports(reports) => {
-                self.reports.insert((), &*encode(reports).map_err(Error::new)?)?;
+                self.progress.insert(REPORTS, &*encode(reports).map_err(Error::new)?)?;
                 return Ok(0);
             }
         };

@@ -9,7 +9,6 @@ use crate::Error;
 use crate::disk::{Disk, OUTDATED};
 use crate::journal::Journal;
 use crate::progress::Progress;
-use crate::step::random_number;
 use interregnum_core::{DiskImage, DiskPlace, Life, NodeId, NodePart, ProcessId};
 use std::fs::{self, File};
 use std::io;
@@ -138,11 +137,8 @@ impl DataFolder {
         }
         let starts = disk.node_info("starts")? + 1;
         let info = [("starts", starts), ("folder", 0), ("inode", stored_inode)];
-        let journal = disk.recover(&path.join(JOURNAL_FILE), &info)?;
+        let (journal, progress) = disk.recover(&path.join(JOURNAL_FILE), &info)?;
         sync_folder(path)?;
-        let durable_changes = disk.durable_changes()?;
-        let progress =
-            Progress::new(random_number()?, durable_changes.iter().sum(), disk.reports()?);
         let [_, _, _, _, _, _, node, part] = disk.node_info("process")?.to_be_bytes();
         Ok(Self {
             path: path.to_owned(),
@@ -153,7 +149,7 @@ impl DataFolder {
             life: Life(u32::try_from(starts).map_err(Error::new)?),
             image: disk.image()?,
             progress: Arc::new(progress),
-            durable_changes,
+            durable_changes: disk.durable_changes()?,
             disk,
             journal,
             lock,

@@ -49,16 +49,18 @@ pub(crate) enum Peer {
 }
 
 /// A frame between two processes that is not for their machines.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Control {
+    /// The first frame after [`Hello`].
+    Starts(Vec<Report>),
     Report(Report),
-    /// The answer to the report of a process that has gone back in time.
+    /// The answer to the starts of a process that has gone back in time.
     Outdated,
 }
 
 impl Control {
-    pub(crate) fn to_frame(self) -> Vec<u8> {
-        [&CONTROL_PREFIX[..], &encode(&self).unwrap_or_default()].concat()
+    pub(crate) fn to_frame(&self) -> Vec<u8> {
+        [&CONTROL_PREFIX[..], &encode(self).unwrap_or_default()].concat()
     }
 
     pub(crate) fn from_frame(frame: &[u8]) -> Option<Self> {
@@ -135,6 +137,9 @@ impl Link {
         let stream = TcpStream::connect_timeout(&address, self.timeouts.acknowledgement)?;
         let (reader, mut writer) = secure::connect(stream, &self.keys, self.timeouts)?;
         writer.add_frame(&encode(&self.hello).map_err(io::Error::other)?);
+        if let Some(progress) = &self.progress {
+            writer.add_frame(&Control::Starts(progress.starts.clone()).to_frame());
+        }
         self.counters.add_opened_connection();
         let on_frame = Arc::clone(&self.on_frame);
         let reading = thread::spawn(move || frames_of(reader).for_each(|frame| on_frame(&frame)));

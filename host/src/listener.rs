@@ -204,17 +204,21 @@ impl Listener {
     ) {
         let mut frames = frames_of(reader);
         while let Some(frame) = frames.next() {
-            if let Some(Control::Report(report)) = Control::from_frame(&frame) {
-                if !self.progress.accept(from, report) {
+            match (Control::from_frame(&frame), decode_frame(&frame)) {
+                (Some(Control::Starts(starts)), _) if self.progress.is_outdated(from, &starts) => {
                     self.counters.add_refused_connection();
                     let _ = send_frames(&mut writer, &[Control::Outdated.to_frame()]);
                     // Closing the connection with unread data could destroy that answer.
                     return frames.for_each(drop);
                 }
-            } else if let Some((number, content)) = decode_frame(&frame)
-                && self.events.send(to_event(number, content.to_vec())).is_err()
-            {
-                return;
+                (Some(Control::Report(report)), _) => self.progress.keep(from, report),
+                (None, Some((number, content))) => {
+                    // Sending fails only after the process has stopped.
+                    let Ok(()) = self.events.send(to_event(number, content.to_vec())) else {
+                        return;
+                    };
+                }
+                _ => {}
             }
         }
     }

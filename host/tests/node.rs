@@ -24,6 +24,8 @@ use std::time::{Duration, Instant};
 struct Sum(u64);
 
 const PLACE: DiskPlace = DiskPlace::local(0, 0);
+/// The call that ends the process.
+const HALT: u64 = u64::MAX;
 
 impl Machine for Sum {
     type Config = ();
@@ -42,6 +44,7 @@ impl Machine for Sum {
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
+            Input::Call { call: HALT, .. } => cx.halt("a client has asked for that"),
             Input::Call { id, call } => {
                 self.0 += call;
                 cx.write(PLACE, self.0);
@@ -283,4 +286,34 @@ fn keys_can_be_changed() {
         Caller::new(address, IDENTITY.cluster, &Keys::read(&new).unwrap()).call::<u64>(1),
         2
     );
+}
+
+#[test]
+fn synced_records_outlast_a_full_journal_and_a_damaged_one_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, keys) = (folder.path().join("data"), Keys::not_secret());
+    DataFolder::create(&data, IDENTITY, &[]).unwrap();
+    // The journal has room for 256 syncs.
+    for sums in [1..=300, 301..=302] {
+        let address = free_address();
+        start_node(&data, address, &keys);
+        let mut caller = Caller::new(address, IDENTITY.cluster, &keys);
+        let mut last = *sums.start() - 1;
+        for _ in sums {
+            // A call that was repeated counts twice.
+            let sum: u64 = caller.call(1);
+            assert!(sum > std::mem::replace(&mut last, sum));
+        }
+        assert!(caller.client.call(CallId(2 << 32), &encode(&HALT).unwrap()));
+        while std::fs::File::open(data.join("lock")).unwrap().try_lock().is_err() {
+            thread::sleep(Duration::from_millis(1));
+        }
+    }
+    let journal = data.join("journal");
+    std::fs::write(&journal, "").unwrap();
+    assert!(
+        DataFolder::open(&data).unwrap_err().to_string().contains("journal: this file is damaged")
+    );
+    std::fs::remove_file(&journal).unwrap();
+    assert!(DataFolder::open(&data).unwrap_err().to_string().contains("journal: No such file"));
 }

@@ -45,8 +45,14 @@ fn the_status_says_why_a_node_cannot_be_restarted() {
 
 #[test]
 fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
-    let mut cluster = Cluster::start("2s");
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    // The others never hear of these orders, which must not outrank later ones.
+    cluster.serve(0, &[]);
+    cluster.await_status(0, "the service", |_| true);
+    (0..3).for_each(|_| drop(cluster.succeed(0, &["drain", "a", "--undo"])));
     cluster.services[0] = None;
+    (1..3).for_each(|node| cluster.serve(node, &[]));
+    (1..3).for_each(|node| drop(cluster.await_status(node, "the service", |_| true)));
     let _lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
     assert!(cluster.succeed(1, &["drain", "a"]).contains("Node a is drained"));
     cluster.await_status(2, "a drained node", |status| status["nodes"][0]["drained"] == true);
@@ -85,11 +91,14 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
     let last = (0..5).map(|_| epoch(&cluster)).last().unwrap();
     cluster.services = [None, None, None];
     copy(&cluster, "backup", "a/a");
+    // Node c has not seen the later state, so it accepts node a, which then catches up and restarts.
+    [0, 2].into_iter().for_each(|node| cluster.serve(node, &[]));
+    (0..10).for_each(|_| drop(cluster.succeed(0, &["lead", "other", "--", "true"])));
+    cluster.services[2] = None;
     (0..2).for_each(|node| cluster.serve(node, &[]));
     let refusal = "must not run again. Stop all services, and found the cluster anew";
     cluster.await_text("a.log", refusal);
     assert_eq!(cluster.services[0].as_mut().unwrap().exit_code(), Some(1));
-    // Node c has not seen the later state, and would form a majority with it.
     cluster.services[1] = None;
     cluster.fail(0, &["serve"], 1, refusal);
     cluster.succeed(1, &["init", "--again"]);

@@ -7,8 +7,29 @@ use std::path::Path;
 #[test]
 #[ignore = "needs REGENT_PREVIOUS"]
 fn a_program_runs_on_while_all_services_are_upgraded() {
-    let previous = env::var_os("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
+    let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
+    let lead_behind = |cluster: &Cluster, binary: &str, message: &str| {
+        let lead = [
+            "unshare",
+            "--time",
+            "--fork",
+            "--boottime",
+            "-30",
+            binary,
+            "lead",
+            "other",
+            "--",
+            "true",
+        ];
+        assert_eq!(cluster.spawn_program(0, &lead, "behind.log").exit_code(), Some(69));
+        cluster.await_text("behind.log", message);
+    };
+    let mut old = Cluster::found(Path::new(&previous), &["--term", "2s"]);
+    old.serve_all(&[]);
+    lead_behind(&old, REGENT, "upgrade the service");
+    drop(old);
     let mut cluster = replace_all_services(Path::new(&previous));
+    lead_behind(&cluster, &previous, "`regent lead` must be upgraded");
     // That release would not read the journal.
     (cluster.services[0], cluster.binary) = (None, previous.into());
     cluster.fail(0, &["serve"], 1, "this folder is a copy");

@@ -12,6 +12,7 @@ use interregnum_core::leadership::SessionId;
 use interregnum_host::now;
 use std::collections::BTreeMap;
 use std::thread;
+use std::time::UNIX_EPOCH;
 
 impl Shared {
     /// Stores the orders that are newer than the known ones, and follows that for this node.
@@ -34,10 +35,14 @@ impl Shared {
         if has_changed { self.save().map_err(|failure| failure.message) } else { Ok(()) }
     }
 
-    /// Returns an order that replaces the known one.
+    /// Returns an order that replaces the known one. The wall clock decides between orders that do not know of each other,
+    /// as when a node was drained while it was cut off.
     pub(super) fn next_order(&self, name: &str, is_drained: bool) -> DrainOrder {
-        let known = self.lock().programs.file.drain_orders.get(name).copied();
-        DrainOrder { version: known.map_or(1, |known| known.version + 1), is_drained }
+        let known =
+            self.lock().programs.file.drain_orders.get(name).map_or(0, |known| known.version);
+        let millis =
+            u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(0);
+        DrainOrder { version: millis.max(known + 1), is_drained }
     }
 
     /// Sends a request to each other node that may be up, and to `target`. Keeps the orders in the answers.
@@ -65,18 +70,21 @@ impl Shared {
 
     /// Asks for the orders that this node has missed before a session, until a majority has answered or the session is over.
     ///
-    /// Programs may start after the first attempt. Otherwise, a node that reaches only the log's leader would win roles
-    /// and never use them.
+    /// After one term, programs may start anyway. Otherwise, a node that reaches only the log's leader would win roles and
+    /// never use them.
     pub(super) fn learn_orders(&self, session: SessionId) {
+        let (started_at, term) = (now(), self.cluster.settings.term);
         while self.lock().table.open_session(self.node).is_some_and(|open| open.id == session) {
             let reports = self.exchange_orders(None, |_| PeerRequest::Report);
-            let mut state = self.lock();
-            state.informed_session = state.informed_session.max(Some(session));
-            drop(state);
-            if reports.is_ok_and(|reports| self.is_majority(&reports)) {
+            let is_informed = reports.is_ok_and(|reports| self.is_majority(&reports));
+            if is_informed || now().since(started_at) > term {
+                let mut state = self.lock();
+                state.informed_session = state.informed_session.max(Some(session));
+            }
+            if is_informed {
                 return;
             }
-            thread::sleep(duration(beat(self.cluster.settings.term)));
+            thread::sleep(duration(beat(term)));
         }
     }
 
@@ -88,9 +96,11 @@ impl Shared {
             return Err(format!("neither node {name} nor a majority of the nodes answers"));
         }
         let order = self.next_order(name, is_drained);
-        // An older service knows no versions. After its upgrade, a stored order could replace a later one.
+        // An older service knows no versions. After its upgrade, a stored order could replace a later one. So none is
+        // stored for it, unless there is one to replace.
         let is_old = reports.get(&target).is_some_and(|report| report.drain_orders.is_none());
-        let orders = BTreeMap::from_iter((!is_old).then(|| (name.to_owned(), order)));
+        let is_stored = !is_old || self.lock().programs.file.drain_orders.contains_key(name);
+        let orders = BTreeMap::from_iter(is_stored.then(|| (name.to_owned(), order)));
         self.keep_orders(orders.clone())?;
         let reports = self.exchange_orders(Some(target), |node| match node == target {
             true => PeerRequest::Drain { is_drained, version: Some(order.version) },
