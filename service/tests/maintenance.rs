@@ -88,7 +88,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
     copy(&cluster, "a/a", "backup");
     cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGCONT);
     cluster.services[2] = None;
-    let last = (0..5).map(|_| epoch(&cluster)).last().unwrap();
+    let last = (0..5).map(|_| epoch(&cluster)).max().unwrap();
     cluster.services = [None, None, None];
     copy(&cluster, "backup", "a/a");
     // Node c has not seen the later state, so it accepts node a, which then catches up and restarts.

@@ -131,6 +131,7 @@ fn a_host_name_may_be_unknown_at_first_and_may_move() {
     cluster.await_text("services.log", "where the others cannot reach node c; correct /etc/hosts");
     fs::write(&hosts, "").unwrap();
     (0..2).for_each(|node| serve(&mut cluster, node));
+    cluster.await_text("services.log", "node c cannot be reached until the name in c.test:17400");
     cluster.succeed(0, &["lead", ROLE, "--", "true"]);
     for (old, new) in [("10.0.0.3", "10.0.0.13"), ("10.0.0.13", "10.0.0.23")] {
         cluster.services[2] = None;

@@ -109,7 +109,9 @@ impl Shared {
         if target == self.node || reports.contains_key(&target) {
             Ok(Response::Accepted)
         } else if !self.is_majority(&reports) {
-            Err(format!("node {name} does not answer, and no majority has stored the order"))
+            Err(format!(
+                "node {name} does not answer, and no majority has stored the order; earlier releases cannot"
+            ))
         } else if self.lock().table.node_state(target, now()) == NodeState::Down {
             Ok(Response::Accepted)
         } else {

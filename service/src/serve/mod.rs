@@ -28,7 +28,7 @@ use crate::args::{Place, ServeArgs};
 use crate::cluster::{Cluster, SETTINGS_FILE, Settings};
 use crate::election::{Election, duration, heartbeat};
 use crate::exit::{Failure, Outcome};
-use crate::log;
+use crate::{address, log};
 use hooks::Hooks;
 use interregnum_core::leadership::RoleName;
 use interregnum_core::{NodeId, ProcessId};
@@ -73,14 +73,15 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
     await_earlier_generation(&shared)?;
     let counters = host.connection_counters();
-    thread::spawn(move || report_refused_connections(&counters));
+    let cluster = shared.cluster.clone();
+    thread::spawn(move || report_connection_problems(&cluster, &counters));
     let mut hooks = Hooks { shared: &shared, kill_time, session: None };
     let reason = host.run_with(&mut hooks).map_err(with_remedy)?;
     Err(Failure::failed(format!("node {name} stops: {reason}")))
 }
 
 fn with_remedy(error: interregnum_host::Error) -> Failure {
-    let remedy = ". Stop all services, and found the cluster anew with `regent init --again` on another computer";
+    let remedy = ". Stop all services, and found the cluster anew with `regent init --again`";
     Failure::failed(format!("{error}{}", if error.is_outdated() { remedy } else { "" }))
 }
 
@@ -93,8 +94,12 @@ fn end_on_panic() {
     }));
 }
 
-/// Logs that connections are refused, because a node with other settings looks like a broken network. Never returns.
-fn report_refused_connections(counters: &ConnectionCounters) {
+/// Logs unknown host names and refused connections, because both look like a broken network. Never returns.
+fn report_connection_problems(cluster: &Cluster, counters: &ConnectionCounters) {
+    for node in cluster.nodes().filter(|node| address::resolve(cluster.address(*node)).is_empty()) {
+        let (name, address) = (cluster.name(node), cluster.address(node));
+        log::event(format!("node {name} cannot be reached until the name in {address} is known"));
+    }
     let mut reported = 0;
     loop {
         thread::sleep(Duration::from_secs(2));
@@ -114,6 +119,10 @@ fn own_node(cluster: &Cluster, place: &Place) -> Result<NodeId, Failure> {
     match (&place.node, &cluster.local_nodes()[..]) {
         (Some(name), _) => cluster.find(name),
         (None, [node]) => Ok(*node),
+        (None, []) => Err(Failure::usage(format!(
+            "{} has no data folder; name this computer's node with `--node`, to learn how to create it",
+            cluster.folder.display()
+        ))),
         (None, _) => {
             let names: Vec<_> = cluster.nodes().map(|node| cluster.name(node)).collect();
             Err(Failure::usage(format!("expected `--node` with one of: {}", names.join(", "))))
