@@ -32,23 +32,22 @@ fn idle_connections_stay_open() {
     stays_connected("4s", Duration::from_secs(7));
 }
 
-/// `REGENT_LONG_TERM` names a term in place of the usual ones, such as `10m`. Its program then runs for three terms.
+/// `REGENT_TERMS` names other terms, such as `10m`. The program runs for three terms, and at least a minute.
 #[test]
-#[ignore = "takes a minute, and needs namespaces"]
+#[ignore = "takes a minute, so it runs every night"]
 fn a_healthy_cluster_keeps_its_program_and_its_connections() {
-    if let Ok(term) = env::var("REGENT_LONG_TERM") {
-        return stays_connected(&term, humantime::parse_duration(&term).unwrap() * 3);
-    }
+    let terms = env::var("REGENT_TERMS").unwrap_or("1s,10s".to_owned());
     thread::scope(|scope| {
-        for term in ["1s", "10s"] {
-            scope.spawn(move || stays_connected(term, Duration::from_secs(60)));
+        for term in terms.split(',') {
+            let time = (humantime::parse_duration(term).unwrap() * 3).max(Duration::from_secs(60));
+            scope.spawn(move || stays_connected(term, time));
         }
     });
 }
 
 /// Each node has a program, so the cuts hit the leader of the log as well as its followers.
 #[test]
-#[ignore = "takes three minutes, and needs namespaces"]
+#[ignore = "takes a minute, so it runs every night"]
 fn cuts_of_a_third_of_the_term_stop_no_program() {
     let mut cluster = Cluster::found_on_network(&[]);
     cluster.serve_all(&[]);
