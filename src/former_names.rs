@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 /// The former name of [`run_command`].
+#[doc(hidden)]
 #[deprecated = "renamed to `run_command`"]
 #[must_use]
 pub fn command(registry: Registry) -> ExitCode {
@@ -13,6 +14,7 @@ pub fn command(registry: Registry) -> ExitCode {
 }
 
 /// The former name of [`run_program`].
+#[doc(hidden)]
 #[deprecated = "renamed to `run_program`"]
 #[must_use]
 pub fn command_of(program: &Program) -> ExitCode {
@@ -20,6 +22,7 @@ pub fn command_of(program: &Program) -> ExitCode {
 }
 
 /// The former name of [`run_program_with_args`].
+#[doc(hidden)]
 #[deprecated = "renamed to `run_program_with_args`"]
 pub fn command_from<I>(program: &Program, args: I, io: &mut Io) -> Exit
 where
@@ -31,6 +34,7 @@ where
 
 impl Exit {
     /// The former name of [`Self::or_worse`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `or_worse`"]
     #[must_use]
     pub fn or(self, other: Self) -> Self {
@@ -40,6 +44,7 @@ impl Exit {
 
 impl Io {
     /// The former name of [`Self::standard_streams`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `standard_streams`"]
     #[must_use]
     pub fn process() -> Self {

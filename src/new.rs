@@ -26,7 +26,7 @@ type TemplateFile = (&'static str, &'static str);
 /// The files of every crate. Its `Cargo.lock` gives dependencies the versions that Interregnum is tested with.
 ///
 /// The manifest has another name in `template/`, because cargo leaves folders with a `Cargo.toml` out of packages.
-const COMMON_FILES: [TemplateFile; 9] = [
+const COMMON_FILES: [TemplateFile; 8] = [
     ("Cargo.toml", include_str!("../template/Cargo.toml.template")),
     ("Cargo.lock", include_str!("../Cargo.lock")),
     ("rust-toolchain.toml", include_str!("../rust-toolchain.toml")),
@@ -35,7 +35,6 @@ const COMMON_FILES: [TemplateFile; 9] = [
     (".gitignore", include_str!("../template/.gitignore")),
     (".github/workflows/test.yml", include_str!("../template/.github/workflows/test.yml")),
     (".github/workflows/nightly.yml", include_str!("../template/.github/workflows/nightly.yml")),
-    ("src/main.rs", include_str!("../template/src/main.rs")),
 ];
 
 /// Lists files of a folder in `template/`.
@@ -44,6 +43,18 @@ macro_rules! files_in {
         &[$(($path, include_str!(concat!("../template/", $folder, $path)))),*]
     };
 }
+
+/// The protocol whose test is a `Simulation`.
+const SHORT_FILES: &[TemplateFile] = &[
+    ("src/protocol.rs", include_str!("../examples/register.rs")),
+    ("src/main.rs", include_str!("../template/short/src/main.rs")),
+    ("src/server.rs", include_str!("../template/short/src/server.rs")),
+    ("scenarios/chaos.json", include_str!("../template/short/scenarios/chaos.json")),
+    ("scenarios/restarts.json", include_str!("../template/scenarios/restarts.json")),
+];
+
+/// The `main.rs` of the other protocols.
+const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../template/src/main.rs"));
 
 /// The protocol with a leader. A folder of scenarios has the name of the system.
 const LEADER_FILES: &[TemplateFile] = files_in!("":
@@ -118,10 +129,11 @@ fn create_crate(program: &Program, args: &NewArgs) -> Result<SourceLocation, Str
     }
     let source = find_source(args.source.as_deref())?;
     let protocol_files = match args.template {
-        Template::Leader => LEADER_FILES,
-        Template::Register => REGISTER_FILES,
+        Template::Short => SHORT_FILES.to_vec(),
+        Template::Leader => [LEADER_FILES, &[SYSTEM_MAIN]].concat(),
+        Template::Register => [REGISTER_FILES, &[SYSTEM_MAIN]].concat(),
     };
-    write_files(&args.path, name, &source, protocol_files).map_err(|error| {
+    write_files(&args.path, name, &source, &protocol_files).map_err(|error| {
         format!("{}; choose a folder that can be written", plain_io_error(&error))
     })?;
     Ok(source)

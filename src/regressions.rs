@@ -6,8 +6,7 @@ use crate::progress::RunProgress;
 use crate::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
 use interregnum_reports::ShrunkScenario;
 use interregnum_reports::documents;
-use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::campaign::shrink::shrink_run;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
@@ -86,7 +85,7 @@ impl RegressionStore {
                 io.print_note_line(&format!(
                     "{shown_path}: {nodes} nodes, {remaining} of {planned} faults, after {runs} runs{caveat}"
                 ));
-                Some(shrink_summary(&path, &shrunk))
+                Some(ShrunkScenario::of(&path, &shrunk))
             }
             Err(error) => {
                 io.print_write_error(&error);
@@ -104,27 +103,4 @@ pub(crate) fn shorten_name(name: &str) -> String {
 /// Returns the first digits of a scenario's hash, for a file name.
 pub(crate) fn short_hash(scenario: &Scenario) -> String {
     scenario_hash(scenario).to_string()[..HASH_DIGITS].to_owned()
-}
-
-/// Returns the summary for reports of a run that was shrunk to the scenario at `path`.
-pub(crate) fn shrink_summary(path: &Path, shrunk: &ShrunkRun) -> ShrunkScenario {
-    let faults = shrunk.scenario.faults.iter().enumerate();
-    let (faults, targets) = faults
-        .filter_map(|(index, fault)| {
-            let number = fault.dice.map_or(index, |dice| dice as usize);
-            Some((serde_json::to_string(fault).ok()?, target_of_fault(&shrunk.outcome, number)))
-        })
-        .unzip();
-    let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
-        format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)
-    });
-    let file = path.display().to_string();
-    ShrunkScenario { file, faults, targets, shows, planned: shrunk.planned as u64 }
-}
-
-/// Returns the number and target of a fault, as the pictures of the run show them. Empty if it did not begin.
-fn target_of_fault(outcome: &Outcome, number: usize) -> String {
-    let prefix = format!("fault {number}: ");
-    let began = outcome.highlights.iter().find(|event| event.what.starts_with(&prefix));
-    began.map_or_else(String::new, |began| began.what.clone())
 }

@@ -1,27 +1,7 @@
 //! Parses seeds and ranges of seeds.
 
 use interregnum_sim::campaign::Seeds;
-
-/// Parses a seed: a decimal number, `0x` and up to 16 hex digits, or a commit hash of 40 hex digits, of which the first
-/// 16 count.
-pub(crate) fn parse_seed(text: &str) -> Result<u64, &'static str> {
-    const EXPECTED: &str =
-        "a seed is a decimal number, 0x and up to 16 hex digits, or a commit hash of 40 hex digits";
-    let parse_hex = |digits: &str| {
-        let is_valid = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_hexdigit());
-        is_valid.then(|| u64::from_str_radix(digits, 16).ok()).flatten().ok_or(EXPECTED)
-    };
-    if text.len() == 40 && text.bytes().all(|b| b.is_ascii_hexdigit()) {
-        return parse_hex(&text[..16]);
-    }
-    if let Some(digits) = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) {
-        return if digits.len() <= 16 { parse_hex(digits) } else { Err(EXPECTED) };
-    }
-    if text.is_empty() || !text.bytes().all(|b| b.is_ascii_digit()) {
-        return Err(EXPECTED);
-    }
-    text.parse().map_err(|_| "a seed is less than 2^64")
-}
+pub(crate) use interregnum_sim::campaign::parse_seed;
 
 /// Parses `A..B`. The end is excluded.
 pub(crate) fn parse_range(text: &str) -> Result<Seeds, &'static str> {

@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 14] = [
+const DOCUMENTS: [&str; 15] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -33,6 +33,7 @@ const DOCUMENTS: [&str; 14] = [
     "docs/reports.md",
     "docs/scenarios.md",
     "docs/speed.md",
+    "docs/systems.md",
     "docs/your-own-protocol.md",
 ];
 
@@ -230,6 +231,8 @@ fn files_named_in_the_documents_exist() {
         "tests/",
         "scenarios/",
         "service/",
+        "testkit/",
+        "examples/",
         "benches/",
         "docs/",
         ".ci/",
@@ -256,18 +259,19 @@ fn files_named_in_the_documents_exist() {
     }
 }
 
-/// The guide explains the crate that `interregnum new` creates, and quotes its code.
 #[test]
-fn code_in_the_guide_is_code_of_the_template() {
+fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let source = ["protocol", "server", "system"]
         .map(|name| read(&format!("template/src/{name}.rs")))
         .concat();
-    let guide = read("docs/your-own-protocol.md");
+    let examples = ["election", "numbers", "raft", "two_phase_commit"];
+    let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
+    let guide = ["README.md", "docs/your-own-protocol.md", "docs/systems.md"].map(read).concat();
     let blocks = guide.split("```rust\n").skip(1).filter_map(|rest| rest.split_once("```"));
     let blocks: Vec<_> = blocks.map(|(block, _)| block).collect();
     assert!(blocks.len() > 3, "{blocks:?}");
     for block in blocks {
-        assert!(source.contains(block), "not in the template:\n{block}");
+        assert!(source.contains(block), "not in the code:\n{block}");
     }
 }
 
@@ -306,7 +310,10 @@ fn the_first_page_names_every_scenario_of_a_foreign_defect() {
 /// The guide explains how to avoid histories that cannot be decided, with functions that exist.
 #[test]
 fn the_guide_explains_undecided_histories_and_existing_protocols() {
-    let (guide, check) = (read("docs/your-own-protocol.md"), read("sim/src/check/linear/mod.rs"));
+    let (guide, check) = (
+        read("docs/your-own-protocol.md") + &read("docs/systems.md"),
+        read("sim/src/check/linear/mod.rs"),
+    );
     assert!(
         guide.contains("**Undecided histories.**") && guide.contains("## An existing protocol")
     );

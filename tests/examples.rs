@@ -80,7 +80,10 @@ fn the_campaigns_in_the_readme_find_a_bug() {
     fs::create_dir(folder.path().join("docs")).unwrap();
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples");
     symlink(examples, folder.path().join("docs/examples")).unwrap();
-    let blocks = shell_blocks(include_str!("../README.md").split_once("## Campaigns").unwrap().1);
+    let mut blocks =
+        shell_blocks(include_str!("../README.md").split_once("## Campaigns").unwrap().1);
+    let manual = shell_blocks(include_str!("../docs/fuzzing.md"));
+    blocks.extend(manual.into_iter().filter(|block| block.contains("sbatch --parsable")));
     assert_eq!(blocks.len(), 2, "one block for one machine, one for many");
     for block in blocks {
         let output = bash(folder.path(), &["-c", &block], &[]);

@@ -38,6 +38,19 @@ fn template_files(template: &str) -> Vec<(String, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("template");
     let (other, mut common): (Vec<_>, Vec<_>) =
         read_files(&folder).into_iter().partition(|(path, _)| path.starts_with("register/"));
+    let (short, rest): (Vec<_>, Vec<_>) =
+        common.into_iter().partition(|(path, _)| path.starts_with("short/"));
+    common = rest;
+    if template == "short" {
+        common.retain(|(path, _)| {
+            path == "scenarios/restarts.json" || !path.contains('/') || path.starts_with(".git")
+        });
+        common.extend(short.into_iter().map(|(path, text)| (path.replace("short/", ""), text)));
+        common.push((
+            "src/protocol.rs".to_owned(),
+            include_str!("../examples/register.rs").to_owned(),
+        ));
+    }
     if template == "register" {
         let is_common =
             |path: &str| path == "src/main.rs" || !path.contains('/') || path.starts_with(".git");
@@ -51,7 +64,7 @@ fn template_files(template: &str) -> Vec<(String, String)> {
 #[test]
 fn the_crate_is_the_template_with_another_name() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    for template in ["leader", "register"] {
+    for template in ["short", "leader", "register"] {
         let folder = tempfile::tempdir().unwrap();
         let output = run_new(folder.path(), &["ring-leader", "--template", template]);
         assert!(output.status.success(), "{}", stderr_of(&output));
@@ -154,6 +167,7 @@ fn create_repository(folder: &Path) -> String {
         ("core", "interregnum-core"),
         ("host", "interregnum-host"),
         ("sim", "interregnum-sim"),
+        ("testkit", "interregnum-testkit"),
     ];
     for (path, name) in crates {
         let path = folder.join(path);
@@ -202,7 +216,7 @@ fn the_source_can_be_a_git_repository() {
     let output = cargo.current_dir(folder.path().join("good")).output().unwrap();
     assert!(output.status.success(), "{}", stderr_of(&output));
     let lock = fs::read_to_string(folder.path().join("good/Cargo.lock")).unwrap();
-    assert_eq!(lock.matches(&format!("source = \"git+{url}#")).count(), 4, "{lock}");
+    assert_eq!(lock.matches(&format!("source = \"git+{url}#")).count(), 5, "{lock}");
     // A crate that depends on a folder cannot be built elsewhere, so the command names the option.
     let output = run_new(folder.path(), &["local"]);
     assert!(stderr_of(&output).contains(advice), "{}", stderr_of(&output));

@@ -229,6 +229,12 @@ impl NodeSet {
         self.0 & !other.0 == 0
     }
 
+    /// Returns true if the set has more than half of the nodes in `all`.
+    #[must_use]
+    pub const fn is_majority_of(self, all: Self) -> bool {
+        self.intersection(all).len() * 2 > all.len()
+    }
+
     /// Returns the nodes in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         let mut rest = self.0;

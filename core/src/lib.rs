@@ -9,7 +9,7 @@
 //!
 //! | modules | content |
 //! | --- | --- |
-//! | [`machine`] | the interface of all protocols; begin here |
+//! | [`mod@machine`] | the interface of all protocols; begin here |
 //! | [`paxos`], [`disk_paxos`], [`register`] | agreement on a log, on single proposals, and on the content of blocks |
 //! | [`paxos_lease`], [`election`], [`leadership`] | leases for one resource, for numbered periods, for many roles |
 //! | [`recovery`] | a common earlier state for the programs of a parallel job after a fault |
@@ -17,6 +17,7 @@
 //! | [`id`], [`time`] | nodes, processes and client calls; durations, deadlines and clock readings |
 //! | [`reply_count`] | counts the replies of distinct nodes, for majorities |
 //! | [`fingerprint`] | hashes of states and runs, the same on every computer |
+//! | [`storage`] | a durable value and a durable log; most machines need nothing else of their disks |
 //! | [`disk`], [`copies`], [`starts`] | records on disks, in two copies, and the number of a node's starts |
 //! | [`layers`] | machines inside other machines |
 //! | [`explore`], [`networked`] | help for exhaustive searches |
@@ -53,20 +54,22 @@ pub mod recovery;
 pub mod register;
 pub mod reply_count;
 pub mod starts;
+pub mod storage;
 pub mod time;
 
 pub use disk::{DiskError, DiskImage, DiskPlace, DiskSlot, RecordRange, SlotContent, Volume};
 pub use explore::{Explorable, PendingMessage, PossibleEvents};
 pub use fingerprint::{Fingerprint, FingerprintHasher, HashedByDebug, StableHash};
 pub use id::{CallId, Life, NodeId, NodeMap, NodePart, NodeSet, ProcessId};
-pub use interregnum_derive::StableHash;
+pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};
 pub use machine::{
-    Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine, MachineData, Never,
+    Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine, MachineData, Never,
     OpaqueValue, Window,
 };
 pub use networked::{Networked, SharesDisks};
 pub use reply_count::ReplyCount;
+pub use storage::{Storage, Stored};
 pub use time::{ClockRate, Deadline, LocalTime, Ppm, Span, WallTime};
 
 // Deprecated names, so that existing programs still compile.

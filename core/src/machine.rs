@@ -19,9 +19,7 @@
 //! acknowledged number is lost.
 //!
 //! ```
-//! use interregnum_core::{
-//!     CallId, Context, DiskImage, DiskOutcome, DiskPlace, Input, Machine, Never,
-//! };
+//! use interregnum_core::*;
 //!
 //! /// The sum of all numbers.
 //! #[derive(Debug)]
@@ -29,17 +27,13 @@
 //!
 //! const PLACE: DiskPlace = DiskPlace::local(0, 0);
 //!
+//! #[machine]
 //! impl Machine for Sum {
-//!     type Config = ();
-//!     type Message = Never;
-//!     type Timer = Never;
 //!     type Record = u64;
 //!     /// The call to answer after the sync, and the answer.
 //!     type Ticket = (CallId, u64);
 //!     type Call = u64;
 //!     type Reply = u64;
-//!     type Notice = Never;
-//!     type Fact = Never;
 //!
 //!     fn boot(_: &(), image: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
 //!         Self(image.record(PLACE).copied().unwrap_or(0))
@@ -62,7 +56,8 @@
 
 use crate::{
     CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, LayerHost, Layered, Life,
-    LocalTime, NodePart, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume, WallTime,
+    LocalTime, NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume,
+    WallTime,
 };
 use alloc::boxed::Box;
 use core::fmt::Debug;
@@ -319,6 +314,16 @@ impl<M: Machine> StableHash for Effect<M> {
     }
 }
 
+/// The demand on the condition of an assertion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Assertion {
+    /// It is true each time.
+    Always,
+    /// It is true at least once, in some run.
+    Sometimes,
+}
+
 /// The services that a host offers to a machine during a step. The trait is object safe.
 pub trait Host<M: Machine> {
     /// Returns the node's monotonic clock. Its rate has an error. It may jump forward after a pause, and two readings
@@ -334,6 +339,12 @@ pub trait Host<M: Machine> {
     }
     /// Accepts the next effect of the step.
     fn emit(&mut self, effect: Effect<M>);
+    /// Judges an assertion. Real computers ignore it; it is judged when their recordings are.
+    fn assert(&mut self, _kind: Assertion, _name: &'static str, _is_true: bool) {}
+    /// Returns true if this bug is planted. On real computers none is.
+    fn has_bug(&mut self, _name: &'static str) -> bool {
+        false
+    }
 
     /// Emits [`Effect::Send`]. This method and the following ones let a host handle the most frequent effects without
     /// building and copying an [`Effect`]. They must behave exactly like [`Host::emit`].
@@ -377,6 +388,14 @@ macro_rules! forward_all_but_emit {
 
         fn life(&mut self) -> $crate::Life {
             self.$host.life()
+        }
+
+        fn assert(&mut self, kind: $crate::Assertion, name: &'static str, is_true: bool) {
+            self.$host.assert(kind, name, is_true);
+        }
+
+        fn has_bug(&mut self, name: &'static str) -> bool {
+            self.$host.has_bug(name)
         }
     };
 }
@@ -424,6 +443,11 @@ impl<'h, M: Machine> Context<'h, M> {
     /// Sends `message` to `to`.
     pub fn send(&mut self, to: ProcessId, message: M::Message) {
         self.host.emit_send(to, message);
+    }
+
+    /// Sends `message` to the main process of each of these nodes, also to its own if that is among them.
+    pub fn broadcast(&mut self, to: NodeSet, message: M::Message) {
+        to.iter().for_each(|node| self.send(ProcessId::main(node), message.clone()));
     }
 
     /// Arms `timer` for `window`. If it is already armed, the new window replaces the old one.
@@ -495,6 +519,21 @@ impl<'h, M: Machine> Context<'h, M> {
     /// Reports that a rare branch was reached.
     pub fn probe(&mut self, name: &'static str) {
         self.host.emit(Effect::Probe(name));
+    }
+
+    /// Fails the run if `condition` is false. After a fault has ended the process in this step, it has no effect.
+    pub fn always(&mut self, condition: bool, name: &'static str) {
+        self.host.assert(Assertion::Always, name, condition);
+    }
+
+    /// Requires that `condition` is true at least once in all runs of a test. This shows that the faults reach a rare case.
+    pub fn sometimes(&mut self, condition: bool, name: &'static str) {
+        self.host.assert(Assertion::Sometimes, name, condition);
+    }
+
+    /// Returns true if the run plants the bug with this name, to show that a check catches it.
+    pub fn has_bug(&mut self, name: &'static str) -> bool {
+        self.host.has_bug(name)
     }
 
     /// Ends this process. Later effects of the step are not carried out.

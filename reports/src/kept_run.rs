@@ -4,11 +4,14 @@ use crate::bars::fault_number;
 use crate::formatting;
 use interregnum_sim::campaign::odds::FailureOdds;
 use interregnum_sim::campaign::recording::FailureRecording;
+use interregnum_sim::campaign::shrink::ShrunkRun;
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::Judgement;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::path::Path;
 
 /// A run that is kept with all of its data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +49,32 @@ pub struct ShrunkScenario {
     pub shows: String,
     /// The number of faults that the original run had.
     pub planned: u64,
+}
+
+impl ShrunkScenario {
+    /// Returns the summary for reports of a run that was shrunk to the scenario at `path`.
+    #[must_use]
+    pub fn of(path: &Path, shrunk: &ShrunkRun) -> Self {
+        let faults = shrunk.scenario.faults.iter().enumerate();
+        let (faults, targets) = faults
+            .map(|(index, fault)| {
+                let number = fault.dice.map_or(index, |dice| dice as usize);
+                (fault.to_string(), target_of_fault(&shrunk.outcome, number))
+            })
+            .unzip();
+        let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
+            format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)
+        });
+        let file = path.display().to_string();
+        Self { file, faults, targets, shows, planned: shrunk.planned as u64 }
+    }
+}
+
+/// Returns the number and target of a fault, as the pictures of the run show them. Empty if it did not begin.
+fn target_of_fault(outcome: &Outcome, number: usize) -> String {
+    let prefix = format!("fault {number}: ");
+    let began = outcome.highlights.iter().find(|event| event.what.starts_with(&prefix));
+    began.map_or_else(String::new, |began| began.what.clone())
 }
 
 impl KeptRun {

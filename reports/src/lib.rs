@@ -17,6 +17,7 @@
 pub mod audit;
 mod bars;
 pub mod compare;
+#[cfg(feature = "diagnostic")]
 pub mod diagnostic;
 pub mod documents;
 pub mod explore;

@@ -93,6 +93,12 @@ pub(crate) fn shrunk_size(shrunk: &ShrunkScenario) -> String {
 
 /// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.
 pub(crate) fn shrunk_command(run: &KeptRun, shrunk: &ShrunkScenario) -> String {
+    // A Rust test is repeated with a variable before its command.
+    if let Some((_, test)) =
+        run.replay.strip_prefix("INTERREGNUM_SEED=").and_then(|rest| rest.split_once(' '))
+    {
+        return format!("INTERREGNUM_SCENARIO={} {test}", shell_quoted(Path::new(&shrunk.file)));
+    }
     let program = run.replay.split_once(" replay ").map_or("interregnum", |(program, _)| program);
     // The stored path has this mark in place of bytes that are not UTF-8. Only a pattern can still match them.
     let parts = shrunk.file.split(char::REPLACEMENT_CHARACTER).enumerate();

@@ -14,15 +14,17 @@ pub(crate) struct NewArgs {
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
     /// The protocol to begin with.
-    #[arg(long, value_name = "PROTOCOL", default_value = "leader")]
+    #[arg(long, value_name = "PROTOCOL", default_value = "short")]
     pub(crate) template: Template,
 }
 
 /// A protocol that the command can write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Template {
-    /// A leader copies a value to a majority, and another node replaces it if it fails.
+    /// A register and its test in one file. Begin here.
+    Short,
+    /// A leader copies a value to a majority, and another node replaces it if it fails. It implements `System`.
     Leader,
-    /// Every node can write a value to a majority. There is no leader.
+    /// Every node can write a value to a majority. There is no leader. It implements `System`.
     Register,
 }

@@ -4,7 +4,6 @@
 use super::CampaignPlan;
 use super::status::TimeLimit;
 use crate::progress::is_interrupted;
-use crate::regressions::shrink_summary;
 use crate::report_files::{persist, write_error, write_temporary_files};
 use crate::report_folder::{Unlisted, place_file};
 use interregnum_reports::documents::ReportFile;
@@ -148,7 +147,7 @@ pub(super) fn shrink_finding(
         finding_file.found.smallest = Some(smallest.clone());
         // The path is relative, so that the report can be moved.
         let file = Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE);
-        finding_file.run.reduction = Some(shrink_summary(&file, &shrunk));
+        finding_file.run.reduction = Some(interregnum_reports::ShrunkScenario::of(&file, &shrunk));
         let prepared = system.prepare(runs[0].0);
         let estimate_odds = |prepared: Box<dyn PreparedScenario>| {
             failure_odds(&*prepared, &finding_file.run.outcome, &plan.pool, limit)

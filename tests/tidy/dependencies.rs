@@ -10,10 +10,11 @@ use proc_macro2::{TokenStream, TokenTree};
 use toml::{Table, Value};
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 9] = [
+const LAYERS: [(&str, &[&str]); 10] = [
     (
         "interregnum",
         &[
+            "interregnum-testkit",
             "interregnum-reports",
             "interregnum-systems",
             "interregnum-sim",
@@ -22,6 +23,7 @@ const LAYERS: [(&str, &[&str]); 9] = [
         ],
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-testkit", &["interregnum-reports", "interregnum-sim", "interregnum-core"]),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-sim", &["interregnum-scenario", "interregnum-core"]),
     ("interregnum-scenario", &["interregnum-core"]),

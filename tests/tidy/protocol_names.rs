@@ -9,7 +9,8 @@ use crate::tree::{folders_of, rust_files_under, systems};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 /// The folders in which no protocol may be named.
-const GENERIC_FOLDERS: [&str; 4] = ["sim/src", "sim/scenario/src", "reports/src", "src"];
+const GENERIC_FOLDERS: [&str; 5] =
+    ["sim/src", "sim/scenario/src", "reports/src", "testkit/src", "src"];
 
 /// The folders of the core that contain no protocol.
 const NOT_PROTOCOLS: [&str; 1] = ["former_names"];

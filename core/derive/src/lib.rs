@@ -1,13 +1,46 @@
-//! The derive macro `#[derive(StableHash)]`, which adds the fields of a value to a fingerprint in order.
+//! The attribute `#[machine]`, and the derive macro `#[derive(StableHash)]`, which adds the fields of a value to a fingerprint in order.
 //!
 //! For an enum, the index of the variant is added first, as one word. Unlike a derived `Hash`, the result does not
 //! depend on layout, alignment or pointer width. A named field marked `#[stable_hash(skip)]` is left out. This is for
 //! counters and similar values that do not affect later behaviour.
 
 use proc_macro::TokenStream;
-use proc_macro2::TokenStream as Tokens;
+use proc_macro2::{Delimiter, Group, TokenStream as Tokens, TokenTree};
 use quote::{format_ident, quote};
 use syn::{Attribute, Data, DeriveInput, Field, Fields, parse_macro_input, parse_quote};
+
+/// The associated types of `Machine`.
+const MACHINE_TYPES: [&str; 9] =
+    ["Config", "Message", "Timer", "Record", "Ticket", "Call", "Reply", "Notice", "Fact"];
+
+/// Completes an `impl Machine`. Each associated type that it leaves out is `()`. Without `boot`, the machine starts with its
+/// `Default`.
+#[proc_macro_attribute]
+pub fn machine(_: TokenStream, input: TokenStream) -> TokenStream {
+    let mut tokens: Vec<_> = Tokens::from(input).into_iter().collect();
+    let Some(TokenTree::Group(body)) = tokens.pop() else {
+        return quote! { compile_error!("expected `impl Machine for ... { ... }`"); }.into();
+    };
+    let words: Vec<_> = body.stream().into_iter().map(|token| token.to_string()).collect();
+    let lacks = |item: [&str; 2]| words.windows(2).all(|pair| pair != item);
+    let types = MACHINE_TYPES.into_iter().filter(|name| lacks(["type", name]));
+    let types = types.map(|name| format_ident!("{name}"));
+    let boot = lacks(["fn", "boot"]).then(|| {
+        quote! {
+            fn boot(
+                _: &Self::Config,
+                _: &::interregnum_core::DiskImage<Self::Record>,
+                _: &mut ::interregnum_core::Context<'_, Self>,
+            ) -> Self {
+                ::core::default::Default::default()
+            }
+        }
+    });
+    let items = body.stream();
+    let mut completed = Group::new(Delimiter::Brace, quote! { #items #(type #types = ();)* #boot });
+    completed.set_span(body.span());
+    quote! { #(#tokens)* #completed }.into()
+}
 
 /// Derives `interregnum_core::StableHash` for a struct or an enum.
 ///

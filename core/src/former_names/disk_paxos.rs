@@ -8,6 +8,7 @@ use crate::{Context, OpaqueValue, Span};
 pub use crate::disk_paxos::{CorrectRules as Sound, InstanceNumber as Number};
 
 /// The former name of [`DiskOperation`].
+#[doc(hidden)]
 #[deprecated = "renamed to `DiskOperation`"]
 pub type Question = DiskOperation;
 
@@ -20,10 +21,12 @@ pub(crate) mod record {
     use crate::{DiskPlace, NodeId};
 
     /// The former name of [`SlotPurpose`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SlotPurpose`"]
     pub type Purpose = SlotPurpose;
 
     /// The former name of [`initial_record`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `initial_record`"]
     #[must_use]
     pub fn format<V>(disk: NodeId) -> (DiskPlace, Record<V>) {
@@ -33,10 +36,12 @@ pub(crate) mod record {
 
 impl Settings {
     /// The former name of [`Self::MAX_TIMEOUT_FACTOR`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `MAX_TIMEOUT_FACTOR`"]
     pub const MOST_PATIENCE: u64 = Self::MAX_TIMEOUT_FACTOR;
 
     /// The former name of [`Self::answer_timeout`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `answer_timeout`"]
     #[must_use]
     pub fn patience(&self, retries: u8) -> Span {
@@ -46,6 +51,7 @@ impl Settings {
 
 impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     /// The former name of [`Self::latest_decision`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `latest_decision`"]
     #[must_use]
     pub fn latest(&self) -> Option<Decision<V>> {
@@ -53,6 +59,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     }
 
     /// The former name of [`Self::propose_for_upper_layer`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `propose_for_upper_layer`"]
     pub fn propose_above(
         &mut self,
@@ -65,6 +72,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     }
 
     /// The former name of [`Self::refresh_latest`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `refresh_latest`"]
     pub fn look_above(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         self.refresh_latest(config, cx)

@@ -3,6 +3,7 @@
 use crate::election::{ElectionProcess, Resource};
 
 /// The former name of [`ElectionProcess`].
+#[doc(hidden)]
 #[deprecated = "renamed to `ElectionProcess`"]
 pub type Member<D, R> = ElectionProcess<D, R>;
 
@@ -16,6 +17,7 @@ pub(crate) mod rules {
 
 impl Resource {
     /// The former name of [`Self::highest_period`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `highest_period`"]
     #[must_use]
     pub fn seen(&self) -> u64 {

@@ -9,6 +9,7 @@ pub use crate::paxos_lease::{CorrectRules as Sound, StartNumber as Restart};
 pub use crate::former_names::tally::Tally;
 
 /// The former name of [`LossReason`].
+#[doc(hidden)]
 #[deprecated = "renamed to `LossReason`"]
 pub type Why = LossReason;
 
@@ -23,6 +24,7 @@ pub(crate) mod record {
     use crate::paxos_lease::record::{Record, initial_record, terms_record};
 
     /// The former name of [`initial_record`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `initial_record`"]
     #[must_use]
     pub fn format() -> (DiskPlace, Record) {
@@ -30,6 +32,7 @@ pub(crate) mod record {
     }
 
     /// The former name of [`terms_record`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `terms_record`"]
     #[must_use]
     pub const fn terms(terms: Terms) -> (DiskPlace, Record) {
@@ -39,6 +42,7 @@ pub(crate) mod record {
 
 impl<R: Rules> PaxosLease<R> {
     /// The former name of [`Self::held_ballot`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `held_ballot`"]
     #[must_use]
     pub fn holds(&self, config: &Config<R>, now: LocalTime) -> Option<Ballot> {
@@ -46,6 +50,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// The former name of [`Self::held_lease`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `held_lease`"]
     #[must_use]
     pub fn decisions(&self) -> Option<(Ballot, Deadline)> {
@@ -53,6 +58,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// The former name of [`Self::requested_ballot`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `requested_ballot`"]
     #[must_use]
     pub fn asks(&self) -> Option<Ballot> {
@@ -60,6 +66,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// The former name of [`Self::promised_ballot`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `promised_ballot`"]
     #[must_use]
     pub const fn promised(&self) -> Ballot {
@@ -67,6 +74,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// The former name of [`Self::recorded_ballot`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `recorded_ballot`"]
     #[must_use]
     pub fn records(&self, now: LocalTime) -> Option<Ballot> {
@@ -74,6 +82,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// The former name of [`Self::start_number`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `start_number`"]
     #[must_use]
     pub const fn restart(&self) -> crate::starts::StartNumber {

@@ -28,38 +28,47 @@ print_former_name!(RankData as Work { step, shared, private, weights, epoch, his
 print_former_name!(StableStates as Stable { state, nodes, before, nodes_before, ran });
 
 /// The former name of [`RequiredOverlap`].
+#[doc(hidden)]
 #[deprecated = "renamed to `RequiredOverlap`"]
 pub type Link = RequiredOverlap;
 
 /// The former name of [`NodeLife`].
+#[doc(hidden)]
 #[deprecated = "renamed to `NodeLife`"]
 pub type Member = NodeLife;
 
 /// The former name of [`JobState`].
+#[doc(hidden)]
 #[deprecated = "renamed to `JobState`"]
 pub type State = JobState;
 
 /// The former name of [`StableStates`].
+#[doc(hidden)]
 #[deprecated = "renamed to `StableStates`"]
 pub type Stable = StableStates;
 
 /// The former name of [`Accusation`].
+#[doc(hidden)]
 #[deprecated = "renamed to `Accusation`"]
 pub type Blame = Accusation;
 
 /// The former name of [`RankData`].
+#[doc(hidden)]
 #[deprecated = "renamed to `RankData`"]
 pub type Work = RankData;
 
 /// The former name of [`JobResult`].
+#[doc(hidden)]
 #[deprecated = "renamed to `JobResult`"]
 pub type Digest = JobResult;
 
 /// The former name of [`Heartbeat`].
+#[doc(hidden)]
 #[deprecated = "renamed to `Heartbeat`"]
 pub type Beat = Heartbeat;
 
 /// The former name of [`initial_record`].
+#[doc(hidden)]
 #[deprecated = "renamed to `initial_record`"]
 #[must_use]
 pub fn format<R: Rules>() -> (DiskPlace, <Recovery<R> as Machine>::Record) {
@@ -79,6 +88,7 @@ pub(crate) mod rules {
     ///
     /// # Errors
     /// See [`select_state`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `select_state`"]
     pub fn select(
         width: usize,
@@ -92,6 +102,7 @@ pub(crate) mod rules {
 
 impl Roster {
     /// The former name of [`Self::rank_of`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `rank_of`"]
     #[must_use]
     pub fn rank(&self, node: NodeId) -> Option<Rank> {
@@ -99,6 +110,7 @@ impl Roster {
     }
 
     /// The former name of [`Self::node_of`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `node_of`"]
     #[must_use]
     pub fn node(&self, rank: Rank) -> Option<NodeId> {
@@ -108,6 +120,7 @@ impl Roster {
 
 impl StableStates {
     /// The former name of [`Self::saved_states`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `saved_states`"]
     pub fn saves(&self) -> impl Iterator<Item = (JobState, impl Fn(Rank) -> NodeSet + '_)> {
         self.saved_states()
@@ -116,6 +129,7 @@ impl StableStates {
 
 impl Epochs {
     /// The former name of [`Self::latest_life`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `latest_life`"]
     #[must_use]
     pub fn member(&self, node: NodeId) -> Option<NodeLife> {
@@ -123,6 +137,7 @@ impl Epochs {
     }
 
     /// The former name of [`Self::required_nodes`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `required_nodes`"]
     #[must_use]
     pub fn linked(&self, overlap: RequiredOverlap) -> NodeSet {
@@ -132,6 +147,7 @@ impl Epochs {
 
 impl RankData {
     /// The former name of [`Self::initial`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `initial`"]
     #[must_use]
     pub fn first(rank: Rank) -> Self {
@@ -139,6 +155,7 @@ impl RankData {
     }
 
     /// The former name of [`Self::after_step`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `after_step`"]
     #[must_use]
     pub const fn after(self, total: Total) -> Self {

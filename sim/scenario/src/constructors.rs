@@ -1,6 +1,7 @@
 //! Scenarios that a program builds, for tests without scenario files.
 
-use super::{Crash, Duration, Fault, Partition, Pause, PowerLoss, Scenario, Target};
+use super::fault::*;
+use super::{Delay, Duration, Ratio, Scenario, Target};
 use interregnum_core::Span;
 
 impl Scenario {
@@ -45,32 +46,81 @@ impl Scenario {
     }
 }
 
+impl From<u8> for Target {
+    fn from(node: u8) -> Self {
+        Self::Node { node, part: None }
+    }
+}
+
+/// The nodes with a role, such as `leader`.
+impl From<&str> for Target {
+    fn from(role: &str) -> Self {
+        Self::Named(role.to_owned())
+    }
+}
+
+const ALL: Ratio = Ratio::ppm(1_000_000);
+
+const fn share(percent: u32) -> Ratio {
+    Ratio::ppm(percent.saturating_mul(10_000))
+}
+
+const fn exactly(time: Span) -> Delay {
+    Delay { min: Duration(time), mean: Duration(time), max: Some(Duration(time)) }
+}
+
+/// Defines a constructor for each row. It sets one field of [`Fault`], whose documentation describes the fault.
+macro_rules! constructors {
+    ($($name:ident($($parameter:ident: $Type:ty),*) => $field:ident: $details:expr;)*) => {$(
+        #[doc = concat!("Returns a fault of the kind [`", stringify!($field), "`](Fault#structfield.", stringify!($field), ").")]
+        #[must_use]
+        pub fn $name($($parameter: $Type),*) -> Self {
+            Self { $field: Some($details), ..Self::default() }
+        }
+    )*};
+}
+
 /// Faults begin at once and last until the calm phase, unless [`Fault::at`] and [`Fault::lasting`] say otherwise.
 impl Fault {
-    /// Processes crash, and restart when the fault ends.
-    #[must_use]
-    pub fn crash(target: Target) -> Self {
-        Self { crash: Some(Crash { target, after_effects: None }), ..Self::default() }
-    }
-
-    /// Nodes lose power, and with it some of the writes that were not synced.
-    #[must_use]
-    pub fn power_loss(target: Target) -> Self {
-        Self { power_loss: Some(PowerLoss { target, after_effects: None }), ..Self::default() }
-    }
-
-    /// Processes stop between two effects, and continue when the fault ends.
-    #[must_use]
-    pub fn pause(target: Target) -> Self {
-        let pause = Pause { target, after_effects: None, clock_stops: false };
-        Self { pause: Some(pause), ..Self::default() }
-    }
-
-    /// The links between these nodes and all others are cut.
-    #[must_use]
-    pub fn isolate(target: Target) -> Self {
-        let partition = Partition { isolate: Some(target), ..Partition::default() };
-        Self { partition: Some(partition), ..Self::default() }
+    constructors! {
+        crash(target: Target) => crash: Crash { target, after_effects: None };
+        power_loss(target: Target) => power_loss: PowerLoss { target, after_effects: None };
+        pause(target: Target) => pause: Pause { target, after_effects: None, clock_stops: false };
+        isolate(target: Target) => partition: Partition { isolate: Some(target), ..Partition::default() };
+        partition(groups: Vec<Target>) => partition: Partition { groups: Some(groups), ..Partition::default() };
+        loss(target: Target, percent: u32) =>
+            loss: MessageShare { ratio: share(percent), target: Some(target), only: None };
+        duplication(target: Target, percent: u32) =>
+            duplication: MessageShare { ratio: share(percent), target: Some(target), only: None };
+        delay(target: Target, extra: Span) =>
+            delay: SlowMessages { extra: exactly(extra), target: Some(target), only: None };
+        hold(target: Target, percent: u32, extra: Span) =>
+            hold: HeldMessages { ratio: share(percent), extra: exactly(extra), target: Some(target), only: None };
+        clog(target: Target) => clog: CloggedLinks { target: Some(target), only: None };
+        slow(target: Target, times: u16) => slow: SlowNodes { target, times };
+        clock_rate(target: Target, ppm: i32) => clock_rate: ClockRate { target, ppm };
+        clock_step(target: Target, forward: Span) =>
+            clock_step: ClockStep { target, forward: Some(Duration(forward)), back: None };
+        clock_step_back(target: Target, back: Span) =>
+            clock_step: ClockStep { target, forward: None, back: Some(Duration(back)) };
+        torn_write(target: Target) => torn_write: TornWrite { target, records: None, ratio: ALL, after_effects: None };
+        rot(target: Target, percent: u32) =>
+            rot: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
+        bad_sector(target: Target, percent: u32) =>
+            bad_sector: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
+        disk_error(target: Target, percent: u32) =>
+            disk_error: DiskErrors { target, ratio: share(percent), only: None, from: None };
+        full_disk(target: Target) => full_disk: AffectedDisks { target };
+        slow_disk(target: Target, extra: Span) => slow_disk: SlowDisk { target, extra: exactly(extra), from: None };
+        hung_disk(target: Target) => hung_disk: UnavailableDisks { target, from: None };
+        dead_disk(target: Target) => dead_disk: UnavailableDisks { target, from: None };
+        blank_disk(target: Target) => blank_disk: AffectedDisks { target };
+        lost_write(target: Target, percent: u32) =>
+            lost_write: FaultyDisks { target, ratio: share(percent), records: None, from: None };
+        misdirected_write(target: Target, percent: u32) =>
+            misdirected_write: FaultyDisks { target, ratio: share(percent), records: None, from: None };
+        stale_read(target: Target, percent: u32) =>
+            stale_read: FaultyDisks { target, ratio: share(percent), records: None, from: None };
     }
 
     /// Sets the time at which the fault begins, from the start of the run.

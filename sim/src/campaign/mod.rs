@@ -63,6 +63,30 @@ impl fmt::Display for Seeds {
     }
 }
 
+/// Parses a seed: a decimal number, `0x` and up to 16 hex digits, or a commit hash of 40 hex digits, of which the first
+/// 16 count.
+///
+/// # Errors
+/// Returns a description of these forms.
+pub fn parse_seed(text: &str) -> Result<u64, &'static str> {
+    const EXPECTED: &str =
+        "a seed is a decimal number, 0x and up to 16 hex digits, or a commit hash of 40 hex digits";
+    let parse_hex = |digits: &str| {
+        let is_valid = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_hexdigit());
+        is_valid.then(|| u64::from_str_radix(digits, 16).ok()).flatten().ok_or(EXPECTED)
+    };
+    if text.len() == 40 && text.bytes().all(|b| b.is_ascii_hexdigit()) {
+        return parse_hex(&text[..16]);
+    }
+    if let Some(digits) = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) {
+        return if digits.len() <= 16 { parse_hex(digits) } else { Err(EXPECTED) };
+    }
+    if text.is_empty() || !text.bytes().all(|b| b.is_ascii_digit()) {
+        return Err(EXPECTED);
+    }
+    text.parse().map_err(|_| "a seed is less than 2^64")
+}
+
 /// A scenario, the seeds to run it with, and the runs to repeat.
 #[derive(Clone, Copy)]
 pub struct Campaign<'a> {

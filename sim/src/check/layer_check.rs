@@ -135,6 +135,16 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
         }
     }
 
+    fn watches_steps(&self) -> bool {
+        self.check.watches_steps()
+    }
+
+    fn after_step(&mut self, process: ProcessId, view: View<'_, U>, report: &mut Report) {
+        if process.part == U::PART {
+            view.with_layer(|view| self.check.after_step(process, view, report));
+        }
+    }
+
     fn finish(&mut self, view: View<'_, U>, report: &mut Report) {
         view.with_layer(|view| self.check.finish(view, report));
     }

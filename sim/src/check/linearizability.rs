@@ -177,8 +177,9 @@ impl<S: Sequential> Linearizability<S> {
         self.record_judgement(judged)
     }
 
-    /// Processes an answer that reached its client.
-    fn on_answer(
+    /// Processes an answer that reached its client. A check that knows the outcome of a reply itself calls this in place of
+    /// [`Check::observe`].
+    pub fn on_answer(
         &mut self,
         now: TrueTime,
         client: Client,

@@ -6,6 +6,7 @@
 //! ends the run.
 
 mod agreement;
+pub(crate) mod assertions;
 mod calls_answered;
 mod clients_served;
 pub mod common;
@@ -47,7 +48,7 @@ pub use view::View;
 
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKinds};
-use interregnum_core::{Machine, NodeId, NodeSet};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 use std::ops::{Deref, DerefMut};
 
 /// A check of one or more properties of a system.
@@ -57,6 +58,17 @@ pub trait Check<M: Machine>: Send {
 
     /// Processes one event.
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report);
+
+    /// Returns true if the check needs [`Check::after_step`].
+    fn watches_steps(&self) -> bool {
+        false
+    }
+
+    /// Called after each step and each start of a process, when its state can be seen again. A process that a fault has
+    /// ended in the step has no state. Searches do not call this, and refuse a check that needs it.
+    fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
+        let _ = (process, view, report);
+    }
 
     /// Called once when the run has ended without a failure. Judges events that had to happen by a deadline.
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {

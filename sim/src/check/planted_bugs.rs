@@ -37,10 +37,14 @@ pub struct PlantedBug {
 }
 
 impl PlantedBug {
+    /// The value of `expected` if every property may catch the bug.
+    pub const ANY_PROPERTY: &str = "any property";
+
     /// Returns true if this property is listed as one that catches the bug.
     #[must_use]
     pub fn is_caught_by(&self, property: &str) -> bool {
-        self.expected == property || self.also.iter().any(|(id, _)| *id == property)
+        [property, Self::ANY_PROPERTY].contains(&self.expected)
+            || self.also.iter().any(|(id, _)| *id == property)
     }
 }
 

@@ -6,8 +6,8 @@ use super::slab::fill;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::{DropCause, Event};
 use interregnum_core::{
-    DiskError, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, NodeId, NodePart,
-    ProcessId, RecordRange, Span, Volume, WallTime, Window,
+    Assertion, DiskError, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, NodeId,
+    NodePart, ProcessId, RecordRange, Span, Volume, WallTime, Window,
 };
 use std::num::NonZeroU32;
 
@@ -26,6 +26,11 @@ pub(crate) trait Driver<M: Machine> {
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.see(cluster, event);
     }
+    /// Called when a process has ended a step or a start, and still runs.
+    fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
+        let _ = (cluster, process);
+    }
+    fn judge_assertion(&mut self, reached: ReachedAssertion);
     /// Returns the mark of the latest event. A write, notice or answer carries it on its way.
     fn latest_mark(&self) -> TraceMark;
     /// Names the cause of the next event.
@@ -92,6 +97,15 @@ pub(crate) trait Driver<M: Machine> {
     fn cancel_timer(&mut self, process_index: usize, timer_index: usize);
     /// Schedules the node's watchdog. It has no effect if the watchdog's generation has changed when it goes off.
     fn schedule_watchdog(&mut self, node: NodeId, generation: u16, after: Span);
+}
+
+/// An assertion that a process has reached.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReachedAssertion {
+    pub(crate) process: ProcessId,
+    pub(crate) kind: Assertion,
+    pub(crate) name: &'static str,
+    pub(crate) is_true: bool,
 }
 
 /// Identifies an event in a trace: the number of lines up to and including its own. Empty if no trace is made. Order
@@ -209,6 +223,20 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
 
     fn life(&mut self) -> Life {
         Life(self.cluster.processes[self.process_index].life)
+    }
+
+    fn assert(&mut self, kind: Assertion, name: &'static str, is_true: bool) {
+        let reached = ReachedAssertion { process: self.process, kind, name, is_true };
+        if self.cluster.processes[self.process_index].may_have_stopped() {
+            self.cluster.held_assertions.push(reached);
+        } else {
+            self.driver.judge_assertion(reached);
+        }
+    }
+
+    fn has_bug(&mut self, name: &'static str) -> bool {
+        let planted = self.cluster.planted_bug.as_mut().filter(|(planted, _)| *planted == name);
+        planted.map(|(_, count)| *count += 1).is_some()
     }
 
     #[inline(never)]

@@ -69,9 +69,16 @@ impl<M: Machine> Cluster<M> {
         self.host_bug = Some(bug);
     }
 
-    /// Returns the number of times that the host's bug had an effect. Returns `None` if the host has no bug.
+    /// Lets `Context::has_bug` return true for the name in this id, which follows the system's.
+    pub(crate) fn plant_bug(&mut self, id: &'static str) {
+        self.planted_bug = id.split_once('/').map(|(_, name)| (name, 0));
+    }
+
+    /// Returns the number of times that the host's bug had an effect, or that a machine has found its bug planted. Returns
+    /// `None` if neither applies.
     pub(crate) fn deviation_count(&self) -> Option<u64> {
-        self.host_bug.as_ref().map(|planted| planted.deviation_count)
+        let of_machine = self.planted_bug.map(|(_, count)| count).filter(|count| *count > 0);
+        self.host_bug.as_ref().map(|planted| planted.deviation_count).or(of_machine)
     }
 
     /// Returns true if the host has this bug.

@@ -119,6 +119,7 @@ impl<M: Machine> Cluster<M> {
         let process = &mut self.processes[process_index];
         if process.is_up {
             process.machine = Some(Box::new(machine));
+            driver.after_step(self, id);
         }
         self.end_step(process_index, driver);
         self.interrupt_at_start(process_index, SeamSide::After, driver);

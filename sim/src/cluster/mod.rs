@@ -61,7 +61,8 @@ pub use deployment::{Deployed, Deployment};
 pub(crate) use disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
 pub(crate) use disks::DelaySelector;
 pub(crate) use driver::{
-    DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome, TraceMark,
+    DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, ReachedAssertion,
+    SendOutcome, TraceMark,
 };
 pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
@@ -246,6 +247,10 @@ pub struct Cluster<M: Machine> {
     affected_records: LiteMap<(u32, &'static str), u64>,
     /// The planted bug of the host, if there is one.
     host_bug: Option<PlantedHostBug<M>>,
+    /// The name of the planted bug for `Context::has_bug`, and the number of times that a machine has asked for it.
+    planted_bug: Option<(&'static str, u64)>,
+    /// The assertions of the present step that count only if its process outlives the step.
+    held_assertions: Vec<ReachedAssertion>,
     /// True while an effect is being carried out in the middle of a machine's step. Then a panic is not the machine's.
     is_performing: bool,
 }
@@ -345,6 +350,8 @@ impl<M: Machine> Cluster<M> {
             record_kind: |_| "",
             affected_records: LiteMap::new_vec(),
             host_bug: None,
+            planted_bug: None,
+            held_assertions: Vec::new(),
             is_performing: false,
         }
     }

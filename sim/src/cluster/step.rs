@@ -1,6 +1,7 @@
 //! The steps of processes. The effects of a step are carried out in order, as soon as the machine emits them.
 
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
+use super::lifecycle::Interruption;
 use super::slab::fill;
 use super::{
     Cluster, Delivery, Driver, KnownTimer, Payload, PendingAction, Process, QueuedInput,
@@ -26,6 +27,15 @@ pub(super) enum EffectHandling {
 }
 
 impl<M: Machine> Process<M> {
+    /// Returns true if the process has stopped in its present step, or will stop if that step has another effect.
+    pub(super) fn may_have_stopped(&self) -> bool {
+        let EffectHandling::Interruptible(effect_count) = self.effect_handling else {
+            return self.effect_handling == EffectHandling::Discard;
+        };
+        let mut planned = self.planned_interruptions.iter();
+        planned.any(|next| next.kind != Interruption::Pause && next.after_effects <= effect_count)
+    }
+
     /// Prepares the handling of effects. Steps that no fault may interrupt take a faster path.
     /// Returns true for such a step.
     #[inline(always)]
@@ -65,6 +75,7 @@ impl<M: Machine> Cluster<M> {
         if process.is_up {
             fill(&mut process.machine, machine);
             fill(&mut process.spare_config, config);
+            driver.after_step(self, id);
         }
         if !is_uninterruptible {
             self.end_step(process_index, driver);

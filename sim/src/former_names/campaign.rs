@@ -6,18 +6,22 @@ pub(crate) mod root {
     use crate::run::monitor::Monitor;
 
     /// The former name of [`RepeatedRuns`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RepeatedRuns`"]
     pub type Verify = RepeatedRuns;
 
     /// The former name of [`CampaignEnd`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CampaignEnd`"]
     pub type Ended = CampaignEnd;
 
     /// The former name of [`SimulatorFailure`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SimulatorFailure`"]
     pub type Broken = SimulatorFailure;
 
     /// The former name of [`RunResult`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RunResult`"]
     pub type Ran = RunResult;
 
@@ -26,6 +30,7 @@ pub(crate) mod root {
         ///
         /// # Errors
         /// Like [`Self::run_one`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `run_one`"]
         pub fn one(&self, number: u64, monitor: &dyn Monitor) -> RunResult {
             self.run_one(number, monitor)
@@ -43,34 +48,41 @@ pub(crate) mod audit {
     use rayon::ThreadPool;
 
     /// The former name of [`PreparedBug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `PreparedBug`"]
     pub type Row = PreparedBug;
 
     /// The former name of [`PrepareBugError`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `PrepareBugError`"]
     pub type Unfit = PrepareBugError;
 
     /// The former name of [`load_without_bug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `load_without_bug`"]
     pub fn twin(registry: &Registry, planted: &LoadedScenario) -> Option<LoadedScenario> {
         load_without_bug(registry, planted)
     }
 
     /// The former name of [`without_bug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `without_bug`"]
     pub fn sound(planted: &Scenario) -> Scenario {
         without_bug(planted)
     }
 
     /// The former name of [`CatchResult`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CatchResult`"]
     pub type Catch = CatchResult;
 
     /// The former name of [`BugTrial`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `BugTrial`"]
     pub type Trial = BugTrial;
 
     /// The former name of [`ControlRuns`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ControlRuns`"]
     pub type Twin = ControlRuns;
 
@@ -78,6 +90,7 @@ pub(crate) mod audit {
     ///
     /// # Errors
     /// Like [`try_planted_bug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `try_planted_bug`"]
     pub fn try_out(
         bug: &PreparedBug,
@@ -90,6 +103,7 @@ pub(crate) mod audit {
 
     impl ControlRuns {
         /// The former name of [`Self::has_held`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `has_held`"]
         pub const fn is_sound(&self) -> bool {
             self.has_held()
@@ -103,22 +117,27 @@ pub(crate) mod compare {
     use crate::system::RunTotals;
 
     /// The former name of [`ComparedSystem`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ComparedSystem`"]
     pub type Entry<'r> = ComparedSystem<'r>;
 
     /// The former name of [`UnfitSystem`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `UnfitSystem`"]
     pub type Unfit = UnfitSystem;
 
     /// The former name of [`SettingEvaluation`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SettingEvaluation`"]
     pub type Weighed = SettingEvaluation;
 
     /// The former name of [`FailedRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailedRun`"]
     pub type Failure = FailedRun;
 
     /// The former name of [`Measurements`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `Measurements`"]
     pub type Sum = Measurements;
 
@@ -127,6 +146,7 @@ pub(crate) mod compare {
         ///
         /// # Errors
         /// Like [`Self::evaluate_setting`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `evaluate_setting`"]
         pub fn weigh(
             &self,
@@ -139,18 +159,21 @@ pub(crate) mod compare {
 
     impl Measurements {
         /// The former name of [`Self::run_totals`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `run_totals`"]
         pub const fn counted(&self) -> RunTotals<'_> {
             self.run_totals()
         }
 
         /// The former name of [`Self::availability_ppm`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `availability_ppm`"]
         pub fn available_ppm(&self) -> Option<u64> {
             self.availability_ppm()
         }
 
         /// The former name of [`Self::outage_percentile_ns`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `outage_percentile_ns`"]
         pub fn outage_ns(&self, per_mille: usize) -> Option<u64> {
             self.outage_percentile_ns(per_mille)
@@ -163,25 +186,30 @@ pub(crate) mod fuzz {
     use crate::campaign::fuzz::*;
 
     /// The former name of [`PlannedRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `PlannedRun`"]
     pub type Turn = PlannedRun;
 
     /// The former name of [`JudgedRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `JudgedRun`"]
     pub type Ran = JudgedRun;
 
     /// The former name of [`FuzzCampaign`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FuzzCampaign`"]
     pub type Fuzz<'a> = FuzzCampaign<'a>;
 
     impl FuzzCampaign<'_> {
         /// The former name of [`Self::run_count`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `run_count`"]
         pub fn runs(&self) -> u64 {
             self.run_count()
         }
 
         /// The former name of [`Self::planned_run`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `planned_run`"]
         pub fn turn(&self, number: u64) -> PlannedRun {
             self.planned_run(number)
@@ -198,10 +226,12 @@ pub(crate) mod odds {
     use rayon::ThreadPool;
 
     /// The former name of [`FailureOdds`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailureOdds`"]
     pub type Odds = FailureOdds;
 
     /// The former name of [`failure_odds`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `failure_odds`"]
     pub fn odds(
         prepared: &dyn PreparedScenario,
@@ -213,6 +243,7 @@ pub(crate) mod odds {
     }
 
     /// The former name of [`steepest_rise`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `steepest_rise`"]
     pub fn steepest(odds: &[FailureOdds]) -> Option<usize> {
         steepest_rise(odds)
@@ -229,10 +260,12 @@ pub(crate) mod proof {
     use rayon::ThreadPool;
 
     /// The former name of [`DetectionProof`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `DetectionProof`"]
     pub type Proof = DetectionProof;
 
     /// The former name of [`CaughtBug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CaughtBug`"]
     pub type Caught = CaughtBug;
 
@@ -240,6 +273,7 @@ pub(crate) mod proof {
     ///
     /// # Errors
     /// Like [`prove_detection`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `prove_detection`"]
     pub fn prove(
         system: &dyn AnySystem,
@@ -253,6 +287,7 @@ pub(crate) mod proof {
 
     impl DetectionProof {
         /// The former name of [`Self::is_failed`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `is_failed`"]
         pub const fn is_missing(&self) -> bool {
             self.is_failed()
@@ -269,18 +304,22 @@ pub(crate) mod recording {
     use crate::scenario::Scenario;
 
     /// The former name of [`FailureNames`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailureNames`"]
     pub type Names = FailureNames;
 
     /// The former name of [`FailureRecording`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailureRecording`"]
     pub type Recording = FailureRecording;
 
     /// The former name of [`NeighbourRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `NeighbourRun`"]
     pub type Neighbour = NeighbourRun;
 
     /// The former name of [`record_failure`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `record_failure`"]
     pub fn record(
         system: &dyn AnySystem,
@@ -293,12 +332,14 @@ pub(crate) mod recording {
 
     impl FailureNames {
         /// The former name of [`Self::count_in`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `count_in`"]
         pub fn in_text(&self, text: &str) -> usize {
             self.count_in(text)
         }
 
         /// The former name of [`Self::required_names`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `required_names`"]
         pub const fn needed(&self, with_two: usize) -> usize {
             self.required_names(with_two)
@@ -316,10 +357,12 @@ pub(crate) mod shrink {
     use rayon::ThreadPool;
 
     /// The former name of [`ShrunkRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ShrunkRun`"]
     pub type Reduced = ShrunkRun;
 
     /// The former name of [`ShrinkError`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ShrinkError`"]
     pub type Irreducible = ShrinkError;
 
@@ -327,6 +370,7 @@ pub(crate) mod shrink {
     ///
     /// # Errors
     /// Like [`shrink_to_smallest`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `shrink_to_smallest`"]
     pub fn smallest(
         system: &dyn AnySystem,
@@ -341,6 +385,7 @@ pub(crate) mod shrink {
     ///
     /// # Errors
     /// Like [`shrink_run`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `shrink_run`"]
     pub fn reduce(
         system: &dyn AnySystem,

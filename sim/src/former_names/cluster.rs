@@ -5,11 +5,13 @@ use crate::cluster::clock::Clock;
 use interregnum_core::Span;
 
 /// The former name of [`HostBug`].
+#[doc(hidden)]
 #[deprecated = "renamed to `HostBug`"]
 pub type Misdeed = HostBug;
 
 impl Clock {
     /// The former name of [`Clock::true_span`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `true_span`"]
     #[must_use]
     pub fn real(&self, local: Span) -> Span {
@@ -28,19 +30,23 @@ pub(crate) mod rng {
     use interregnum_core::Span;
 
     /// The former name of [`RandomSource`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RandomSource`"]
     pub type Source = RandomSource;
 
     /// The former name of [`DelayDistribution`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `DelayDistribution`"]
     pub type DelayLaw = DelayDistribution;
 
     /// The former name of [`SeededRng`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SeededRng`"]
     pub type Dice = SeededRng;
 
     impl DelayDistribution {
         /// The former name of [`DelayDistribution::sample`].
+        #[doc(hidden)]
         #[deprecated = "renamed to `sample`"]
         #[must_use]
         pub fn draw(&self, word: u64) -> Span {
@@ -54,18 +60,22 @@ pub(crate) mod seen {
     use crate::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 
     /// The former name of [`Event`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `Event`"]
     pub type Seen<'a, M> = Event<'a, M>;
 
     /// The former name of [`EventKind`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `EventKind`"]
     pub type Kind = EventKind;
 
     /// The former name of [`EventKinds`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `EventKinds`"]
     pub type Kinds = EventKinds;
 
     /// The former name of [`DiskResult`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `DiskResult`"]
     pub type DiskEnd = DiskResult;
 }

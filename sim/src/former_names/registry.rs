@@ -12,6 +12,7 @@ pub use crate::scenario::{MOST_BYTES, MOST_FAULTS};
 pub use crate::registry::PreparedScenario as Prepared;
 
 /// The former name of [`LoadedScenario`].
+#[doc(hidden)]
 #[deprecated = "renamed to `LoadedScenario`"]
 pub type Loaded = LoadedScenario;
 
@@ -19,12 +20,14 @@ pub type Loaded = LoadedScenario;
 ///
 /// # Errors
 /// Returns the mistakes in the file.
+#[doc(hidden)]
 #[deprecated = "renamed to `load_scenario`"]
 pub fn load(file: &[u8], registry: &Registry) -> Result<LoadedScenario, Vec<LocatedMistake>> {
     load_scenario(file, registry)
 }
 
 /// The former name of [`scenario_schema`].
+#[doc(hidden)]
 #[deprecated = "renamed to `scenario_schema`"]
 #[must_use]
 pub fn schema(registry: &Registry) -> serde_json::Value {
@@ -32,6 +35,7 @@ pub fn schema(registry: &Registry) -> serde_json::Value {
 }
 
 /// The former name of [`register_searchable_with_shared_disks`].
+#[doc(hidden)]
 #[deprecated = "renamed to `register_searchable_with_shared_disks`"]
 pub fn register_searchable_on_processes<S>(system: S) -> Box<dyn AnySystem>
 where

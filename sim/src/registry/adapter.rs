@@ -88,13 +88,13 @@ impl<S: System> Registration<S> {
 
 impl<S: System> std::fmt::Debug for Registration<S> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Registration").field(&S::ID).finish()
+        f.debug_tuple("Registration").field(&self.id()).finish()
     }
 }
 
 impl<S: System> AnySystem for Registration<S> {
     fn id(&self) -> &'static str {
-        S::ID
+        self.system.system_id()
     }
 
     fn about(&self) -> &'static str {
@@ -177,7 +177,7 @@ impl<S: System> AnySystem for Registration<S> {
             None => None,
             Some(wanted) => {
                 let planted_bug = self.mutants().iter().find(|bug| bug.id == wanted);
-                let message = || format!("`{}` has no planted bug `{wanted}`", S::ID);
+                let message = || format!("`{}` has no planted bug `{wanted}`", self.id());
                 Some(planted_bug.ok_or_else(|| vec![Mistake::new("mutant", message())])?)
             }
         };
@@ -248,7 +248,7 @@ impl<S: System> SystemScenario<S> {
         };
         prepared.check_sizes(&mut mistakes);
         if scenario.choices.is_some() && search_functions.is_none() {
-            let message = format!("the system `{}` cannot replay choices", S::ID);
+            let message = format!("the system `{}` cannot replay choices", system.system_id());
             mistakes.push(Mistake::new("choices", message));
         }
         if let (Some(explore), Some(search_functions)) = (&scenario.explore, search_functions)
@@ -493,7 +493,7 @@ where
             None => Err(format!(
                 "the system `{}` cannot be searched: implement `ExplorableSystem` for it, and register it with \
                  `.searchable()`",
-                S::ID
+                self.system.system_id()
             )),
         }
     }

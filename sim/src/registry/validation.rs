@@ -1,5 +1,6 @@
 //! Checks the parts of a scenario that depend on its system: the system itself, properties, counts and planted bugs.
 
+use crate::check::assertions::ALWAYS;
 use crate::check::common::PANIC;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
@@ -48,7 +49,7 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
     {
         let message = format!(
             "`{}` claims to survive none of these kinds, so no fault would be chosen",
-            S::ID
+            system.system_id()
         );
         let tolerated: Vec<_> = tolerated.iter().map(|kind| kind.name()).collect();
         let help =
@@ -233,6 +234,8 @@ fn check_expected_property(checker: &mut ScenarioChecker<'_>, properties: &[Prop
             };
             checker.add("expect.invariant", message, Some(help.to_owned()));
         }
+        // The assertions of a machine are known only once it reaches them.
+        None if id.starts_with(ALWAYS) && expected_kind == PropertyKind::Invariant => {}
         None => {
             let known = known()
                 .filter(|property| property.kind == expected_kind)

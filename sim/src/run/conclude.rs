@@ -5,7 +5,7 @@ use super::fault_report::FaultReport;
 use super::faults::FaultState;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
-use super::verdict::{BUG_NEVER_ACTED, NO_RANDOM_FAULT, may_exceed_claims};
+use super::verdict::{BUG_NEVER_ACTED, CLIENTS, NO_RANDOM_FAULT, may_exceed_claims};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, HighlightKind, Property, PropertyKind};
@@ -101,6 +101,9 @@ impl<S: System> Run<'_, S> {
         let mut counts = observers.all_counts();
         let call_count = self.calls_made.iter().map(|count| u64::from(*count)).sum();
         add_count(&mut counts, "calls", call_count);
+        if !self.system.needs_clients() {
+            add_count(&mut counts, CLIENTS, 0);
+        }
         if let Some(deviations) = self.cluster.deviation_count() {
             add_count(&mut counts, DEVIATIONS, deviations);
         }
@@ -206,6 +209,8 @@ impl<S: System> Run<'_, S> {
     /// the measurement of service.
     fn properties(&self, failure: Option<&Failure>) -> Vec<PropertyOutcome> {
         let mut tallies = tallies(&self.timeline.observers.checks);
+        tallies.extend(self.timeline.observers.assertions.tallies());
+        let mut tallies = merge_by_property(tallies);
         if let Some(service_counts) = self.timeline.observers.service.counts() {
             let same_property =
                 tallies.iter_mut().find(|counts| counts.property.id == service_counts.property.id);

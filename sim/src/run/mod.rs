@@ -53,7 +53,7 @@ use crate::run::panics::AttributedPanic;
 use crate::run::plan::Plan;
 use crate::run::service::{RequiredNodes, ServiceGuarantee, ServiceTracker};
 use crate::run::staging::StagedDeployment;
-use crate::run::timeline::{ScheduledEvent, Timeline};
+use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, Workload};
@@ -185,6 +185,7 @@ impl<'r, S: System> Run<'r, S> {
             Cluster::new(deployment, computer_count, client_count, fault_count, &clock);
         cluster.set_record_kind(S::record_kind);
         cluster.set_planned_configs(planned_configs);
+        setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
         if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
             cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));
         }
@@ -196,6 +197,8 @@ impl<'r, S: System> Run<'r, S> {
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
         (timeline.class_of, timeline.seam_of) = (S::message_class, S::seam);
+        let ordered_links = || OrderedLinks::new(plan.calm_at, plan.network.delay.longest());
+        timeline.ordered_links = system.has_ordered_links().then(ordered_links);
         Ok(Self {
             system,
             setup,

@@ -1,11 +1,12 @@
 //! Passes each event of a run to everything that observes it: the fingerprint, the checks, the counts, the time line
 //! and the trace.
 
+use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, Report, View};
 use crate::check::{Highlight, HighlightKind};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKind, EventKinds};
-use crate::cluster::{Cluster, TraceMark};
+use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::fault_report::describe_fault_start;
 use crate::run::highlights::Highlights;
 use crate::run::ineffective_faults::WALL_CLOCK_READ;
@@ -13,14 +14,14 @@ use crate::run::latency::{Answer, CALL_KINDS, LatencyWatch};
 use crate::run::service::ServiceTracker;
 use crate::run::trace::Tracer;
 use crate::system::EndOfClaims;
-use interregnum_core::{FingerprintHasher, Machine};
+use interregnum_core::{FingerprintHasher, Machine, ProcessId};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// A failure that a check reports only at the end of the run, and the moment at which it happened.
 struct HeldBack {
-    check_index: u8,
+    check_index: usize,
     failure: Failure,
     at: TrueTime,
     event: u64,
@@ -32,7 +33,10 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) fingerprint_hasher: FingerprintHasher,
     pub(crate) checks: Vec<Box<dyn Check<M>>>,
     /// For each kind of event, the indices of the checks that want to see it.
-    subscribers: [Vec<u8>; EventKind::ALL.len()],
+    subscribers: [Vec<usize>; EventKind::ALL.len()],
+    /// The indices of the checks that want to see the end of each step.
+    pub(crate) step_watchers: Vec<usize>,
+    pub(crate) assertions: AssertionCounts,
     /// The kinds of events that need more than the fingerprint and their count.
     watched_kinds: EventKinds,
     /// The findings of the checks on the present event.
@@ -44,7 +48,7 @@ pub(crate) struct Observers<'r, M: Machine> {
     /// The number of the event of `failure`, if the run went on after it.
     failure_event: Option<u64>,
     /// The index of the check that is running, so that a panic is attributed to it.
-    running_check: Option<u8>,
+    running_check: Option<usize>,
     /// Returns a reason if this event ends all claims of the system.
     pub(crate) ends_claims: fn(&Event<'_, M>) -> Option<EndOfClaims>,
     /// The time and the reason of the end of all claims. From then on, nothing is judged.
@@ -77,7 +81,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         let mut subscribers = [const { Vec::new() }; EventKind::ALL.len()];
         let mut watched_kinds =
             if tracer.is_some() { EventKinds::of(EventKind::ALL) } else { ALWAYS_WATCHED_KINDS };
-        for (check_index, check) in (0..=u8::MAX).zip(&checks) {
+        for (check_index, check) in (0..).zip(&checks) {
             let interest = check.interest();
             watched_kinds = watched_kinds.union(interest);
             for kind in EventKind::ALL.iter().filter(|kind| interest.contains(**kind)) {
@@ -86,6 +90,10 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         Self {
             fingerprint_hasher: FingerprintHasher::new(),
+            step_watchers: (0..checks.len())
+                .filter(|index| checks[*index].watches_steps())
+                .collect(),
+            assertions: AssertionCounts::default(),
             checks,
             subscribers,
             watched_kinds,
@@ -169,20 +177,54 @@ impl<'r, M: Machine> Observers<'r, M> {
         kind: EventKind,
     ) {
         let subscribers = &self.subscribers[kind as usize];
-        if subscribers.is_empty() || self.failure.is_some() || self.claims_ended.is_some() {
+        if subscribers.is_empty() || !self.is_judging() {
             return;
         }
         for check_index in subscribers {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
-            let check = &mut self.checks[usize::from(*check_index)];
+            let check = &mut self.checks[*check_index];
             check.observe(event, view, &mut self.report);
             self.report.has_findings |= check.held_back().is_some();
         }
         self.running_check = None;
         if self.report.has_findings {
             self.handle_findings(cluster, now);
+        }
+    }
+
+    const fn is_judging(&self) -> bool {
+        self.failure.is_none() && self.claims_ended.is_none()
+    }
+
+    #[inline(never)]
+    pub(crate) fn after_step(&mut self, cluster: &Cluster<M>, now: TrueTime, process: ProcessId) {
+        if !self.is_judging() {
+            return;
+        }
+        for check_index in &self.step_watchers {
+            self.running_check = Some(*check_index);
+            self.checks[*check_index].after_step(
+                process,
+                View::new(cluster, now),
+                &mut self.report,
+            );
+        }
+        self.running_check = None;
+        if self.report.has_findings {
+            self.handle_findings(cluster, now);
+        }
+    }
+
+    pub(crate) fn judge_assertion(&mut self, now: TrueTime, reached: ReachedAssertion) {
+        if !self.is_judging() {
+            return;
+        }
+        self.assertions.add(reached, now);
+        if let Some(failure) = reached.failure(now) {
+            self.report.fail(failure);
+            self.collect_report(now);
         }
     }
 
@@ -203,7 +245,7 @@ impl<'r, M: Machine> Observers<'r, M> {
 
     /// Records the moment of each failure that a check has just begun to hold back.
     fn note_held_back(&mut self, now: TrueTime) {
-        for (check_index, check) in (0..=u8::MAX).zip(&self.checks) {
+        for (check_index, check) in (0..).zip(&self.checks) {
             if self.held_back.iter().all(|held| held.check_index != check_index)
                 && let Some(failure) = check.held_back().cloned()
             {
@@ -250,7 +292,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         if self.claims_ended.is_some() {
             return self.release_held_back();
         }
-        for (check_index, check) in (0..=u8::MAX).zip(&mut self.checks) {
+        for (check_index, check) in (0..).zip(&mut self.checks) {
             self.running_check = Some(check_index);
             check.finish(View::new(cluster, now), &mut self.report);
         }
@@ -296,7 +338,7 @@ impl<'r, M: Machine> Observers<'r, M> {
 
     /// Returns the properties of the running check, or `None` if no check is running.
     pub(crate) fn running_properties(&self) -> Option<String> {
-        let check = self.checks.get(usize::from(self.running_check?))?;
+        let check = self.checks.get(self.running_check?)?;
         let ids = || check.tallies().iter().map(|counts| counts.property.id).collect::<Vec<_>>();
         // The check has panicked, so this call may panic too.
         Some(catch_unwind(AssertUnwindSafe(ids)).unwrap_or_default().join(", "))

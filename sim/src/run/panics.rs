@@ -1,13 +1,14 @@
 //! Describes panics: their message, their place, and the code that caused them.
 
 use std::any::Any;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
-use std::sync::Mutex;
+use std::sync::{Mutex, Once};
 
 thread_local! {
     /// The place of the latest panic in this thread.
     static LAST_PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
+    static IS_SILENT: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Installs a hook that notes where each panic happens, so that outcomes can name the place. If `shown` is true, the
@@ -23,6 +24,23 @@ pub fn record_panic_places(shown: bool) {
         }
         LAST_PLACE.replace(place);
     }));
+}
+
+/// Calls `run`, whose panics are noted but not printed. Those of other threads still reach the previous hook, so tests that
+/// run at the same time are not affected.
+pub fn with_silent_panics<T>(run: impl FnOnce() -> T) -> T {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let previous_hook = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |info| match IS_SILENT.get() {
+            true => drop(LAST_PLACE.replace(info.location().map(ToString::to_string))),
+            false => previous_hook(info),
+        }));
+    });
+    IS_SILENT.set(true);
+    let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
+    IS_SILENT.set(false);
+    result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// Returns the message of a panic that was just caught, and its place if the hook noted it.

@@ -20,6 +20,12 @@ pub(super) const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the ru
 pub(super) const NO_RANDOM_FAULT: &str =
     "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
 
+/// The reason why a run that has tested only liveness is inconclusive.
+pub const NO_INVARIANT: &str = "no invariant was exercised";
+
+/// The count that is present, and zero, if the system needs no clients.
+pub(super) const CLIENTS: &str = "clients";
+
 /// The result of comparing a run with the scenario's expectation.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -201,7 +207,8 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     // Faults that the system does not claim to survive may end all service. Such runs judge only safety.
     let may_end_service =
         scenario.chaos.as_ref().is_some_and(|chaos| chaos.limits == ChaosLimits::Beyond);
-    if served_count == 0 && scenario.choices.is_none() && !may_end_service {
+    let needs_clients = outcome.counts.get(CLIENTS) != Some(&0);
+    if served_count == 0 && needs_clients && scenario.choices.is_none() && !may_end_service {
         judgement.add(Verdict::Inconclusive, "no client was answered".to_owned());
     }
     for unread in &outcome.unread_settings {
@@ -227,7 +234,7 @@ fn describe_lack_of_invariants(scenario: &Scenario, outcome: &Outcome) -> Option
     };
     let mut exercised = outcome.properties.iter().filter(is_exercised).peekable();
     if exercised.peek().is_none() {
-        return Some("no invariant was exercised".to_owned());
+        return Some(NO_INVARIANT.to_owned());
     }
     exercised.all(|property| property.verdict == Finding::NotJudged).then(|| {
         let kinds: Vec<_> = scenario.beyond.iter().map(|kind| kind.name()).collect();

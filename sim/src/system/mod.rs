@@ -64,6 +64,22 @@ pub trait System: Send + Sync + 'static {
     /// The kinds that `record_kind` returns. A fault can be limited to one kind of records.
     const RECORD_KINDS: &'static [&'static str] = &[];
 
+    /// Returns the name that users type. Override it if the name depends on the value.
+    fn system_id(&self) -> &'static str {
+        Self::ID
+    }
+
+    /// Returns false if the system works without clients, so that a run can pass although none was answered.
+    fn needs_clients(&self) -> bool {
+        true
+    }
+
+    /// Returns true if no message overtakes another one between the same two ends, as with TCP. Searches still try every
+    /// order.
+    fn has_ordered_links(&self) -> bool {
+        false
+    }
+
     /// Returns every property that the system can check, under any settings.
     fn properties(&self) -> Vec<Property>;
 

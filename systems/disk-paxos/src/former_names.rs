@@ -6,6 +6,7 @@ use interregnum_sim::scenario::Scenario;
 
 impl DiskPaxosSettings {
     /// The former name of [`Self::decision_bound`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `decision_bound`"]
     #[must_use]
     pub fn bound(&self, scenario: &Scenario) -> Span {
@@ -20,10 +21,12 @@ pub(crate) mod disks {
     use interregnum_sim::check::View;
 
     /// The former name of [`RECORD_KINDS`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RECORD_KINDS`"]
     pub const RECORDS: &[&str] = RECORD_KINDS;
 
     /// The former name of [`intact_disks`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `intact_disks`"]
     #[must_use]
     pub fn left<M: Machine>(processors: u8, disks: u8, view: View<'_, M>) -> NodeSet {
@@ -40,6 +43,7 @@ pub(crate) mod stack {
     use interregnum_sim::scenario::Scenario;
 
     /// The former name of [`healable_nodes`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `healable_nodes`"]
     #[must_use]
     pub fn core<M: Machine>(
@@ -51,6 +55,7 @@ pub(crate) mod stack {
     }
 
     /// The former name of [`healable_disks`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `healable_disks`"]
     #[must_use]
     pub fn core_disks<M: Machine>(

@@ -7,18 +7,22 @@ pub(crate) mod root {
     use crate::{CatchUpBounds, DiskReliability, LivenessBounds, PaxosCheck};
 
     /// The former name of [`CatchUpBounds`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CatchUpBounds`"]
     pub type Policy = CatchUpBounds;
 
     /// The former name of [`DiskReliability`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `DiskReliability`"]
     pub type Disks = DiskReliability;
 
     /// The former name of [`PaxosCheck`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `PaxosCheck`"]
     pub type Judge<M, L> = PaxosCheck<M, L>;
 
     /// The former name of [`LivenessBounds`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `LivenessBounds`"]
     pub type Bounds = LivenessBounds;
 }
@@ -34,6 +38,7 @@ pub(crate) mod evidence {
     pub use crate::evidence::PaxosAlone as Whole;
 
     /// The former name of [`PaxosEvent`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `PaxosEvent`"]
     pub type Term<'a, A> = PaxosEvent<'a, A>;
 }
@@ -51,14 +56,17 @@ pub(crate) mod stack {
     use interregnum_sim::system::EndOfClaims;
 
     /// The former name of [`MESSAGE_CLASSES`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `MESSAGE_CLASSES`"]
     pub const CLASSES: &[&str] = MESSAGE_CLASSES;
 
     /// The former name of [`RECORD_KINDS`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RECORD_KINDS`"]
     pub const RECORDS: &[&str] = RECORD_KINDS;
 
     /// The former name of [`message_class`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `message_class`"]
     #[must_use]
     pub const fn class<A: App>(message: &Message<A>) -> &'static str {
@@ -66,6 +74,7 @@ pub(crate) mod stack {
     }
 
     /// The former name of [`forged_fact`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `forged_fact`"]
     #[must_use]
     pub const fn forged(fact: &Fact) -> Fact {
@@ -73,6 +82,7 @@ pub(crate) mod stack {
     }
 
     /// The former name of [`healable_nodes`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `healable_nodes`"]
     #[must_use]
     pub fn core<U, A, R>(members: u8, view: View<'_, U>) -> SufficientSets
@@ -85,6 +95,7 @@ pub(crate) mod stack {
     }
 
     /// The former name of [`end_of_claims`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `end_of_claims`"]
     #[must_use]
     pub fn betrayal<U, A, R>(event: &Event<'_, U>) -> Option<EndOfClaims>

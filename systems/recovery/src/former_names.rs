@@ -6,6 +6,7 @@ use interregnum_sim::scenario::Scenario;
 
 impl RecoverySettings {
     /// The former name of [`Self::keeper_count`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `keeper_count`"]
     #[must_use]
     pub fn keepers(&self, scenario: &Scenario) -> u8 {
@@ -13,6 +14,7 @@ impl RecoverySettings {
     }
 
     /// The former name of [`Self::rank_count`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `rank_count`"]
     #[must_use]
     pub fn width(&self, scenario: &Scenario) -> u8 {
@@ -20,6 +22,7 @@ impl RecoverySettings {
     }
 
     /// The former name of [`Self::log_scenario`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `log_scenario`"]
     #[must_use]
     pub fn log_alone(&self, scenario: &Scenario) -> Scenario {
@@ -27,6 +30,7 @@ impl RecoverySettings {
     }
 
     /// The former name of [`Self::result_bound`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `result_bound`"]
     #[must_use]
     pub fn bound(&self, scenario: &Scenario) -> Span {

@@ -7,6 +7,7 @@ use interregnum_sim::scenario::{Mistake, Scenario};
 
 impl RegisterSettings {
     /// The former name of [`Self::call_bound`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `call_bound`"]
     #[must_use]
     pub fn served_within(&self, scenario: &Scenario) -> Span {
@@ -17,6 +18,7 @@ impl RegisterSettings {
     ///
     /// # Errors
     /// Returns the first mistake in the settings, with its JSON path.
+    #[doc(hidden)]
     #[deprecated = "renamed to `config_with_bricks`"]
     pub fn config_with<R: Rules>(
         &self,
@@ -38,10 +40,12 @@ pub(crate) mod disks {
     use interregnum_sim::system::{EndOfClaims, SufficientSets};
 
     /// The former name of [`RECORD_KINDS`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RECORD_KINDS`"]
     pub const RECORDS: &[&str] = RECORD_KINDS;
 
     /// The former name of [`healable_nodes`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `healable_nodes`"]
     #[must_use]
     pub fn core<M: Machine>(members: u8, view: View<'_, M>) -> SufficientSets {
@@ -49,6 +53,7 @@ pub(crate) mod disks {
     }
 
     /// The former name of [`end_of_claims`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `end_of_claims`"]
     #[must_use]
     pub const fn betrayal<M: Machine>(event: &Event<'_, M>) -> Option<EndOfClaims> {

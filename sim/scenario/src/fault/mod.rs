@@ -39,6 +39,7 @@ use super::{Duration, Target};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::fmt;
 
 impl Fault {
     /// Returns the fault without the fields that depend on the system: `when`, `reached_by` and the class of messages.
@@ -54,6 +55,19 @@ impl Fault {
             }
         }
         serde_json::from_value(value).ok()
+    }
+}
+
+/// Prints the fault as in a file.
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&serde_json::to_string(self).or(Err(fmt::Error))?)
+    }
+}
+
+impl fmt::Debug for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 
@@ -74,7 +88,7 @@ pub(crate) trait FaultDetails {
 macro_rules! kinds {
     ($($(#[doc = $doc:literal])+ $field:ident $name:literal $Kind:ident($Type:ty),)*) => {
         /// A fault: its time, its length and exactly one kind.
-        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+        #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub struct Fault {
             /// The time at which the fault begins.

@@ -50,8 +50,8 @@ pub(super) struct Checks<M: Machine> {
     /// A changed copy of each check that has received an event in this step.
     copies: Vec<Option<Box<dyn CopyableCheck<M>>>>,
     /// For each kind of event, the indices of the checks that observe it.
-    observers: [Vec<u8>; EventKind::ALL.len()],
-    report: Report,
+    observers: [Vec<usize>; EventKind::ALL.len()],
+    pub(super) report: Report,
     /// True if a client received an answer, so that the history can be judged again.
     has_new_answer: bool,
     pub(super) exercised: ExerciseCounts,
@@ -65,7 +65,7 @@ impl<M: Machine> Checks<M> {
     ) -> Self {
         let exercised = ExerciseCounts::new(&checks, properties);
         let mut observers = [const { Vec::new() }; EventKind::ALL.len()];
-        for (check_index, check) in (0..=u8::MAX).zip(&checks) {
+        for (check_index, check) in (0..).zip(&checks) {
             let interest = check.interest();
             for kind in EventKind::ALL.iter().filter(|kind| interest.contains(**kind)) {
                 observers[*kind as usize].push(check_index);
@@ -97,7 +97,7 @@ impl<M: Machine> Checks<M> {
     pub(super) fn observe(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
         self.has_new_answer |= event.kind() == EventKind::Answered;
         for check_index in &self.observers[event.kind() as usize] {
-            let check_index = usize::from(*check_index);
+            let check_index = *check_index;
             let copy = self.copies[check_index]
                 .get_or_insert_with(|| self.current[check_index].check.branch());
             copy.observe(event, View::new(cluster, now), &mut self.report);

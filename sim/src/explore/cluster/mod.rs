@@ -126,9 +126,9 @@ impl<'s, S: ExplorableSystem> ClusterModel<'s, S> {
         for check in checks {
             let property_ids: Vec<_> =
                 check.tallies().iter().map(|counts| counts.property.id).collect();
-            if check.branching().is_none() {
+            if check.watches_steps() || check.branching().is_none() {
                 return Err(unsearchable(format!(
-                    "the check of {} cannot be copied",
+                    "the check of {} cannot be copied, or watches steps",
                     property_ids.join(", ")
                 )));
             }

@@ -8,8 +8,8 @@ use super::checks::Checks;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::seen::Event;
 use crate::cluster::{
-    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, SendOutcome,
-    TraceMark,
+    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
+    ReachedAssertion, SendOutcome, TraceMark,
 };
 use crate::run::observers::Observers;
 use crate::system::EndOfClaims;
@@ -67,6 +67,12 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
         // In a replay, `now` advances only for display. Checks see each event at time zero, as in the search.
         if !self.effects.claims_ended {
             self.checks.observe(cluster, TrueTime::ZERO, event);
+        }
+    }
+
+    fn judge_assertion(&mut self, reached: ReachedAssertion) {
+        if !self.effects.claims_ended {
+            self.checks.report.judge(|| reached.failure(TrueTime::ZERO));
         }
     }
 

@@ -66,7 +66,8 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         let node_count = u8::try_from(deployment.processes.len()).unwrap_or(u8::MAX);
         let client_count = u32::try_from(model.script.len()).unwrap_or(u32::MAX);
         let clock = |_: NodeId| (0, Clock::standing(LocalTime(0)));
-        let cluster = Cluster::new(deployment, node_count, client_count, 1, &clock);
+        let mut cluster = Cluster::new(deployment, node_count, client_count, 1, &clock);
+        setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
         let checks = model.system.checks(setup);
         let checks = checks.into_iter().filter_map(|check| check.branching()).collect();
         let checks = Checks::new(checks, &model.properties, View::new(&cluster, TrueTime::ZERO));

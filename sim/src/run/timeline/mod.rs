@@ -6,10 +6,14 @@
 mod alarms;
 mod disk_faults;
 mod link_faults;
+mod ordered_links;
 mod queue;
 mod rerun;
 
+pub(crate) use ordered_links::OrderedLinks;
+
 use crate::check::View;
+use crate::cluster::ReachedAssertion;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng, is_within};
 use crate::cluster::seen::{Client, DropCause, Event};
@@ -56,6 +60,7 @@ pub(crate) struct Timeline<'r, M: Machine> {
     pub(crate) class_of: fn(&M::Message) -> &'static str,
     /// Returns the seam that a process is at when this event happens.
     pub(crate) seam_of: fn(&Event<'_, M>) -> Option<&'static str>,
+    pub(crate) ordered_links: Option<OrderedLinks>,
     client_alarms: Vec<Alarm>,
     /// Present only while a recording determines the time of each event.
     rerun: Option<Box<RerunState>>,
@@ -90,6 +95,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             class_of: |_| "",
             seam_of: |_| None,
             client_alarms: vec![Alarm::default(); client_count as usize],
+            ordered_links: None,
             rerun: None,
         }
     }
@@ -221,6 +227,17 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.observers.see(cluster, self.now, event);
     }
 
+    #[inline(always)]
+    fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
+        if !self.observers.step_watchers.is_empty() {
+            self.observers.after_step(cluster, self.now, process);
+        }
+    }
+
+    fn judge_assertion(&mut self, reached: ReachedAssertion) {
+        self.observers.judge_assertion(self.now, reached);
+    }
+
     fn latest_mark(&self) -> TraceMark {
         self.observers.latest_mark
     }
@@ -261,7 +278,8 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         let after = distribution.sample(delay_bits);
         let is_lost = is_within(chance_bits >> 32, loss);
         let is_duplicated = is_within(chance_bits & 0xffff_ffff, duplication);
-        if !is_lost && !is_duplicated && self.link_faults.is_empty() {
+        if !is_lost && !is_duplicated && self.link_faults.is_empty() && self.ordered_links.is_none()
+        {
             return SendOutcome::Arrives { after, duplicate_after: None };
         }
         std::hint::cold_path();
@@ -273,7 +291,9 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
                 .then(|| after + distribution.sample(delay_bits.rotate_left(32) ^ chance_bits));
             SendOutcome::Arrives { after, duplicate_after }
         };
-        self.apply_link_faults(cluster, (from, to, payload), outcome)
+        let outcome = self.apply_link_faults(cluster, (from, to, payload), outcome);
+        let Some(links) = &mut self.ordered_links else { return outcome };
+        links.keep_order((from, to), self.now, outcome)
     }
 
     fn decide_notice_delivery(

@@ -1,22 +1,8 @@
 //! The former names of items. Programs may still use them.
 //!
-//! Each module here has the former names of one public module, which exports them again. The former names of methods
-//! are in `impl` blocks at the end.
+//! Each module here has the former names of one public module, which exports them again.
 
-use crate::audit::{AuditResults, AuditedBug};
-use crate::export::chrome::ChromeTrace;
-use crate::export::shiviz::ShivizLog;
-use crate::fuzz::CampaignResults;
-use crate::json::{CommandResults, RunDocument, StoredRunResults};
-use crate::terminal::TerminalStyle;
-use crate::{KeptRun, PropertySum, RunRecord, ScenarioInfo, ScenarioSummary, ShrunkScenario};
-use interregnum_sim::campaign::fuzz::Shard;
-use interregnum_sim::campaign::recording::FailureRecording;
-use interregnum_sim::campaign::signature::Signature;
-use interregnum_sim::check::PropertyKind;
-use interregnum_sim::run::outcome::TraceLine;
-use std::collections::BTreeMap;
-use std::io::{self, Write};
+mod methods;
 
 /// Names at the root of the crate.
 pub(crate) mod root {
@@ -26,30 +12,37 @@ pub(crate) mod root {
     };
 
     /// The former name of [`KeptRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `KeptRun`"]
     pub type Kept = KeptRun;
 
     /// The former name of [`ScenarioInfo`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ScenarioInfo`"]
     pub type Case = ScenarioInfo;
 
     /// The former name of [`RunRecord`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RunRecord`"]
     pub type Record<'a> = RunRecord<'a>;
 
     /// The former name of [`ScenarioSummary`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ScenarioSummary`"]
     pub type Summary = ScenarioSummary;
 
     /// The former name of [`ShrunkScenario`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ShrunkScenario`"]
     pub type Reduction = ShrunkScenario;
 
     /// The former name of [`RunLine`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `RunLine`"]
     pub type Line = RunLine;
 
     /// The former name of [`format_number`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `format_number`"]
     #[must_use]
     pub fn number(value: u64) -> String {
@@ -57,6 +50,7 @@ pub(crate) mod root {
     }
 
     /// The former name of [`format_time`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `format_time`"]
     #[must_use]
     pub fn span(nanos: u64) -> String {
@@ -64,6 +58,7 @@ pub(crate) mod root {
     }
 
     /// The former name of [`printable`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `printable`"]
     #[must_use]
     pub fn harmless(c: char) -> char {
@@ -71,6 +66,7 @@ pub(crate) mod root {
     }
 
     /// The former name of [`format_count`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `format_count`"]
     #[must_use]
     pub fn counted(count: u64, one: &str) -> String {
@@ -82,22 +78,27 @@ pub(crate) mod audit {
     use crate::audit::{AuditResults, AuditedBug, BugDescription, ExemptBug, SoundTwin};
 
     /// The former name of [`AuditedBug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `AuditedBug`"]
     pub type Audited = AuditedBug;
 
     /// The former name of [`BugDescription`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `BugDescription`"]
     pub type Bug = BugDescription;
 
     /// The former name of [`SoundTwin`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SoundTwin`"]
     pub type Twin = SoundTwin;
 
     /// The former name of [`ExemptBug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ExemptBug`"]
     pub type Spared = ExemptBug;
 
     /// The former name of [`AuditResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `AuditResults`"]
     pub type Audit = AuditResults;
 }
@@ -106,14 +107,17 @@ pub(crate) mod compare {
     use crate::compare::{ComparisonResults, ComparisonRow, FailureReport};
 
     /// The former name of [`ComparisonRow`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ComparisonRow`"]
     pub type Row = ComparisonRow;
 
     /// The former name of [`ComparisonResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ComparisonResults`"]
     pub type Compared = ComparisonResults;
 
     /// The former name of [`FailureReport`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailureReport`"]
     pub type Failed = FailureReport;
 
@@ -122,12 +126,14 @@ pub(crate) mod compare {
     pub use crate::compare::comparison_text as terminal;
 }
 
+#[cfg(feature = "diagnostic")]
 pub(crate) mod diagnostic {
     use crate::diagnostic::{format_problems, format_warnings};
     use crate::terminal::TerminalStyle;
     use interregnum_sim::scenario::LocatedMistake;
 
     /// The former name of [`format_problems`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `format_problems`"]
     #[must_use]
     pub fn problems(
@@ -140,6 +146,7 @@ pub(crate) mod diagnostic {
     }
 
     /// The former name of [`format_warnings`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `format_warnings`"]
     #[must_use]
     pub fn warnings(
@@ -156,6 +163,7 @@ pub(crate) mod documents {
     use crate::documents::ReportFile;
 
     /// The former name of [`ReportFile`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ReportFile`"]
     pub type File = ReportFile;
 }
@@ -164,6 +172,7 @@ pub(crate) mod explore {
     use crate::explore::SearchedScenario;
 
     /// The former name of [`SearchedScenario`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `SearchedScenario`"]
     pub type Searched = SearchedScenario;
 
@@ -178,22 +187,27 @@ pub(crate) mod fuzz {
     };
 
     /// The former name of [`MAX_SEEDS`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `MAX_SEEDS`"]
     pub const MOST_SEEDS: usize = MAX_SEEDS;
 
     /// The former name of [`MAX_FINDINGS`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `MAX_FINDINGS`"]
     pub const MOST_FINDINGS: usize = MAX_FINDINGS;
 
     /// The former name of [`CampaignResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CampaignResults`"]
     pub type Fuzzed = CampaignResults;
 
     /// The former name of [`FoundBug`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FoundBug`"]
     pub type Found = FoundBug;
 
     /// The former name of [`FailingRun`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FailingRun`"]
     pub type Shown = FailingRun;
 
@@ -201,6 +215,7 @@ pub(crate) mod fuzz {
     ///
     /// # Errors
     /// Returns an error if there are no parts, or if they belong to different campaigns.
+    #[doc(hidden)]
     #[deprecated = "renamed to `merge_campaign`"]
     pub fn merged(
         parts: Vec<(String, CampaignResults)>,
@@ -213,6 +228,7 @@ pub(crate) mod github {
     use crate::github::MAX_SUMMARY_BYTES;
 
     /// The former name of [`MAX_SUMMARY_BYTES`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `MAX_SUMMARY_BYTES`"]
     pub const MOST_BYTES: usize = MAX_SUMMARY_BYTES;
 }
@@ -221,10 +237,12 @@ pub(crate) mod json {
     use crate::json::{CommandResults, StoredRunResults};
 
     /// The former name of [`CommandResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CommandResults`"]
     pub type End<'a> = CommandResults<'a>;
 
     /// The former name of [`StoredRunResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `StoredRunResults`"]
     pub type Results = StoredRunResults;
 }
@@ -236,18 +254,22 @@ pub(crate) mod listing {
     use crate::terminal::TerminalStyle;
 
     /// The former name of [`ListedScenario`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `ListedScenario`"]
     pub type Listed = ListedScenario;
 
     /// The former name of [`CheckedFile`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `CheckedFile`"]
     pub type Checked = CheckedFile;
 
     /// The former name of [`FileProblem`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `FileProblem`"]
     pub type Mistaken = FileProblem;
 
     /// The former name of [`scenario_tables`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `scenario_tables`"]
     #[must_use]
     pub fn listing(style: TerminalStyle, listed: &[ListedScenario]) -> String {
@@ -258,6 +280,7 @@ pub(crate) mod listing {
     ///
     /// # Errors
     /// Never fails, because all content is valid JSON.
+    #[doc(hidden)]
     #[deprecated = "renamed to `list_document`"]
     pub fn document(scenarios: &[ListedScenario]) -> serde_json::Result<String> {
         list_document(scenarios)
@@ -267,6 +290,7 @@ pub(crate) mod listing {
     ///
     /// # Errors
     /// Never fails, because all content is valid JSON.
+    #[doc(hidden)]
     #[deprecated = "renamed to `check_document`"]
     pub fn checked(files: &[CheckedFile]) -> serde_json::Result<String> {
         check_document(files)
@@ -283,6 +307,7 @@ pub(crate) mod junit {
     ///
     /// # Errors
     /// Never fails, because all content is valid XML.
+    #[doc(hidden)]
     #[deprecated = "renamed to `of_run`"]
     pub fn run(results: &CommandResults<'_>, version: &str) -> io::Result<String> {
         of_run(results, version)
@@ -292,6 +317,7 @@ pub(crate) mod junit {
     ///
     /// # Errors
     /// Never fails, because all content is valid XML.
+    #[doc(hidden)]
     #[deprecated = "renamed to `of_audit`"]
     pub fn audit(audit: &AuditResults) -> io::Result<String> {
         of_audit(audit)
@@ -304,6 +330,7 @@ pub(crate) mod chrome {
     use interregnum_sim::run::outcome::{Outcome, TraceLine};
 
     /// The former name of [`chrome_trace`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `chrome_trace`"]
     #[must_use]
     pub fn chrome(lines: &[TraceLine], outcome: &Outcome) -> String {
@@ -317,6 +344,7 @@ pub(crate) mod shiviz {
     use interregnum_sim::run::outcome::TraceLine;
 
     /// The former name of [`shiviz_log`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `shiviz_log`"]
     #[must_use]
     pub fn shiviz(lines: &[TraceLine]) -> String {
@@ -328,6 +356,7 @@ pub(crate) mod stored {
     use crate::stored::StoredResults;
 
     /// The former name of [`StoredResults`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `StoredResults`"]
     pub type Stored = StoredResults;
 }
@@ -337,10 +366,12 @@ pub(crate) mod terminal {
     use crate::terminal::{TerminalStyle, short_failure, short_summary};
 
     /// The former name of [`TerminalStyle`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `TerminalStyle`"]
     pub type Look = TerminalStyle;
 
     /// The former name of [`short_summary`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `short_summary`"]
     #[must_use]
     pub fn brief(style: TerminalStyle, summary: &ScenarioSummary, quiet: bool) -> String {
@@ -348,225 +379,10 @@ pub(crate) mod terminal {
     }
 
     /// The former name of [`short_failure`].
+    #[doc(hidden)]
     #[deprecated = "renamed to `short_failure`"]
     #[must_use]
     pub fn found(style: TerminalStyle, who: &str, what: &str, replay: &str) -> String {
         short_failure(style, who, what, replay)
-    }
-}
-
-impl TerminalStyle {
-    /// The former name of [`Self::printable`].
-    #[deprecated = "renamed to `printable`"]
-    #[must_use]
-    pub fn text(self, text: &str) -> String {
-        self.printable(text)
-    }
-}
-
-impl KeptRun {
-    /// The former name of [`Self::failure_name`].
-    #[deprecated = "renamed to `failure_name`"]
-    #[must_use]
-    pub fn by(&self) -> &str {
-        self.failure_name()
-    }
-}
-
-impl ScenarioInfo {
-    /// The former name of [`Self::with_notation`].
-    #[deprecated = "renamed to `with_notation`"]
-    #[must_use]
-    pub fn noted(self, notation: &[(&str, &str)]) -> Self {
-        self.with_notation(notation)
-    }
-}
-
-impl ScenarioSummary {
-    /// The former name of [`Self::describe_seeds`].
-    #[deprecated = "renamed to `describe_seeds`"]
-    #[must_use]
-    pub fn seeds_run(&self) -> String {
-        self.describe_seeds()
-    }
-
-    /// The former name of [`Self::add_run`].
-    #[deprecated = "renamed to `add_run`"]
-    pub fn add(&mut self, record: &RunRecord<'_>) {
-        self.add_run(record);
-    }
-
-    /// The former name of [`Self::add_campaign_run`].
-    #[deprecated = "renamed to `add_campaign_run`"]
-    pub fn count(&mut self, record: &RunRecord<'_>) {
-        self.add_campaign_run(record);
-    }
-
-    /// The former name of [`Self::runs_to_explain`].
-    #[deprecated = "renamed to `runs_to_explain`"]
-    pub fn telling(&self) -> impl Iterator<Item = &KeptRun> {
-        self.runs_to_explain()
-    }
-
-    /// The former name of [`Self::runs_to_record`].
-    #[deprecated = "renamed to `runs_to_record`"]
-    pub fn to_record(&mut self) -> Vec<&mut KeptRun> {
-        self.runs_to_record()
-    }
-
-    /// The former name of [`Self::properties_of_kind`].
-    #[deprecated = "renamed to `properties_of_kind`"]
-    pub fn of_kind(&self, kind: PropertyKind) -> impl Iterator<Item = &PropertySum> {
-        self.properties_of_kind(kind)
-    }
-}
-
-impl AuditedBug {
-    /// The former name of [`Self::add_recording`].
-    #[deprecated = "renamed to `add_recording`"]
-    pub fn record(&mut self, recording: Option<FailureRecording>, shrunk: Option<ShrunkScenario>) {
-        self.add_recording(recording, shrunk);
-    }
-
-    /// The former name of [`Self::result_id`].
-    #[deprecated = "renamed to `result_id`"]
-    #[must_use]
-    pub const fn word(&self) -> &'static str {
-        self.result_id()
-    }
-
-    /// The former name of [`Self::result_text`].
-    #[deprecated = "renamed to `result_text`"]
-    #[must_use]
-    pub fn told(&self) -> String {
-        self.result_text()
-    }
-
-    /// The former name of [`Self::caught_by`].
-    #[deprecated = "renamed to `caught_by`"]
-    #[must_use]
-    pub fn by(&self) -> Option<&str> {
-        self.caught_by()
-    }
-
-    /// The former name of [`Self::failed_twin_run`].
-    #[deprecated = "renamed to `failed_twin_run`"]
-    #[must_use]
-    pub fn twin_failed(&self) -> Option<&KeptRun> {
-        self.failed_twin_run()
-    }
-}
-
-impl AuditResults {
-    /// The former name of [`Self::result_counts`].
-    #[deprecated = "renamed to `result_counts`"]
-    #[must_use]
-    pub fn summary(&self) -> BTreeMap<&'static str, u64> {
-        self.result_counts()
-    }
-}
-
-impl StoredRunResults {
-    /// The former name of [`Self::command_results`].
-    #[deprecated = "renamed to `command_results`"]
-    #[must_use]
-    pub fn end(&self) -> CommandResults<'_> {
-        self.command_results()
-    }
-}
-
-impl CampaignResults {
-    /// The former name of [`Self::add_run`].
-    #[deprecated = "renamed to `add_run`"]
-    pub fn count(&mut self, scenario: usize, verified: bool, record: &RunRecord<'_>) {
-        self.add_run(scenario, verified, record);
-    }
-
-    /// The former name of [`Self::add_failing_run`].
-    #[deprecated = "renamed to `add_failing_run`"]
-    pub fn found(
-        &mut self,
-        scenario: usize,
-        signature: Signature,
-        record: &RunRecord<'_>,
-    ) -> Option<usize> {
-        self.add_failing_run(scenario, signature, record)
-    }
-
-    /// The former name of [`Self::remove_known_scenario`].
-    #[deprecated = "renamed to `remove_known_scenario`"]
-    pub fn forget(&mut self, number: usize) {
-        self.remove_known_scenario(number);
-    }
-
-    /// The former name of [`Self::known_findings`].
-    #[deprecated = "renamed to `known_findings`"]
-    pub fn known(&self) -> impl Iterator<Item = &ScenarioSummary> {
-        self.known_findings()
-    }
-
-    /// The former name of [`Self::fixed_findings`].
-    #[deprecated = "renamed to `fixed_findings`"]
-    pub fn mended(&self) -> impl Iterator<Item = &ScenarioSummary> {
-        self.fixed_findings()
-    }
-
-    /// The former name of [`Self::missing_parts`].
-    #[deprecated = "renamed to `missing_parts`"]
-    #[must_use]
-    pub fn missing(&self) -> Vec<Shard> {
-        self.missing_parts()
-    }
-
-    /// The former name of [`Self::record_early_end`].
-    #[deprecated = "renamed to `record_early_end`"]
-    pub fn stop(&mut self, why: &str) {
-        self.record_early_end(why);
-    }
-
-    /// The former name of [`Self::describe_planted_bugs`].
-    #[deprecated = "renamed to `describe_planted_bugs`"]
-    pub fn planted(&self) -> impl Iterator<Item = String> {
-        self.describe_planted_bugs()
-    }
-
-    /// The former name of [`Self::command_results`].
-    #[deprecated = "renamed to `command_results`"]
-    #[must_use]
-    pub fn end<'a>(&'a self, doubts: &'a [String]) -> CommandResults<'a> {
-        self.command_results(doubts)
-    }
-}
-
-impl<W: Write> RunDocument<W> {
-    /// The former name of [`Self::write_run`].
-    ///
-    /// # Errors
-    /// Returns an error if writing fails.
-    #[deprecated = "renamed to `write_run`"]
-    pub fn run(&mut self, record: &RunRecord<'_>) -> io::Result<()> {
-        self.write_run(record)
-    }
-}
-
-impl ChromeTrace {
-    /// The former name of [`Self::write_line`].
-    ///
-    /// # Errors
-    /// Returns an error if writing fails.
-    #[deprecated = "renamed to `write_line`"]
-    pub fn line(&mut self, writer: &mut dyn Write, line: &TraceLine) -> io::Result<()> {
-        self.write_line(writer, line)
-    }
-}
-
-impl ShivizLog {
-    /// The former name of [`Self::write_line`].
-    ///
-    /// # Errors
-    /// Returns an error if writing fails.
-    #[deprecated = "renamed to `write_line`"]
-    pub fn line(&mut self, writer: &mut dyn Write, line: &TraceLine) -> io::Result<()> {
-        self.write_line(writer, line)
     }
 }

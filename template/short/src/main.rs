@@ -1,0 +1,25 @@
+//! The `interregnum` command for the protocol of this crate.
+
+mod protocol;
+mod server;
+
+use interregnum_testkit::prelude::{Registration, Registry};
+use std::process::ExitCode;
+
+/// Returns the systems that the command knows. To compare with those that come with Interregnum, begin with
+/// `interregnum::builtin()` instead, and enable the feature `builtin` in `Cargo.toml`.
+fn registry() -> Registry {
+    let simulation = protocol::simulation().named("my-protocol");
+    Registry::new().with(Registration::of(simulation).hosted().done())
+}
+
+fn main() -> ExitCode {
+    let args: Vec<_> =
+        std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
+    if args.first().is_some_and(|first| first == "node") {
+        let Err(error) = server::run(&args[1..]) else { return ExitCode::SUCCESS };
+        eprintln!("{error}");
+        return ExitCode::FAILURE;
+    }
+    interregnum::run_program(&interregnum::program!(registry()))
+}

@@ -1,0 +1,70 @@
+//! Runs a node of the protocol on a real computer, and a client that calls it.
+
+use crate::protocol::{Replica, Request};
+use interregnum_core::encoded::{EncodedMachineConfig, decode, encode};
+use interregnum_core::{CallId, NodeId, NodeSet, ProcessId};
+use interregnum_host::{Client, ClusterSettings, DataFolder, Identity, Keys, Node, random_number};
+use std::error::Error;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+/// The number of the cluster. It is the same on all nodes, and differs from that of any other cluster.
+const CLUSTER: u64 = 1;
+
+/// Runs the subcommand after `node` on the command line.
+pub(crate) fn run(args: &[String]) -> Result<(), Box<dyn Error>> {
+    match &args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["key", file] => drop(Keys::create(Path::new(file))?),
+        ["create", folder, number] => {
+            let process = ProcessId::main(NodeId(number.parse()?));
+            DataFolder::create(Path::new(folder), Identity { cluster: CLUSTER, process }, &[])?;
+        }
+        ["run", folder, key, nodes @ ..] => {
+            let nodes = nodes.iter().map(|node| node.parse()).collect::<Result<Vec<_>, _>>()?;
+            let config = NodeSet::first(u8::try_from(nodes.len())?);
+            let cluster = ClusterSettings {
+                processes: ClusterSettings::one_each(nodes),
+                keys: Keys::read(Path::new(key))?,
+                recording_limit: 256 << 20,
+            };
+            let folder = DataFolder::open(Path::new(folder))?;
+            let node = Node::new(EncodedMachineConfig::of::<Replica>(config), folder, cluster)?;
+            return Err(node.run()?.into());
+        }
+        ["write", value, key, nodes @ ..] if !nodes.is_empty() => {
+            let nodes = nodes.iter().map(|node| node.parse()).collect::<Result<Vec<_>, _>>()?;
+            println!("{}", write_value(&nodes, &Keys::read(Path::new(key))?, value.parse()?)?);
+        }
+        _ => {
+            return Err(
+                "node key FILE | create DIR N | run DIR KEY NODES... | write VALUE KEY NODES..."
+                    .into(),
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Writes a value through any node. Retries until a node has done it. The value may be written more than once then.
+fn write_value(nodes: &[SocketAddr], keys: &Keys, value: u64) -> Result<u64, Box<dyn Error>> {
+    let request = encode(&Request::Write(value))?;
+    // A random number, so that no other client has the same.
+    let client = random_number()? << 32;
+    let mut node = 0;
+    for number in 1.. {
+        let (reply_sender, replies) = channel();
+        let connection = Client::new(nodes[node], CLUSTER, keys.clone(), move |_, reply| {
+            // Only the first reply is received.
+            let _ = reply_sender.send(decode(reply));
+        });
+        // If too many calls are waiting, this one is dropped and the loop retries.
+        let _ = connection.call(CallId(client | number), &request);
+        if let Ok(Some(written)) = replies.recv_timeout(Duration::from_secs(1)) {
+            return Ok(written);
+        }
+        node = (node + 1) % nodes.len();
+    }
+    Err("no numbers are left".into())
+}

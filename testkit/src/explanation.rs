@@ -1,0 +1,105 @@
+//! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
+
+use interregnum_reports::documents::{self, ReportFile};
+use interregnum_reports::json::CommandResults;
+use interregnum_reports::terminal::{self, TerminalStyle};
+use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, ShrunkScenario, shell_quoted};
+use interregnum_sim::campaign::Seeds;
+use interregnum_sim::campaign::recording::record_failure;
+use interregnum_sim::campaign::shrink::shrink_run;
+use interregnum_sim::registry::{AnySystem, LoadedScenario};
+use interregnum_sim::run::monitor::NoMonitor;
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::panics::with_silent_panics;
+use interregnum_sim::run::verdict::judge;
+use interregnum_sim::scenario::to_formatted_json;
+use std::path::{Path, PathBuf};
+use std::{env, fs, io, thread};
+
+const REDUCED_FILE: &str = "reduced.json";
+/// The most faults of the reduced scenario that the message lists.
+const MAX_LISTED_FAULTS: usize = 12;
+
+/// Returns the message of a failed test, and writes its files.
+pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &Outcome) -> String {
+    // The runs below repeat a panic of the machine hundreds of times.
+    with_silent_panics(|| {
+        let (scenario, test) = (&loaded.scenario, test_name());
+        let folder = folder_of(&test, loaded, failed.seed);
+        let case = ScenarioInfo::new(&test, scenario, loaded.hash);
+        let (judgement, replay) = (judge(scenario, failed), replay_command(&test, failed.seed));
+        let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
+        summary.add_run(&RunRecord {
+            case: &case,
+            outcome: failed,
+            judgement: &judgement,
+            replay: &replay,
+        });
+        let shrunk = shrink_run(system, scenario, failed, &NoMonitor).ok();
+        let mut text = String::new();
+        for run in &mut summary.kept {
+            run.recording = record_failure(system, scenario, failed, &NoMonitor);
+            run.reduction = shrunk
+                .as_ref()
+                .map(|shrunk| ShrunkScenario::of(&folder.join(REDUCED_FILE), shrunk));
+            text += &terminal::failure(TerminalStyle::PLAIN, run);
+        }
+        let faults = shrunk.as_ref().map_or(&[][..], |shrunk| &shrunk.scenario.faults);
+        if (1..=MAX_LISTED_FAULTS).contains(&faults.len()) {
+            text += "  The faults of the smallest scenario:\n";
+            text.extend(faults.iter().map(|fault| format!("    {fault}\n")));
+        }
+        let reduced = shrunk.map(|shrunk| ReportFile {
+            path: REDUCED_FILE.to_owned(),
+            text: to_formatted_json(&shrunk.scenario),
+        });
+        text + &match write_files(&folder, summary, reduced) {
+            Ok(()) => format!("  The page: {}\n", folder.join("index.html").display()),
+            Err(error) => format!("  No files were written to {}: {error}\n", folder.display()),
+        }
+    })
+}
+
+/// Returns the name of the running test, which is that of its thread. It is empty outside of a test.
+fn test_name() -> String {
+    thread::current().name().filter(|name| *name != "main").unwrap_or_default().to_owned()
+}
+
+fn replay_command(test: &str, seed: u64) -> String {
+    let assignment =
+        |name| Some(format!("{name}={} ", shell_quoted(Path::new(&env::var_os(name)?))));
+    let others: String =
+        ["INTERREGNUM_BUG", "INTERREGNUM_SCENARIO"].into_iter().filter_map(assignment).collect();
+    format!("INTERREGNUM_SEED={seed:#x} {others}cargo test {test}").trim_end().to_owned()
+}
+
+/// Returns a folder in `target/debug` or its like, which no other test uses.
+fn folder_of(test: &str, loaded: &LoadedScenario, seed: u64) -> PathBuf {
+    let program = env::current_exe().unwrap_or_default();
+    let build = program.parent().filter(|folder| folder.ends_with("deps")).and_then(Path::parent);
+    let program_name = program.file_stem().unwrap_or_default();
+    let test: String = test.replace("::", "-").chars().take(100).collect();
+    let name = format!("{test}-{seed:#x}-{:.8}", loaded.hash.to_string());
+    build
+        .map_or_else(env::temp_dir, Path::to_owned)
+        .join("interregnum-failures")
+        .join(program_name)
+        .join(name)
+}
+
+fn write_files(
+    folder: &Path,
+    summary: ScenarioSummary,
+    reduced: Option<ReportFile>,
+) -> io::Result<()> {
+    let results =
+        CommandResults { summaries: &[summary], interrupted: false, error: None, doubts: &[] };
+    for file in reduced.into_iter().chain(documents::of_run(&results, env!("CARGO_PKG_VERSION"))?) {
+        let path = folder.join(&file.path);
+        let unfinished = path.with_extension(std::process::id().to_string());
+        fs::create_dir_all(path.parent().unwrap_or(folder))?;
+        fs::write(&unfinished, file.text)?;
+        fs::rename(unfinished, path)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,31 @@
+//! Tests a [`Machine`](interregnum_core::Machine) under faults, in an ordinary `#[test]`. Begin with [`Simulation`].
+//!
+//! `examples/` in the repository has complete protocols, and `docs/your-own-protocol.md` is the guide.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `simulation` | the methods that describe a test |
+//! | `system` | that description as a system of the simulator |
+//! | `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | `verdict` | runs the seeds, and decides if the test has passed |
+//! | `explanation` | reduces a failure, and writes its page |
+
+#![forbid(unsafe_code)]
+
+mod explanation;
+mod reply_checks;
+mod simulation;
+mod state_checks;
+mod system;
+mod verdict;
+
+pub use simulation::{Simulation, Turn};
+pub use state_checks::{Cluster, Condition};
+
+/// All names that a protocol and its test need, in one `use`.
+pub mod prelude {
+    pub use crate::{Cluster, Simulation, Turn};
+    pub use interregnum_core::*;
+    pub use interregnum_sim::registry::{Registration, Registry, register};
+    pub use interregnum_sim::scenario::{ChaosKind, Fault, Target};
+}

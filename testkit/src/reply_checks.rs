@@ -1,0 +1,154 @@
+//! The checks of replies: invariants, and linearizability.
+
+use crate::simulation::ReplyTest;
+use crate::state_checks::{Condition, shortened, violation, with_memory};
+use interregnum_core::{Machine, MachineData};
+use interregnum_sim::check::RecentCalls;
+use interregnum_sim::prelude::{
+    CallOutcome, Check, CheckerBudget, Event, EventKind, EventKinds, Failure, Linearizability,
+    OperationDecoder, Property, PropertyCounts, Report, RequestedOperation, Sequential, View,
+};
+use std::fmt::Debug;
+use std::sync::Arc;
+
+pub(crate) struct ReplyInvariant<M: Machine, T, F> {
+    counts: PropertyCounts,
+    memory: T,
+    holds: Arc<F>,
+    calls: RecentCalls<M::Call>,
+}
+
+impl<M: Machine, T, F> ReplyInvariant<M, T, F> {
+    pub(crate) const fn new(property: &'static Property, memory: T, holds: Arc<F>) -> Self {
+        Self { counts: PropertyCounts::new(property), memory, holds, calls: RecentCalls::new() }
+    }
+}
+
+impl<M: Machine, T: Debug + Send, C: Condition, F> Check<M> for ReplyInvariant<M, T, F>
+where
+    F: Fn(&mut T, &M::Call, &M::Reply) -> C + Send + Sync,
+{
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Asked, EventKind::Replied])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        match *event {
+            Event::Asked { id, call, .. } => self.calls.insert(id, call.clone()),
+            Event::Replied { process, id, reply } => {
+                let Some(call) = self.calls.remove(id) else { return };
+                self.counts.exercised(view.now());
+                if let Some(reason) = violation(|| (self.holds)(&mut self.memory, &call, reply)) {
+                    let fact = format!("answers {} with {}", shortened(&call), shortened(reply));
+                    let failure = Failure::new(
+                        self.counts.property,
+                        format!("for a reply of {process}, {reason}"),
+                    );
+                    report.fail(with_memory(
+                        failure.because(view.now(), process.node, fact),
+                        &self.memory,
+                        view.now(),
+                    ));
+                }
+                // A call may be answered again.
+                self.calls.insert(id, call);
+            }
+            _ => {}
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.counts.clone()]
+    }
+}
+
+/// A single copy with the state `S`, the calls `C` and the replies `R`.
+#[derive(Clone, Debug)]
+pub(crate) struct Model<S, C, R> {
+    pub(crate) initial: S,
+    pub(crate) apply: fn(&mut S, &C) -> R,
+    pub(crate) is_read: fn(&C) -> bool,
+}
+
+impl<S: MachineData + Ord, C: MachineData + Eq, R: MachineData + Ord> Sequential
+    for Model<S, C, R>
+{
+    type Key = ();
+    type Op = C;
+    type Output = R;
+    type State = S;
+
+    fn key(&self, _: &C) {}
+
+    fn initial(&self, (): &()) -> S {
+        self.initial.clone()
+    }
+
+    fn apply(&self, state: &S, call: &C) -> (S, R) {
+        let mut state = state.clone();
+        let reply = (self.apply)(&mut state, call);
+        (state, reply)
+    }
+
+    fn only_reads(&self, call: &C) -> bool {
+        (self.is_read)(call)
+    }
+}
+
+type ModelOf<M, S> = Model<S, <M as Machine>::Call, <M as Machine>::Reply>;
+
+impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> OperationDecoder<M> for ModelOf<M, S> {
+    fn asked(call: &M::Call) -> Option<RequestedOperation<M::Call>> {
+        Some(RequestedOperation { op: call.clone(), request: None, repeats: false })
+    }
+
+    fn answered(reply: &M::Reply) -> Option<CallOutcome<M::Reply>> {
+        Some(CallOutcome::Gave(reply.clone()))
+    }
+}
+
+/// Checks linearizability, where some replies are no results.
+pub(crate) struct ModelCheck<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> {
+    histories: Linearizability<ModelOf<M, S>>,
+    is_refusal: ReplyTest<M>,
+    is_uncertain: ReplyTest<M>,
+}
+
+impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> ModelCheck<M, S> {
+    pub(crate) fn new(
+        property: &'static Property,
+        model: ModelOf<M, S>,
+        is_refusal: ReplyTest<M>,
+        is_uncertain: ReplyTest<M>,
+    ) -> Self {
+        let histories = Linearizability::new(property, model, CheckerBudget::default());
+        Self { histories, is_refusal, is_uncertain }
+    }
+}
+
+impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> Check<M> for ModelCheck<M, S> {
+    fn interest(&self) -> EventKinds {
+        Check::<M>::interest(&self.histories)
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let (client, id, outcome) = match *event {
+            Event::Answered { client, id, reply } if (self.is_refusal)(reply) => {
+                (client, id, CallOutcome::Nothing)
+            }
+            Event::Answered { client, id, reply } if (self.is_uncertain)(reply) => {
+                (client, id, CallOutcome::Unknown)
+            }
+            _ => return self.histories.observe(event, view, report),
+        };
+        report.judge(|| self.histories.on_answer(view.now(), client, id, outcome));
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.histories.finish(view, report);
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        Check::<M>::tallies(&self.histories)
+    }
+}

@@ -1,0 +1,400 @@
+//! The description of a test: nodes, properties, clients and faults.
+
+use crate::reply_checks::{Model, ModelCheck, ReplyInvariant};
+use crate::state_checks::{Cluster, Condition, Eventually, StateInvariant};
+use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, Span};
+use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
+use interregnum_sim::check::{
+    Check, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
+};
+use interregnum_sim::scenario::{
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, Scenario,
+};
+use interregnum_sim::system::Workload;
+use std::fmt::{self, Debug};
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
+
+pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
+pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
+type NewConfig<M> = Box<dyn Fn(NodeId, NodeSet) -> <M as Machine>::Config + Send + Sync>;
+type NewCheck<M> = Box<dyn Fn(&Simulation<M>) -> Box<dyn Check<M>> + Send + Sync>;
+type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
+type Role<M> = (&'static str, fn(&M) -> bool);
+
+/// A client's turn to make a request.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Turn {
+    /// The number of the client, from 0.
+    pub client: u32,
+    /// The number of this client's request, from 1.
+    pub number: u64,
+    /// A number that no other request of the run has, from 1. As a value to write, it shows which write a read has seen.
+    pub id: u64,
+    /// A random number.
+    pub random: u64,
+}
+
+/// A test of the machine `M`. [`Self::assert_holds`] runs it.
+///
+/// By default, nodes crash, pause, slow down and lose power for five seconds, and the network partitions, loses, duplicates
+/// and delays messages. Then a random majority is healed.
+///
+/// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
+///
+/// ```
+/// use interregnum_testkit::prelude::*;
+///
+/// #[derive(Debug, Default)]
+/// struct Counter(u64);
+///
+/// #[machine]
+/// impl Machine for Counter {
+///     type Reply = u64;
+///
+///     fn step(&mut self, _: &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
+///         if let Input::Call { id, .. } = input {
+///             self.0 += 1;
+///             cx.reply(id, self.0);
+///         }
+///     }
+/// }
+///
+/// // With crashes, this test would fail: the counter has no disk.
+/// Simulation::<Counter>::new(1, |_, _| ())
+///     .clients(2, |_| ())
+///     .reply_invariant("numbers grow", 0, |last, _, number| std::mem::replace(last, *number) < *number)
+///     .random_faults([ChaosKind::Pause, ChaosKind::Loss])
+///     .assert_holds(0..10);
+/// ```
+#[must_use = "`assert_holds` runs the test"]
+pub struct Simulation<M: Machine> {
+    pub(crate) name: &'static str,
+    pub(crate) config: NewConfig<M>,
+    /// `None` if scenarios may have any number of nodes.
+    pub(crate) required_nodes: Option<u8>,
+    pub(crate) scenario: Scenario,
+    pub(crate) scenario_file: Option<PathBuf>,
+    /// `None` for the default kinds.
+    pub(crate) kinds: Option<&'static [ChaosKind]>,
+    pub(crate) has_ordered_links: bool,
+    pub(crate) needs_all_nodes: bool,
+    pub(crate) properties: Vec<&'static Property>,
+    pub(crate) checks: Vec<NewCheck<M>>,
+    /// The longest bound of a liveness property.
+    pub(crate) calm_bound: Span,
+    pub(crate) roles: Vec<Role<M>>,
+    pub(crate) role_names: &'static [&'static str],
+    pub(crate) clients: Option<(u32, NewCall<M>)>,
+    pub(crate) custom_workload: Option<NewWorkload<M>>,
+    pub(crate) client_pause: Span,
+    /// `None` if it follows from the delays of the scenario.
+    pub(crate) client_timeout: Option<Span>,
+    pub(crate) is_refusal: ReplyTest<M>,
+    pub(crate) is_uncertain: ReplyTest<M>,
+    is_read: fn(&M::Call) -> bool,
+    pub(crate) bug_names: Vec<&'static str>,
+    pub(crate) bugs: OnceLock<&'static [PlantedBug]>,
+}
+
+impl<M: Machine> Debug for Simulation<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Simulation").field(&self.name).finish()
+    }
+}
+
+/// Returns the name of a type in kebab-case, without its path and parameters.
+fn name_of<M>() -> &'static str {
+    let path = std::any::type_name::<M>().split('<').next().unwrap_or_default();
+    let mut name = String::new();
+    for character in path.rsplit(':').next().unwrap_or_default().chars() {
+        name.extend((character.is_uppercase() && !name.is_empty()).then_some('-'));
+        name.extend(character.to_lowercase());
+    }
+    name.leak()
+}
+
+const fn chaos(time: Span) -> Chaos {
+    let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Drawn);
+    Chaos { lasts: Duration(time), limits, settings, kinds: None }
+}
+
+/// # Nodes
+impl<M: Machine> Simulation<M> {
+    /// Begins a test with this number of nodes. `config` gets a node and the set of all nodes.
+    pub fn new(
+        nodes: u8,
+        config: impl Fn(NodeId, NodeSet) -> M::Config + Send + Sync + 'static,
+    ) -> Self {
+        let name = name_of::<M>();
+        let mut scenario = Scenario::new(name);
+        (scenario.cluster.nodes, scenario.chaos) = (nodes, Some(chaos(DEFAULT_CHAOS_TIME)));
+        Self {
+            name,
+            config: Box::new(config),
+            required_nodes: Some(nodes),
+            scenario,
+            scenario_file: None,
+            kinds: None,
+            has_ordered_links: false,
+            needs_all_nodes: false,
+            properties: Vec::new(),
+            checks: Vec::new(),
+            calm_bound: Span::ZERO,
+            roles: Vec::new(),
+            role_names: &[],
+            clients: None,
+            custom_workload: None,
+            client_pause: Span::millis(50),
+            client_timeout: None,
+            is_refusal: |_| false,
+            is_uncertain: |_| false,
+            is_read: |_| false,
+            bug_names: Vec::new(),
+            bugs: OnceLock::new(),
+        }
+    }
+
+    /// Sets the name for the field `system` of scenario files. The default is that of the machine's type, in kebab-case.
+    pub fn named(mut self, name: &'static str) -> Self {
+        (self.name, self.scenario.system, self.scenario.title) = (name, name.into(), name.into());
+        self
+    }
+
+    /// Lets scenario files and the reduction of failures choose another number of nodes.
+    pub fn any_size(self) -> Self {
+        Self { required_nodes: None, ..self }
+    }
+
+    /// Heals all nodes after the faults, for protocols that make no progress with only a majority.
+    pub fn needs_all_nodes(self) -> Self {
+        Self { needs_all_nodes: true, ..self }
+    }
+
+    /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
+    pub fn role(mut self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
+        self.roles.push((name, has_role));
+        self.role_names = [self.role_names, &[name]].concat().leak();
+        self.check(move || RoleTimeline::new(name, has_role))
+    }
+
+    /// Names the bugs that the machine has behind `Context::has_bug`. The test requires that each one is caught.
+    pub fn planted_bugs(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
+        self.bug_names.extend(names);
+        self
+    }
+}
+
+/// # Properties
+///
+/// A closure for a property returns a [`Condition`]: a `bool`, a `Result` with an explanation, or nothing if it uses `assert!`.
+/// A *memory* starts anew in each run. Properties must have different names.
+impl<M: Machine> Simulation<M> {
+    /// Requires that `holds` is true after each step of a node. It sees the nodes that run, and a memory for earlier states.
+    pub fn invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
+        self,
+        name: &str,
+        memory: T,
+        holds: impl Fn(&mut T, Cluster<'_, M>) -> C + Send + Sync + 'static,
+    ) -> Self {
+        let holds = Arc::new(holds);
+        self.with_property(Invariant, name, "must hold after every step", move |property, _| {
+            Box::new(StateInvariant::new(property, memory.clone(), Arc::clone(&holds)))
+        })
+    }
+
+    /// Requires that `holds` is true for each reply that a node sends. It gets a memory, the call and the reply.
+    pub fn reply_invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
+        self,
+        name: &str,
+        memory: T,
+        holds: impl Fn(&mut T, &M::Call, &M::Reply) -> C + Send + Sync + 'static,
+    ) -> Self {
+        let holds = Arc::new(holds);
+        self.with_property(Invariant, name, "must hold for every reply", move |property, _| {
+            Box::new(ReplyInvariant::new(property, memory.clone(), Arc::clone(&holds)))
+        })
+    }
+
+    /// Requires that the replies are those of a single copy, which begins with `initial` and handles one call at a time with
+    /// `apply`. A call that a client repeats may take effect twice, and only the reply to its last attempt is judged.
+    pub fn linearizable<S: MachineData + Ord>(
+        self,
+        initial: S,
+        apply: fn(&mut S, &M::Call) -> M::Reply,
+    ) -> Self
+    where
+        M::Call: Eq,
+        M::Reply: Ord,
+    {
+        self.with_property(
+            Invariant,
+            "linearizable",
+            "means that one order of the calls explains all replies",
+            move |property, own| {
+                let model = Model { initial: initial.clone(), apply, is_read: own.is_read };
+                Box::new(ModelCheck::new(property, model, own.is_refusal, own.is_uncertain))
+            },
+        )
+    }
+
+    /// Requires that `holds` becomes true within this time after the faults. It sees only the healed nodes, once all of them
+    /// run.
+    pub fn eventually(
+        mut self,
+        name: &str,
+        within: Span,
+        holds: impl Fn(Cluster<'_, M>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let holds = Arc::new(holds);
+        self.calm_bound = self.calm_bound.max(within);
+        self.with_property(
+            Liveness,
+            name,
+            "must become true after the faults",
+            move |property, _| Box::new(Eventually::new(property, within, Arc::clone(&holds))),
+        )
+    }
+
+    /// Requires that a client gets a result within this time after the faults.
+    pub fn serves_within(mut self, within: Span) -> Self {
+        self.calm_bound = self.calm_bound.max(within);
+        self.with_property(
+            Liveness,
+            "clients are served",
+            "after the faults",
+            move |property, _| Box::new(ClientsServed::new(property, within)),
+        )
+    }
+
+    /// Declares a name of `Context::sometimes`, so that the test also fails if no run reaches that code.
+    pub fn sometimes(self, name: &str) -> Self {
+        self.declare(Property::of_assertion(Assertion::Sometimes, name))
+    }
+
+    /// Declares a name of `Context::always`, so that the test fails if no run reaches that code.
+    pub fn always(self, name: &str) -> Self {
+        self.declare(Property::of_assertion(Assertion::Always, name))
+    }
+
+    /// Adds a check that sees all events, such as messages and writes. `new_check` is called for each run.
+    pub fn check<C: Check<M> + 'static>(
+        mut self,
+        new_check: impl Fn() -> C + Send + Sync + 'static,
+    ) -> Self {
+        for counts in new_check().tallies() {
+            self.calm_bound = self.calm_bound.max(counts.bound.unwrap_or_default());
+            self = self.declare(counts.property);
+        }
+        self.checks.push(Box::new(move |_| Box::new(new_check())));
+        self
+    }
+
+    fn declare(mut self, property: &'static Property) -> Self {
+        let is_new = self.properties.iter().all(|known| known.id != property.id);
+        assert!(is_new, "two properties have the name `{}`", property.id);
+        self.properties.push(property);
+        self
+    }
+
+    fn with_property(
+        mut self,
+        kind: PropertyKind,
+        name: &str,
+        demand: &str,
+        new_check: impl Fn(&'static Property, &Self) -> Box<dyn Check<M>> + Send + Sync + 'static,
+    ) -> Self {
+        let property = Property::interned(kind, name, demand, "a property of the test");
+        self.checks.push(Box::new(move |own| new_check(property, own)));
+        self.declare(property)
+    }
+}
+
+/// # Clients
+impl<M: Machine> Simulation<M> {
+    /// Adds clients. Each has one request at a time, and repeats it at the next node until it gets a result.
+    pub fn clients(
+        self,
+        count: u32,
+        call: impl Fn(Turn) -> M::Call + Send + Sync + 'static,
+    ) -> Self {
+        Self { clients: Some((count, Arc::new(call))), ..self }
+    }
+
+    /// Names the calls that change nothing. The check of linearizability then forgets those without a reply, and gives up less
+    /// often.
+    pub fn reads(self, is_read: fn(&M::Call) -> bool) -> Self {
+        Self { is_read, ..self }
+    }
+
+    /// Names the replies which promise that their call has no effect, now or later, such as "not the leader".
+    pub fn refusals(self, is_refusal: fn(&M::Reply) -> bool) -> Self {
+        Self { is_refusal, ..self }
+    }
+
+    /// Names the replies without a result whose call may still take effect, such as a timeout.
+    pub fn uncertain_replies(self, is_uncertain: fn(&M::Reply) -> bool) -> Self {
+        Self { is_uncertain, ..self }
+    }
+
+    /// Sets the mean pause between a client's requests, and its wait for a reply. The defaults are 50 ms, and four of the
+    /// longest round trips with a sync.
+    pub fn client_times(self, pause: Span, timeout: Span) -> Self {
+        Self { client_pause: pause, client_timeout: Some(timeout), ..self }
+    }
+
+    /// Adds clients with any behaviour, in place of [`Self::clients`].
+    pub fn custom_clients<W: Workload<M> + 'static>(
+        self,
+        new: impl Fn() -> W + Send + Sync + 'static,
+    ) -> Self {
+        Self { custom_workload: Some(Box::new(move || Box::new(new()))), ..self }
+    }
+}
+
+/// # Faults
+impl<M: Machine> Simulation<M> {
+    /// Chooses random faults of these kinds, in place of the default ones. Without kinds there are none.
+    pub fn random_faults(mut self, kinds: impl IntoIterator<Item = ChaosKind>) -> Self {
+        let kinds = Vec::from_iter(kinds);
+        let time = self.scenario.duration.map_or(DEFAULT_CHAOS_TIME, |time| time.0);
+        self.scenario.chaos = (!kinds.is_empty()).then(|| chaos(time));
+        Self { kinds: Some(kinds.leak()), ..self }
+    }
+
+    /// Lists faults. There are no random ones besides, unless [`Self::random_faults`] asks for them.
+    pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
+        self.scenario.faults.extend(faults);
+        self.scenario.chaos.take_if(|_| self.kinds.is_none());
+        self
+    }
+
+    /// Sets the time of the faults. It should be many times the protocol's longest timeout.
+    pub fn lasting(mut self, time: Span) -> Self {
+        self.scenario.duration = Some(Duration(time));
+        self.scenario.chaos.iter_mut().for_each(|chaos| chaos.lasts = Duration(time));
+        self
+    }
+
+    /// Keeps the messages of each link in order, and duplicates none by default, as TCP does. Messages may still be lost,
+    /// as when a connection breaks.
+    pub fn ordered_links(self) -> Self {
+        Self { has_ordered_links: true, ..self }
+    }
+
+    /// Changes any field of the scenario, such as the delays of the network. A `clocks.rate_ppm` above zero also limits random
+    /// faults of clocks.
+    pub fn scenario(mut self, change: impl FnOnce(&mut Scenario)) -> Self {
+        change(&mut self.scenario);
+        self
+    }
+
+    /// Runs this scenario file, such as the reduced one of an earlier failure. Its own seed is run first. All properties must
+    /// hold, even if the file expects a failure.
+    pub fn scenario_file(self, path: impl Into<PathBuf>) -> Self {
+        Self { scenario_file: Some(path.into()), ..self }
+    }
+}

@@ -1,0 +1,202 @@
+//! A [`Simulation`] as a system of the simulator.
+
+use crate::simulation::{NewCall, ReplyTest, Simulation, Turn};
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{ExpectedResult, Scenario, to_formatted_json};
+use serde_json::Value;
+
+/// The default kinds of random faults. None of them damages a synced record or a clock. `Duplication` must be the last.
+const DEFAULT_KINDS: &[ChaosKind] = {
+    use ChaosKind::*;
+    &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Slow, Duplication]
+};
+
+/// The time for which healed nodes run at least, so that invariants see their recovery.
+const MIN_CALM_TIME: Span = Span::millis(500);
+
+impl<M: Machine> System for Simulation<M> {
+    type Process = M;
+    type Settings = NoOptions;
+    type Load = NoOptions;
+
+    const ID: &'static str = "simulation";
+    const ABOUT: &'static str = "a protocol with its test";
+
+    fn system_id(&self) -> &'static str {
+        self.name
+    }
+
+    fn needs_clients(&self) -> bool {
+        self.clients.is_some() || self.custom_workload.is_some()
+    }
+
+    fn has_ordered_links(&self) -> bool {
+        self.has_ordered_links
+    }
+
+    fn properties(&self) -> Vec<Property> {
+        self.properties.iter().map(|property| **property).collect()
+    }
+
+    fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
+        let count = setup.scenario.cluster.nodes;
+        if let Some(required) = self.required_nodes.filter(|required| *required != count) {
+            let mistake =
+                Mistake::new("cluster.nodes", format!("found `{count}`, expected {required}"));
+            return Err(vec![mistake.with_help("`Simulation::any_size` allows other numbers")]);
+        }
+        Ok(Deployment::one_each(count, |node| (self.config)(node, NodeSet::first(count))))
+    }
+
+    fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
+        if let Some(new_workload) = &self.custom_workload {
+            return Ok(new_workload());
+        }
+        let Scenario { network, disks, cluster, .. } = setup.scenario;
+        let answer = network.delay.longest().times(2) + disks.sync.longest();
+        let settings = ClientSettings {
+            clients: self.clients.as_ref().map_or(0, |(count, _)| *count),
+            staying: 0,
+            nodes: cluster.nodes,
+            pause: self.client_pause,
+            answer,
+            timeout: self.client_timeout.unwrap_or(answer.times(4)),
+        };
+        let new_call = self.clients.as_ref().map(|(_, new_call)| new_call.clone());
+        let requests =
+            Turns::<M> { new_call, count: 0, retried: [self.is_refusal, self.is_uncertain] };
+        Ok(Box::new(RetryingClients::new(settings, requests)))
+    }
+
+    fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
+        let mut checks: Vec<_> = self.checks.iter().map(|new_check| new_check(self)).collect();
+        checks.push(Box::new(Declared {
+            properties: self.properties.clone(),
+            calm_at: None,
+            is_settled: false,
+        }));
+        checks
+    }
+
+    fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
+        let default = &DEFAULT_KINDS[..DEFAULT_KINDS.len() - usize::from(self.has_ordered_links)];
+        let mut tolerance = Tolerance::of(self.kinds.unwrap_or(default));
+        // Any node may tear a write, because that destroys only what the node overwrites. Only a minority may lose other data.
+        use ChaosKind::*;
+        let nodes = u32::from(setup.scenario.cluster.nodes);
+        let is_destructive = |kind: &ChaosKind| {
+            [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
+        };
+        let is_limited = tolerance.kinds.iter().any(is_destructive);
+        tolerance.damaged_copies = if is_limited { nodes.saturating_sub(1) / 2 } else { nodes };
+        if setup.scenario.clocks.rate_ppm > 0 {
+            tolerance.clock_rate_ppm = setup.scenario.clocks.rate_ppm;
+        }
+        tolerance
+    }
+
+    fn core(&self, setup: &Setup<'_, Self>, _: View<'_, M>) -> SufficientSets {
+        let majority = SufficientSets::majority(setup.scenario.cluster.nodes);
+        let at_least = if self.needs_all_nodes { majority.among.len() } else { majority.at_least };
+        SufficientSets { at_least, ..majority }
+    }
+
+    fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
+        self.calm_bound.max(MIN_CALM_TIME)
+    }
+
+    fn target_words(&self) -> &'static [&'static str] {
+        self.role_names
+    }
+
+    fn resolve(&self, role: &str, _: Option<&Value>, view: View<'_, M>) -> Vec<ProcessId> {
+        let Some((_, has_role)) = self.roles.iter().find(|(name, _)| *name == role) else {
+            return Vec::new();
+        };
+        view.processes().filter(|process| view.machine(*process).is_some_and(has_role)).collect()
+    }
+
+    fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
+        setup.mutant.map(|_| "real processes have no planted bugs".to_owned())
+    }
+
+    fn mutants(&self) -> &'static [PlantedBug] {
+        self.bugs.get_or_init(|| {
+            Vec::leak(self.bug_names.iter().map(|name| self.planted_bug(name)).collect())
+        })
+    }
+}
+
+impl<M: Machine> Simulation<M> {
+    /// Describes a bug for `audit`, with the test's own scenario.
+    fn planted_bug(&self, name: &'static str) -> PlantedBug {
+        let id = format!("{}/{name}", self.name);
+        let mut scenario = Scenario { mutant: Some(id.clone()), ..self.scenario.clone() };
+        scenario.expect.observed = ExpectedResult::Violated;
+        PlantedBug {
+            id: id.leak(),
+            bug: name,
+            defect: "the machine has this bug behind `has_bug`",
+            expected: PlantedBug::ANY_PROPERTY,
+            also: &[],
+            scenario: Some(to_formatted_json(&scenario).leak()),
+            search: None,
+        }
+    }
+}
+
+/// The requests of the clients.
+struct Turns<M: Machine> {
+    /// `None` without clients.
+    new_call: Option<NewCall<M>>,
+    count: u64,
+    /// The tests for replies after which a client asks again.
+    retried: [ReplyTest<M>; 2],
+}
+
+impl<M: Machine> Requests for Turns<M> {
+    type Call = M::Call;
+    type Reply = M::Reply;
+
+    fn next(&mut self, client: Client, number: u64, rng: &mut SeededRng) -> M::Call {
+        self.count += 1;
+        let new_call = self.new_call.as_ref().expect("only clients make requests");
+        new_call(Turn { client: client.0, number, id: self.count, random: rng.word() })
+    }
+
+    fn meaning(&mut self, _: Client, reply: &M::Reply) -> ReplyMeaning {
+        match self.retried.iter().any(|is_retried| is_retried(reply)) {
+            true => ReplyMeaning::Again { hint: None },
+            false => ReplyMeaning::Done,
+        }
+    }
+}
+
+/// Lists the properties in each outcome, even assertions that the run has not reached. Keeps the run going for
+/// [`MIN_CALM_TIME`].
+struct Declared {
+    properties: Vec<&'static Property>,
+    calm_at: Option<TrueTime>,
+    is_settled: bool,
+}
+
+impl<M: Machine> Check<M> for Declared {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Calm, EventKind::Fired, EventKind::Asked])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
+        if let Event::Calm { .. } = event {
+            self.calm_at = Some(view.now());
+        }
+        self.is_settled = self.calm_at.is_some_and(|at| view.now().since(at) >= MIN_CALM_TIME);
+    }
+
+    fn settled(&self) -> bool {
+        self.is_settled
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        self.properties.iter().copied().map(PropertyCounts::new).collect()
+    }
+}

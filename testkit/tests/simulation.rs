@@ -1,0 +1,258 @@
+//! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
+
+use interregnum_sim::scenario::{Crash, Scenario};
+use interregnum_testkit::prelude::*;
+use std::collections::{BTreeMap, HashMap};
+use std::fs;
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+type Script = fn(&mut Node, Input<Node>, &mut Context<'_, Node>);
+
+/// Ticks every 20 ms, and lets a function handle all inputs.
+#[derive(Debug)]
+struct Node {
+    storage: Storage<Self>,
+    number: u64,
+    received: BTreeMap<NodeId, u64>,
+}
+
+const TICK: Window = Window::exactly(Span::millis(20));
+
+#[machine]
+impl Machine for Node {
+    type Config = Script;
+    type Message = u64;
+    type Record = Stored<u64, u64>;
+    type Reply = u64;
+
+    fn boot(_: &Script, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
+        cx.arm((), TICK);
+        if disk.iter().any(|(_, content)| *content == SlotContent::Damaged) {
+            cx.sometimes(true, "a record is torn");
+        }
+        Self { storage: Storage::open(disk, cx), number: 0, received: BTreeMap::new() }
+    }
+
+    fn step(&mut self, script: &Script, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let Some(input) = self.storage.step(input, cx) else { return };
+        if let Input::Timer(()) = input {
+            self.number += 1;
+            cx.arm((), TICK);
+        }
+        script(self, input, cx);
+    }
+}
+
+fn simulation(nodes: u8, script: Script) -> Simulation<Node> {
+    Simulation::<Node>::new(nodes, move |_, _| script).lasting(Span::secs(2))
+}
+
+fn idle(nodes: u8) -> Simulation<Node> {
+    simulation(nodes, |_, _, _| {})
+}
+
+#[track_caller]
+fn failure(simulation: Simulation<Node>, seeds: Range<u64>, parts: &[&str]) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| simulation.assert_holds(seeds))).unwrap_err();
+    let message = *panic.downcast::<String>().unwrap();
+    parts.iter().for_each(|part| assert!(message.contains(part), "no `{part}` in: {message}"));
+    message
+}
+
+#[test]
+fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
+    let forgetful = || {
+        idle(3).invariant("numbers grow", BTreeMap::new(), |last, cluster| {
+            for (id, node) in cluster.nodes() {
+                assert!(last.insert(id, node.number) <= Some(node.number), "{id} went back");
+            }
+        })
+    };
+    let repeat = "cargo test a_failure_names_its_evidence";
+    let parts =
+        ["numbers grow violated", "went back", "INTERREGNUM_SEED=0x", repeat, "has 1 fault"];
+    let message = failure(forgetful(), 0..50, &parts);
+    let page = message.split("The page: ").nth(1).unwrap().trim();
+    assert!(fs::read_to_string(page).unwrap().contains("numbers grow"));
+    let reduced = page.replace("index.html", "reduced.json");
+    failure(forgetful().scenario_file(reduced), 0..0, &["went back"]);
+    forgetful().random_faults([ChaosKind::Pause]).assert_holds(0..20);
+}
+
+#[test]
+fn an_invariant_sees_the_node_that_has_just_changed_even_as_the_300th_check() {
+    let many =
+        (0..299).fold(idle(1), |all, number| all.invariant(&number.to_string(), (), |(), _| true));
+    let last = many.invariant("last", (), |(), cluster| cluster.all(|node| node.number != 1));
+    failure(last.random_faults([]), 0..1, &["last violated", "at 20ms"]);
+}
+
+#[test]
+fn a_test_fails_if_it_has_tested_nothing() {
+    let all_down = idle(3).faults([Fault::crash(Target::All)]).invariant("true", (), |(), _| true);
+    failure(all_down, 0..5, &["exercised `true`"]);
+    let rare = || simulation(1, |node, _, cx| cx.sometimes(node.number == 3, "three"));
+    let true_one = |simulation: Simulation<Node>| simulation.invariant("true", (), |(), _| true);
+    true_one(rare().sometimes("three")).assert_holds(0..20);
+    failure(true_one(rare().sometimes("four")), 0..20, &["exercised `sometimes: four`"]);
+    let never = simulation(1, |_, _, cx| cx.sometimes(false, "never"));
+    failure(true_one(never), 0..20, &["exercised `sometimes: never`"]);
+    failure(
+        true_one(idle(1).clients(1, |_| ())),
+        0..20,
+        &["inconclusive", "no client was answered"],
+    );
+    failure(idle(1), 0..20, &["no invariant was exercised"]);
+    failure(true_one(idle(1)).planted_bugs(["typo"]), 0..20, &["`node/typo` never acted"]);
+    let harmless = simulation(1, |node, _, cx| node.number += u64::from(cx.has_bug("fast")));
+    failure(true_one(harmless).planted_bugs(["fast"]), 0..20, &["no property caught"]);
+}
+
+#[test]
+fn assertions_after_a_crash_in_the_same_step_do_not_count() {
+    // The first effect of the step arms the timer.
+    let script: Script = |node, _, cx| {
+        let is_restarted = cx.life() > Life(1);
+        cx.always(node.number != 3 || is_restarted, "not three");
+        cx.send(ProcessId::main(NodeId(9)), 0);
+    };
+    let mut crash = Fault::crash(Target::All).at(Span::millis(50)).lasting(Span::millis(50));
+    let parts = ["always: not three violated", "INTERREGNUM_SCENARIO="];
+    let message = failure(simulation(1, script).random_faults([]), 0..1, &parts);
+    let reduced =
+        message.split("The page: ").nth(1).unwrap().trim().replace("index.html", "reduced.json");
+    failure(simulation(1, script).scenario_file(reduced), 0..0, &parts[..1]);
+    crash.crash = Some(Crash { target: Target::All, after_effects: Some(1) });
+    simulation(1, script).faults([crash.clone()]).assert_holds(0..5);
+    // Without a second effect, the process lives on.
+    let lives: Script = |node, _, cx| cx.always(node.number != 3, "not three");
+    failure(simulation(1, lives).faults([crash]), 0..1, &["at 60ms"]);
+}
+
+#[test]
+fn eventually_sees_the_healed_nodes() {
+    let all_tick = |cluster: Cluster<'_, Node>| {
+        cluster.nodes().count() == 2 && cluster.all(|node| node.number > 0)
+    };
+    let broken = || idle(3).faults([Fault::pause(Target::All)]);
+    let two_healed = || broken().scenario(|scenario| scenario.calm.healed = Some(vec![0, 2]));
+    two_healed().eventually("all tick", Span::secs(1), all_tick).assert_holds(0..10);
+    failure(
+        two_healed()
+            .eventually("all tick", Span::millis(5), |cluster| cluster.any(|node| node.number > 9)),
+        0..1,
+        &["not true within 5ms", "healed nodes"],
+    );
+    let three = |cluster: Cluster<'_, Node>| cluster.nodes().count() == 3;
+    broken().needs_all_nodes().eventually("three", Span::secs(1), three).assert_holds(0..10);
+}
+
+#[test]
+fn ordered_links_keep_the_order_under_all_faults() {
+    let script: Script = |node, input, cx| match input {
+        Input::Message { from, message } => {
+            cx.always(node.received.insert(from.node, message) < Some(message), "in order");
+        }
+        _ => {
+            let number = u64::from(cx.life().0) << 32 | node.number;
+            cx.broadcast(NodeSet::first(3), number);
+        }
+    };
+    simulation(3, script).ordered_links().assert_holds(0..50);
+    failure(simulation(3, script), 0..50, &["in order"]);
+}
+
+#[test]
+fn a_hash_map_that_orders_messages_is_not_deterministic() {
+    let script: Script = |_, input, cx| {
+        let peers: HashMap<_, _> = NodeId::first(3).map(|node| (node, ())).collect();
+        let peers = peers.into_keys().filter(|_| matches!(input, Input::Timer(())));
+        peers.for_each(|node| cx.send(ProcessId::main(node), 0));
+    };
+    failure(simulation(3, script), 0..200, &["one seed always gives the same run", "hash map"]);
+}
+
+#[test]
+fn panics_and_mistakes_are_explained() {
+    let panics = simulation(1, |node, _, _| assert!(node.number < 5, "five"));
+    failure(panics, 0..5, &["a process panicked", "five"]);
+    let led = || idle(3).role("leader", |node| node.number > 0).invariant("true", (), |(), _| true);
+    failure(led().faults([Fault::crash("laeder".into())]), 0..5, &["did you mean `leader`"]);
+    led().faults([Fault::crash("leader".into()).at(Span::secs(1))]).assert_holds(0..5);
+    failure(led().scenario(|scenario| scenario.cluster.nodes = 5), 0..5, &["expected 3"]);
+}
+
+#[test]
+fn storage_keeps_a_prefix_of_its_changes_with_all_synced_ones() {
+    let script: Script = |node, input, cx| {
+        let Input::Call { id, .. } = input else { return };
+        let (value, entries) = (*node.storage.value(), node.storage.entries());
+        let last = entries.last().copied().unwrap_or(0);
+        cx.always(entries.windows(2).all(|pair| pair[0] < pair[1]), "entries are in order");
+        cx.always(last >= value || entries.is_empty(), "an entry is stored before its value");
+        let number = value.max(last) + 1;
+        if entries.len() > 5 {
+            node.storage.truncate(0, cx);
+        }
+        node.storage.append(number, cx);
+        node.storage.set(number, cx);
+        node.storage.reply(id, number, cx);
+    };
+    use ChaosKind::*;
+    simulation(1, script)
+        .clients(3, |_| ())
+        .sometimes("a record is torn")
+        .client_times(Span::millis(3), Span::millis(50))
+        .random_faults([Crash, PowerLoss, TornWrite, DiskError, SlowDisk])
+        .reply_invariant("numbers grow", 0, |last, (), number| {
+            std::mem::replace(last, *number) < *number
+        })
+        .assert_holds(0..200);
+}
+
+#[test]
+fn each_kind_of_fault_has_a_valid_constructor_and_prints_as_in_a_file() {
+    let (target, time) = (|| Target::from(1), Span::millis(5));
+    let plain = [
+        Fault::crash,
+        Fault::power_loss,
+        Fault::pause,
+        Fault::isolate,
+        Fault::clog,
+        Fault::torn_write,
+        Fault::full_disk,
+        Fault::hung_disk,
+        Fault::dead_disk,
+        Fault::blank_disk,
+    ];
+    let shares = [
+        Fault::loss,
+        Fault::duplication,
+        Fault::rot,
+        Fault::bad_sector,
+        Fault::disk_error,
+        Fault::lost_write,
+        Fault::misdirected_write,
+        Fault::stale_read,
+    ];
+    let times = [Fault::delay, Fault::clock_step, Fault::clock_step_back, Fault::slow_disk];
+    let mut faults = vec![
+        Fault::hold(target(), 50, time),
+        Fault::slow(target(), 2),
+        Fault::clock_rate(target(), 9),
+        Fault::partition(vec![target()]),
+    ];
+    faults.extend(plain.map(|new| new(target())));
+    faults.extend(shares.map(|new| new(target(), 50)));
+    faults.extend(times.map(|new| new(target(), time)));
+    assert!(
+        ChaosKind::ALL
+            .iter()
+            .all(|kind| faults.iter().any(|fault| fault.chaos_kind() == Some(*kind)))
+    );
+    assert_eq!(format!("{:?}", faults[4]), r#"{"at":"0ns","crash":{"target":{"node":1}}}"#);
+    let text = serde_json::to_vec(&Scenario { faults, ..Scenario::new("node") }).unwrap();
+    let registry = Registry::new().with(register(idle(3).any_size()));
+    interregnum_sim::registry::load_scenario(&text, &registry).unwrap();
+}
