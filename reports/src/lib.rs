@@ -17,7 +17,6 @@
 pub mod audit;
 mod bars;
 pub mod compare;
-#[cfg(feature = "diagnostic")]
 pub mod diagnostic;
 pub mod documents;
 pub mod explore;

@@ -126,7 +126,6 @@ pub(crate) mod compare {
     pub use crate::compare::comparison_text as terminal;
 }
 
-#[cfg(feature = "diagnostic")]
 pub(crate) mod diagnostic {
     use crate::diagnostic::{format_problems, format_warnings};
     use crate::terminal::TerminalStyle;
