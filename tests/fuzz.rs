@@ -3,13 +3,16 @@
 
 use crate::process;
 use interregnum_core::Fingerprint;
+use interregnum_sim::campaign::fuzz::{FuzzCampaign, ScenarioProgress, Shard};
+use interregnum_sim::registry::load_scenario;
+use interregnum_sim::run::verdict::{Verdict, judge};
 use process::{ENDLESS_SCENARIO, interregnum, result_of, wait_for};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Writes two scenarios with planted bugs that they do not expect: a bug of the machine and a bug of the host.
 fn write_scenarios(folder: &Path) {
@@ -229,7 +232,15 @@ fn a_damaged_journal_is_reported() {
     let (before, last) = whole.trim_end().rsplit_once('\n').unwrap();
     // A journal by an older version, without some fields.
     let mut state: Value = serde_json::from_str(last.split_once(' ').unwrap().1).unwrap();
-    for name in ["further_file", "further_findings", "merged", "stopped", "planned"] {
+    for name in [
+        "further_file",
+        "further_findings",
+        "merged",
+        "stopped",
+        "planned",
+        "chaos_scenarios",
+        "round",
+    ] {
         assert!(state.as_object_mut().unwrap().remove(name).is_some(), "{name}");
     }
     let starts_anew = "a new campaign starts; earlier findings are kept";
@@ -376,6 +387,79 @@ fn merged_parts_equal_the_whole_campaign() {
     let (exit, text, _) = run(&["report", "0", "2", "--out", "part"]);
     assert_eq!(exit, Some(1));
     assert!(text.contains("missing parts: 1/3"), "{text}");
+}
+
+/// Runs a campaign until the journal in `out` counts this many runs, and kills it. Returns the journal's state.
+fn kill_after_runs(folder: &Path, args: &[&str], out: &str, runs: u64) -> Value {
+    let read_state = || {
+        let journal = fs::read_to_string(folder.join(out).join("journal")).ok()?;
+        let line = journal.rsplit_once('\n')?.0.lines().last()?;
+        serde_json::from_str::<Value>(line.split_once(' ')?.1).ok()
+    };
+    let mut child = interregnum(folder, &[args, &["--out", out]].concat()).spawn().unwrap();
+    let began = Instant::now();
+    let is_reached = || read_state().is_some_and(|state| state["seeds"].as_u64() >= Some(runs));
+    while !is_reached() && began.elapsed().as_secs() < 60 {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    child.kill().unwrap();
+    let (_, _, error) = result_of(wait_for(child));
+    assert!(is_reached(), "{error}");
+    read_state().unwrap()
+}
+
+/// Returns the sums of the first runs of an uninterrupted campaign with a budget of time and one thread.
+fn first_runs_by_events(texts: &[String], shard: Shard, runs: u64) -> Vec<ScenarioProgress> {
+    let load = |text: &String| load_scenario(text.as_bytes(), &interregnum::builtin()).unwrap();
+    let scenarios: Vec<_> = texts.iter().map(load).collect();
+    let fuzz = FuzzCampaign { scenarios: &scenarios, first: 0, seeds: u64::MAX, shard };
+    let (mut sums, mut round) = (vec![ScenarioProgress::default(); texts.len()], Vec::new());
+    for _ in 0..runs {
+        if round.is_empty() {
+            round = fuzz.round_by_events(&sums);
+        }
+        let index = round.remove(0);
+        let (loaded, sum) = (&scenarios[index], &mut sums[index]);
+        let outcome = loaded.prepared.run(sum.runs * u64::from(shard.of) + u64::from(shard.index));
+        let verdict = judge(&loaded.scenario, &outcome).verdict;
+        sum.runs += 1;
+        sum.inconclusive += u64::from(verdict == Verdict::Inconclusive);
+        sum.events += outcome.events;
+    }
+    sums
+}
+
+#[test]
+fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
+    let folder = tempfile::tempdir().unwrap();
+    let chaos = |time| format!(r#""duration": "{time}", "chaos": {{ "for": "{time}" }}"#);
+    let texts = [chaos("2s"), chaos("1s"), r#""duration": "1s""#.to_owned()].map(|rest| {
+        format!(r#"{{ "version": 1, "title": "t", "system": "paxos-lease", {rest} }}"#)
+    });
+    for (index, text) in texts.iter().enumerate() {
+        fs::write(folder.path().join(format!("{index}.json")), text).unwrap();
+    }
+    let files = ["fuzz", "0.json", "1.json", "2.json", "--quiet", "--resume"];
+    let mut events = [0; 3];
+    for (index, out, kills) in [(0, "a", 5), (1, "b", 1)] {
+        let (shard, mut state) = (Shard { index, of: 2 }, Value::Null);
+        for (kill, jobs) in (1..=kills).zip(["2", "1"].iter().cycle()) {
+            let more = ["--for", "1h", "--jobs", jobs, "--shard", &shard.to_string()];
+            state = kill_after_runs(folder.path(), &[&files[..], &more].concat(), out, kill * 20);
+        }
+        let expected = first_runs_by_events(&texts, shard, state["seeds"].as_u64().unwrap());
+        for (number, expected) in expected.iter().enumerate() {
+            let made = ["runs", "events"].map(|name| state["scenarios"][number][name].clone());
+            assert_eq!(made, [expected.runs, expected.events], "{number}.json in part {shard}");
+            events[number] += expected.events;
+        }
+    }
+    let report = interregnum(folder.path(), &["report", "a", "b", "--out", "all"]).output();
+    assert_eq!(report.unwrap().status.code(), Some(3));
+    let chaos_events = events[0] + events[1];
+    let merged = comparable_results(&folder.path().join("all"));
+    assert_eq!(merged["chaos_events"], serde_json::json!({ "paxos-lease": chaos_events }));
+    assert!((85..=95).contains(&(100 * chaos_events / (chaos_events + events[2]))), "{events:?}");
 }
 
 /// A machine that never started has left the part of the night before in its folder.

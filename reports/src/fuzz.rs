@@ -14,7 +14,7 @@ use interregnum_sim::run::outcome::{as_hex, as_text};
 use interregnum_sim::run::verdict::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 mod further_finding;
@@ -385,11 +385,37 @@ impl CampaignResults {
     /// # Errors
     /// Never fails, because all content is valid JSON.
     pub fn document(&self) -> serde_json::Result<String> {
+        self.document_with_chaos(None)
+    }
+
+    /// Like [`Self::document`], and adds the events of the scenarios with random faults if their indices are known.
+    ///
+    /// # Errors
+    /// Never fails, because all content is valid JSON.
+    pub fn document_with_chaos(
+        &self,
+        chaos_scenarios: Option<&[usize]>,
+    ) -> serde_json::Result<String> {
+        let chaos_events = chaos_scenarios.map(|indices| {
+            let mut sums = BTreeMap::<_, u64>::new();
+            for summary in indices.iter().filter_map(|index| self.scenarios.get(*index)) {
+                let sum = sums.entry(summary.case.system.as_str()).or_default();
+                *sum = sum.saturating_add(summary.events);
+            }
+            sums
+        });
         let verdict = CommandVerdict::of(self.verdict(), self.error.is_some());
         let (never_exercised, doubts) = (self.never_exercised(), self.doubts());
         let (version, command) = (FORMAT_VERSION, "fuzz");
-        let document =
-            CampaignDocument { version, command, verdict, never_exercised, doubts, results: self };
+        let document = CampaignDocument {
+            version,
+            command,
+            verdict,
+            never_exercised,
+            doubts,
+            chaos_events,
+            results: self,
+        };
         serde_json::to_string(&document).map(|text| text + "\n")
     }
 }
@@ -418,6 +444,10 @@ pub(crate) struct CampaignDocument<'f> {
     never_exercised: Vec<String>,
     /// The reasons why the campaign proves less than its number of runs suggests.
     doubts: Vec<String>,
+    /// The number of events in scenarios with random faults, by system. A report on a campaign of an earlier version
+    /// does not have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chaos_events: Option<BTreeMap<&'f str, u64>>,
     #[serde(flatten)]
     results: &'f CampaignResults,
 }
@@ -443,6 +473,7 @@ mod tests {
     use super::*;
     use crate::test_data;
     use interregnum_sim::run::outcome::Observed;
+    use interregnum_sim::run::verdict::judge;
 
     fn passed_campaign(shards: &[Shard], proof: Option<DetectionProof>) -> CampaignResults {
         let held = test_data::outcome(0, Observed::Held, 0);
@@ -467,6 +498,29 @@ mod tests {
             planned: Some(9),
             error: None,
         }
+    }
+
+    /// With a budget of time, a part can run a high seed of one scenario before a low seed of another.
+    #[test]
+    fn the_run_that_describes_a_merged_finding_stays_its_first() {
+        let text = r#"{"version": 1, "title": "t", "system": "none"}"#;
+        let scenario = serde_json::from_str(text).unwrap();
+        let part = |index, seeds: &[u64]| {
+            let mut part = passed_campaign(&[Shard { index, of: 2 }], None);
+            let case = part.scenarios[0].case.clone();
+            for seed in seeds {
+                let outcome = test_data::outcome(*seed, Observed::Stalled, 1);
+                let judgement = judge(&scenario, &outcome);
+                let record =
+                    RunRecord { case: &case, outcome: &outcome, judgement: &judgement, replay: "" };
+                part.add_failing_run(0, Signature::new(&scenario, &outcome, &judgement), &record);
+            }
+            (index.to_string(), part)
+        };
+        let (merged, _) = merge_campaign(vec![part(0, &[40, 2]), part(1, &[51, 3])]).unwrap();
+        let [finding] = &merged.findings[..] else { panic!("{:?}", merged.findings) };
+        let seeds: Vec<_> = finding.seeds.iter().map(|run| run.seed).collect();
+        assert_eq!((finding.seed, seeds), (40, vec![40, 2, 3, 51]));
     }
 
     #[test]

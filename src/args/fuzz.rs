@@ -14,7 +14,8 @@ pub(crate) struct FuzzArgs {
     /// left out.
     #[arg(required = true, value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Run for this long: 10m, 2h.
+    /// Run for this long: 10m, 2h. After one seed of each scenario, those with random faults (`chaos`) get nine tenths
+    /// of the events, evenly among systems.
     #[arg(long = "for", value_name = "TIME")]
     pub(crate) time: Option<Duration>,
     /// Run each scenario with this many seeds. The results do not depend on --jobs.

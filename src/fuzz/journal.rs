@@ -7,6 +7,8 @@ use crate::report_files::{persist, write_error, write_temporary_file};
 use interregnum_core::Fingerprint;
 use interregnum_reports::format_count;
 use interregnum_reports::fuzz::CampaignResults;
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -18,6 +20,25 @@ pub(super) const FILE_NAME: &str = "journal";
 /// one is damaged.
 const MAX_LINES: u64 = 16;
 
+/// The part of a campaign's state that its results do not contain. Both lists have indices of scenarios.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Schedule {
+    /// The scenarios with random faults. Journals of earlier versions do not have them.
+    pub(super) chaos_scenarios: Option<Vec<usize>>,
+    /// The remaining runs of the current round, if the budget is a time.
+    #[serde(default)]
+    pub(super) round: VecDeque<usize>,
+}
+
+/// The content of a line.
+#[derive(Serialize)]
+pub(super) struct Entry<'s> {
+    #[serde(flatten)]
+    pub(super) state: &'s CampaignResults,
+    #[serde(flatten)]
+    pub(super) schedule: &'s Schedule,
+}
+
 /// A journal that is being written.
 #[derive(Debug)]
 pub(super) struct Journal {
@@ -28,10 +49,10 @@ pub(super) struct Journal {
 
 impl Journal {
     /// Replaces the journal in `folder` with one that has a single line.
-    pub(super) fn create(folder: &Path, state: &CampaignResults) -> Result<Self, String> {
+    pub(super) fn create(folder: &Path, entry: &Entry<'_>) -> Result<Self, String> {
         let path = folder.join(FILE_NAME);
         let write_first_line = || {
-            let line = to_line(state)?;
+            let line = to_line(entry)?;
             let file = write_temporary_file(folder, &line)?;
             file.as_file().sync_all()?;
             Ok(file)
@@ -45,22 +66,22 @@ impl Journal {
 
     /// Adds a line and syncs the file. If the journal is too long or the disk is full, the new line replaces all
     /// earlier ones.
-    pub(super) fn add_line(&mut self, state: &CampaignResults) -> Result<(), String> {
-        if self.line_count >= MAX_LINES || self.append(state).is_err() {
-            *self = Self::create(self.path.parent().unwrap_or(Path::new("")), state)?;
+    pub(super) fn add_line(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+        if self.line_count >= MAX_LINES || self.append(entry).is_err() {
+            *self = Self::create(self.path.parent().unwrap_or(Path::new("")), entry)?;
         }
         Ok(())
     }
 
-    fn append(&mut self, state: &CampaignResults) -> io::Result<()> {
-        self.file.write_all(to_line(state)?.as_bytes())?;
+    fn append(&mut self, entry: &Entry<'_>) -> io::Result<()> {
+        self.file.write_all(to_line(entry)?.as_bytes())?;
         self.line_count += 1;
         self.file.sync_data()
     }
 }
 
-fn to_line(state: &CampaignResults) -> io::Result<String> {
-    let text = serde_json::to_string(state)?;
+fn to_line(entry: &Entry<'_>) -> io::Result<String> {
+    let text = serde_json::to_string(entry)?;
     Ok(format!("{} {text}\n", Fingerprint::of(text.as_str())))
 }
 
@@ -68,7 +89,7 @@ fn to_line(state: &CampaignResults) -> io::Result<String> {
 #[derive(Debug, Default)]
 pub(super) struct JournalContent {
     /// The last intact line, if this version can read it.
-    pub(super) state: Option<CampaignResults>,
+    pub(super) state: Option<(CampaignResults, Schedule)>,
     /// A description of the damage, if any. A cut last line is normal after a crash and not reported.
     pub(super) damage: Option<String>,
 }
@@ -102,14 +123,15 @@ fn read_lines(mut reader: impl BufRead) -> io::Result<JournalContent> {
         };
         return Ok(JournalContent { state: None, damage: Some(damage) });
     };
-    let Ok(state) = serde_json::from_str(&text) else {
+    let (Ok(state), Ok(schedule)) = (serde_json::from_str(&text), serde_json::from_str(&text))
+    else {
         let damage = "another version wrote it in a format that this one cannot read".to_owned();
         return Ok(JournalContent { state: None, damage: Some(damage) });
     };
     damaged_count -= u64::from(is_cut);
     let damage = (damaged_count > 0)
         .then(|| format!("{damaged_count} of {} damaged", format_count(line_count, "line")));
-    Ok(JournalContent { state: Some(state), damage })
+    Ok(JournalContent { state: Some((state, schedule)), damage })
 }
 
 /// Returns the text of a line without its hash, if the hash is correct.

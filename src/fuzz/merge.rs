@@ -4,7 +4,7 @@
 use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file};
 use super::folder;
 use super::further_findings::{self, FurtherFindings};
-use super::journal::{self, Journal, JournalContent};
+use super::journal::{self, Entry, Journal, JournalContent, Schedule};
 use super::report::{ReportOptions, report_results};
 use crate::Program;
 use crate::args::ResultFormat;
@@ -14,7 +14,7 @@ use crate::io::Io;
 use crate::report_files::write_error;
 use crate::report_folder::LIST_FILE;
 use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -31,9 +31,9 @@ pub(crate) fn merge(program: &Program, paths: &[PathBuf], out: Option<&Path>, io
         return Exit::Usage;
     };
     match merge_parts(paths, out, io) {
-        Ok((_lock, campaign)) => {
+        Ok((_lock, campaign, schedule)) => {
             let options = ReportOptions { out, format: ResultFormat::Human, quiet: false };
-            report_results(program, &campaign, &options, io)
+            report_results(program, &campaign, &schedule, &options, io)
         }
         Err(error) => {
             io.print_error(&error);
@@ -48,15 +48,17 @@ fn merge_parts(
     paths: &[PathBuf],
     out: &Path,
     io: &mut Io,
-) -> Result<(fs::File, CampaignResults), String> {
+) -> Result<(fs::File, CampaignResults, Schedule), String> {
     let is_separate_report = !paths.iter().any(|path| path == out);
     if !is_separate_report && paths.len() > 1 {
         let out = out.display();
         return Err(format!("{out}: this folder is one of the parts; use --out with another one"));
     }
-    let mut parts = Vec::new();
+    let (mut parts, mut chaos_by_campaign) = (Vec::new(), BTreeMap::new());
     for path in paths {
-        parts.extend(read_part(path, io)?.map(|part| (path.clone(), part)));
+        let Some((part, schedule)) = read_part(path, io)? else { continue };
+        chaos_by_campaign.insert(part.campaign, schedule.chaos_scenarios);
+        parts.push((path.clone(), part));
     }
     if parts.is_empty() {
         return Err("there is nothing to report: no journal can be read".to_owned());
@@ -72,15 +74,17 @@ fn merge_parts(
     for path in duplicates {
         io.print_note_line(&format!("{path}: left out, because another folder has the same part"));
     }
+    let chaos_scenarios = chaos_by_campaign.remove(&campaign.campaign).flatten();
+    let schedule = Schedule { chaos_scenarios, ..Schedule::default() };
     let lock = folder::claim(out)?;
     if is_separate_report {
         for finding in &campaign.findings {
             copy_finding(finding, &parts, out)?;
         }
         list_further_findings(&mut campaign, &parts, out)?;
-        Journal::create(out, &campaign)?;
+        Journal::create(out, &Entry { state: &campaign, schedule: &schedule })?;
     }
-    Ok((lock, campaign))
+    Ok((lock, campaign, schedule))
 }
 
 /// Keeps the campaign with the most parts, and returns the paths of the others. The folder of a machine that never
@@ -102,7 +106,7 @@ fn remove_other_campaigns(parts: &mut Vec<(PathBuf, CampaignResults)>) -> Vec<Pa
 
 /// Reads the journal of a part. If none of its lines can be used, the part is left out, and the report lists it as
 /// missing.
-fn read_part(path: &Path, io: &mut Io) -> Result<Option<CampaignResults>, String> {
+fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
     let journal = path.join(journal::FILE_NAME);
     let JournalContent { state, damage } =
         journal::read(path).map_err(|error| read_error(&journal, &error))?;

@@ -35,7 +35,7 @@ use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, Shard};
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
-use journal::JournalContent;
+use journal::{JournalContent, Schedule};
 use rayon::ThreadPool;
 use report::{ReportOptions, report_results};
 use session::CampaignSession;
@@ -63,9 +63,9 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> Exit {
         Err(exit) => return exit,
     };
     match run_campaign(&mut plan, io) {
-        Ok((_lock, state)) => {
+        Ok((_lock, (state, schedule))) => {
             let options = ReportOptions { out: &args.out, format: args.format, quiet: args.quiet };
-            report_results(program, &state, &options, io)
+            report_results(program, &state, &schedule, &options, io)
         }
         Err(error) => {
             io.print_error(&error);
@@ -78,7 +78,7 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> Exit {
 fn run_campaign(
     plan: &mut CampaignPlan<'_>,
     io: &mut Io,
-) -> Result<(File, CampaignResults), String> {
+) -> Result<(File, (CampaignResults, Schedule)), String> {
     let lock = folder::claim(&plan.args.out)?;
     let state = plan.load_state(io)?;
     let mut session = CampaignSession::begin(plan, state, io)?;
@@ -138,9 +138,12 @@ impl<'s> CampaignPlan<'s> {
 
     /// Returns the progress of the campaign: from the journal, or none for a new campaign. Adds the findings of earlier
     /// campaigns to the scenarios.
-    fn load_state(&mut self, io: &mut Io) -> Result<CampaignResults, String> {
+    fn load_state(&mut self, io: &mut Io) -> Result<(CampaignResults, Schedule), String> {
         let out = &self.args.out;
-        let mut earlier = self.load_journal(io)?;
+        let (mut earlier, schedule) = self.load_journal(io)?.unzip();
+        let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
+        let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
+        let schedule = Schedule { chaos_scenarios, ..schedule.unwrap_or_default() };
         let finding_paths = match &earlier {
             Some(earlier) => {
                 // The journal has paths as text, which loses bytes that are not UTF-8.
@@ -168,19 +171,19 @@ impl<'s> CampaignPlan<'s> {
             }
         }
         let new_state = self.new_state();
-        let Some(earlier) = earlier else { return Ok(new_state) };
+        let Some(earlier) = earlier else { return Ok((new_state, schedule)) };
         // These fields describe the present command, and the rest is continued.
         let CampaignResults { merged, interrupted, stopped, planned, error, .. } = new_state;
-        Ok(CampaignResults { merged, interrupted, stopped, planned, error, ..earlier })
+        Ok((CampaignResults { merged, interrupted, stopped, planned, error, ..earlier }, schedule))
     }
 
     /// Returns the state from which the campaign continues, if `--resume` is given and the journal belongs to this
     /// campaign. Prints a note if earlier progress is lost or the journal is damaged.
-    fn load_journal(&self, io: &mut Io) -> Result<Option<CampaignResults>, String> {
+    fn load_journal(&self, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
         let (out, FuzzArgs { resume, quiet, .. }) = (&self.args.out, self.args);
         let JournalContent { state: stored, damage } =
             journal::read(out).map_err(|error| write_error(out, &error))?;
-        let runs = stored.as_ref().map_or(0, |stored| stored.runs);
+        let runs = stored.as_ref().map_or(0, |(stored, _)| stored.runs);
         if runs > 0 && !(*resume || *quiet) {
             let (out, runs) = (out.display(), format_number(runs));
             io.print_note_line(&format!(
@@ -189,7 +192,7 @@ impl<'s> CampaignPlan<'s> {
             ));
         }
         let to_resume = stored.filter(|_| *resume);
-        let is_same_campaign = |stored: &CampaignResults| {
+        let is_same_campaign = |(stored, _): &(CampaignResults, Schedule)| {
             stored.campaign == self.identity() && stored.shards == [self.shard]
         };
         if to_resume.as_ref().is_some_and(|stored| !is_same_campaign(stored)) && !quiet {
@@ -198,7 +201,7 @@ impl<'s> CampaignPlan<'s> {
         let continued = to_resume.filter(is_same_campaign);
         if let Some(damage) = damage {
             let next = match &continued {
-                Some(state) => format!(
+                Some((state, _)) => format!(
                     "the campaign continues from its last intact line, after {}",
                     format_count(state.runs, "run")
                 ),

@@ -1,6 +1,7 @@
 //! Prints the results of a campaign, and writes the report.
 
 use super::findings;
+use super::journal::Schedule;
 use crate::Program;
 use crate::args::ResultFormat;
 use crate::exit::Exit;
@@ -23,17 +24,19 @@ pub(super) struct ReportOptions<'s> {
 pub(super) fn report_results(
     program: &Program,
     state: &CampaignResults,
+    schedule: &Schedule,
     options: &ReportOptions<'_>,
     io: &mut Io,
 ) -> Exit {
     let results = with_stored_runs(state, options.out);
     let mut exit = Exit::of_verdict(results.verdict());
-    let printed = print_results(program, &results, options, io);
+    let json = results.document_with_chaos(schedule.chaos_scenarios.as_deref()).unwrap_or_default();
+    let printed = print_results(program, &results, &json, options, io);
     if let Err(error) = printed {
         io.print_error(&error);
         exit = exit.or_worse(Exit::Usage);
     }
-    match write_report(program, &results, options.out, io) {
+    match write_report(program, &results, &json, options.out, io) {
         Ok(page) if options.quiet => drop(page),
         Ok(page) => io.print_report_path(&page),
         // If the disk is full, the report may fail, too. That is not bad usage.
@@ -79,6 +82,7 @@ fn with_stored_runs(state: &CampaignResults, out: &Path) -> CampaignResults {
 fn print_results(
     program: &Program,
     results: &CampaignResults,
+    json: &str,
     options: &ReportOptions<'_>,
     io: &mut Io,
 ) -> Result<(), String> {
@@ -86,7 +90,7 @@ fn print_results(
     let command_results = results.command_results(&doubts);
     let text = match options.format {
         ResultFormat::Human => terminal::fuzz(io.style(), results, options.out, options.quiet),
-        ResultFormat::Json => results.document().unwrap_or_default(),
+        ResultFormat::Json => json.to_owned(),
         ResultFormat::Junit => junit::of_run(&command_results, version).unwrap_or_default(),
         ResultFormat::Github => {
             let summary =
@@ -102,12 +106,12 @@ fn print_results(
 fn write_report(
     program: &Program,
     results: &CampaignResults,
+    json: &str,
     out: &Path,
     io: &mut Io,
 ) -> Result<PathBuf, String> {
     let with_path = |error| write_error(out, &error);
-    let results_file =
-        write_temporary_file(out, &results.document().unwrap_or_default()).map_err(with_path)?;
+    let results_file = write_temporary_file(out, json).map_err(with_path)?;
     let documents = documents::of_fuzz(results, &program.version).map_err(with_path)?;
     let results_file = Some((results_file, "fuzz.json"));
     let written = report_folder::replace_report(out, results_file, &documents, &[], io)?;

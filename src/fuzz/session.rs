@@ -10,14 +10,14 @@
 use super::CampaignPlan;
 use super::findings::{self, RETRY_SEEDS};
 use super::further_findings::FurtherFindings;
-use super::journal::Journal;
+use super::journal::{Entry, Journal, Schedule};
 use super::status::CampaignStatus;
 use crate::io::Io;
 use crate::progress::is_interrupted;
 use crate::replay::replay_command;
 use interregnum_reports::fuzz::{CampaignResults, FindingFile, FurtherFinding, Smallest};
 use interregnum_reports::{KeptRun, RunRecord};
-use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun};
+use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
 use interregnum_sim::campaign::proof::prove_detection;
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
@@ -36,6 +36,7 @@ pub(super) struct CampaignSession<'s> {
     plan: &'s CampaignPlan<'s>,
     /// The progress and the results so far, as the journal stores them.
     state: CampaignResults,
+    schedule: Schedule,
     journal: Journal,
     /// The findings beyond the limit of findings that have a folder of their own.
     further_findings: FurtherFindings,
@@ -48,18 +49,20 @@ pub(super) struct CampaignSession<'s> {
 }
 
 impl<'s> CampaignSession<'s> {
-    /// Continues from `state`.
+    /// Continues from `state` and `schedule`.
     pub(super) fn begin(
         plan: &'s CampaignPlan<'s>,
-        state: CampaignResults,
+        (state, schedule): (CampaignResults, Schedule),
         io: &'s mut Io,
     ) -> Result<Self, String> {
-        let journal = Journal::create(&plan.args.out, &state)?;
+        let journal =
+            Journal::create(&plan.args.out, &Entry { state: &state, schedule: &schedule })?;
         let further_findings = FurtherFindings::open(&plan.args.out, state.campaign)?;
         let status = CampaignStatus::begin(io, &state, plan.args, plan.given_count);
         Ok(Self {
             plan,
             state,
+            schedule,
             journal,
             further_findings,
             journal_written_at: Instant::now(),
@@ -94,9 +97,9 @@ impl<'s> CampaignSession<'s> {
     }
 
     /// Returns the results.
-    pub(super) fn end(self) -> CampaignResults {
+    pub(super) fn end(self) -> (CampaignResults, Schedule) {
         self.status.clear();
-        self.state
+        (self.state, self.schedule)
     }
 
     /// Writes the state to the journal.
@@ -104,7 +107,7 @@ impl<'s> CampaignSession<'s> {
         let start = Instant::now();
         self.state.seconds = self.status.seconds();
         self.further_findings.save(&mut self.state)?;
-        self.journal.add_line(&self.state)?;
+        self.journal.add_line(&Entry { state: &self.state, schedule: &self.schedule })?;
         (self.journal_written_at, self.journal_write_time) = (Instant::now(), start.elapsed());
         Ok(())
     }
@@ -186,20 +189,46 @@ impl<'s> CampaignSession<'s> {
         let scenarios = &self.plan.scenarios[..*given_count];
         let seeds = args.seeds.unwrap_or(u64::MAX);
         let fuzz = FuzzCampaign { scenarios, first: *first_seed, seeds, shard: *shard };
-        let runs_made = |state: &CampaignResults| {
-            state.scenarios[..*given_count].iter().map(|summary| summary.runs).sum::<u64>()
-        };
-        let (runs_before, limit, mut result) =
-            (runs_made(&self.state), self.status.time_limit(), Ok(()));
-        let end = fuzz.run(runs_before, pool, &limit, |run| {
-            result = self.record_run(run);
-            continue_if_ok(&result)
-        });
-        result?;
-        if let Err((planned, failure)) = end {
-            self.add_internal_error(planned.scenario, &failure);
+        let limit = self.status.time_limit();
+        loop {
+            let progress: Vec<_> = self.state.scenarios[..*given_count]
+                .iter()
+                .map(|sums| ScenarioProgress::new(sums.runs, sums.inconclusive, sums.events))
+                .collect();
+            let round = self.next_round(&fuzz, &progress);
+            if round.is_empty() {
+                return Ok(true);
+            }
+            let (mut runs_left, mut result) = (round.len(), Ok(()));
+            let end = fuzz.run_round(&round, &progress, pool, &limit, |run| {
+                runs_left -= 1;
+                // Each line of the journal must have a run either in the round or in the sums.
+                self.schedule.round.pop_front();
+                result = self.record_run(run);
+                continue_if_ok(&result)
+            });
+            result?;
+            if let Err((planned, failure)) = end {
+                self.add_internal_error(planned.scenario, &failure);
+            }
+            if runs_left > 0 {
+                return Ok(args.seeds.is_none());
+            }
         }
-        Ok(args.seeds.is_none() || runs_made(&self.state) >= fuzz.run_count())
+    }
+
+    /// Returns the runs to make next. A round for a budget of time depends on the sums at its beginning, so the journal
+    /// keeps its rest. A round for a budget of seeds can be planned again after any run.
+    fn next_round(&mut self, fuzz: &FuzzCampaign<'_>, progress: &[ScenarioProgress]) -> Vec<usize> {
+        let rest = &mut self.schedule.round;
+        if self.plan.args.seeds.is_some() {
+            rest.clear();
+            return fuzz.round_by_seeds(progress);
+        }
+        if rest.is_empty() {
+            rest.extend(fuzz.round_by_events(progress));
+        }
+        rest.iter().copied().collect()
     }
 
     /// Records an internal error of the simulator, with the command line that repeats the run.

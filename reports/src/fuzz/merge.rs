@@ -106,7 +106,7 @@ fn add_part(total: &mut CampaignResults, part: CampaignResults) {
 }
 
 /// Returns a function that gives the sort key of a run: its place in the order in which one machine would have run the
-/// whole campaign. Findings of earlier campaigns come first.
+/// whole campaign with a budget of seeds. Findings of earlier campaigns come first.
 fn run_order(total: &CampaignResults) -> impl Fn(&FailingRun) -> (bool, u64, usize) + use<> {
     let (first, given_count) = (total.first, total.scenarios.len() - total.known);
     move |run| (run.scenario < given_count, run.seed.wrapping_sub(first), run.scenario)
@@ -131,7 +131,10 @@ fn add_finding(total: &mut CampaignResults, finding: FoundBug) {
         if is_earlier { (finding, existing.clone()) } else { (existing.clone(), finding) };
     let mut seeds = earlier.seeds.clone();
     seeds.extend(later.seeds);
-    seeds.sort_by_key(&order);
+    // The first run describes the finding and stays first. With a budget of time, later ones may have lower seeds.
+    if let Some((_, later_runs)) = seeds.split_first_mut() {
+        later_runs.sort_by_key(&order);
+    }
     seeds.truncate(MAX_SEEDS);
     let smallest = match (earlier.smallest, later.smallest) {
         (Some(one), Some(other)) => Some(one.min(other)),

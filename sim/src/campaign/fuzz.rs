@@ -1,14 +1,19 @@
 //! Fuzzing: runs of several scenarios with many seeds, on one machine or divided among several.
 //!
 //! ```text
-//! round 0: seed 0 of every scenario     machine 0 of 2
-//! round 1: seed 1 of every scenario     machine 1 of 2
-//! round 2: seed 2 of every scenario     machine 0 of 2 ...
+//! seed 0 of each scenario     machine 0 of 2
+//! seed 1 of each scenario     machine 1 of 2
+//! seed 2 of each scenario     machine 0 of 2 ...
 //! ```
-//! The runs and their order depend only on the scenarios, the first seed and the shard. So a stopped campaign can
-//! continue where it stopped, and all shards together make the same runs as a single machine.
+//! Each machine runs its own seeds of a scenario in order, so no two machines make the same run. The runs and their
+//! order depend only on the scenarios, the first seed, the shard and the kind of budget. So a stopped campaign can
+//! continue where it stopped. With a budget of seeds, all shards together make the same runs as a single machine.
 //!
 //! This module does not limit the time and writes no files. The caller does both.
+
+mod rounds;
+
+pub use rounds::ScenarioProgress;
 
 use super::{SimulatorFailure, VERIFIED_ONE_IN, run_checked, run_in_order};
 use crate::registry::LoadedScenario;
@@ -95,29 +100,36 @@ impl FuzzCampaign<'_> {
     /// Returns the number of runs in this part.
     #[must_use]
     pub fn run_count(&self) -> u64 {
-        let (index, of) = (u64::from(self.shard.index), u64::from(self.shard.of));
-        let rounds = self.seeds.saturating_sub(index).div_ceil(of);
-        rounds.saturating_mul(self.scenarios.len() as u64)
+        self.seeds_in_shard().saturating_mul(self.scenarios.len() as u64)
+    }
+
+    /// Returns the number of seeds for each scenario in this part.
+    fn seeds_in_shard(&self) -> u64 {
+        self.seeds.saturating_sub(self.shard.index.into()).div_ceil(self.shard.of.into())
     }
 
     /// Returns the run with this number. The numbers count the runs of this part: first one of each scenario, then the
     /// next seed of each.
     ///
-    /// Example: there are three scenarios, and this is part 1 of 2. Its rounds are 1, 3, 5 and so on. Runs 0 to 2
-    /// belong to round 1, so run 4 is the run of the second scenario in round 3.
+    /// Example: there are three scenarios, and this is part 1 of 2. Its seeds are 1, 3, 5 and so on. Runs 0 to 2 have
+    /// seed 1, so run 4 is the run of the second scenario with seed 3.
     #[must_use]
     pub fn planned_run(&self, number: u64) -> PlannedRun {
-        let (scenario_count, shard_count) = (self.scenarios.len() as u64, u64::from(self.shard.of));
-        let round_in_shard = number / scenario_count;
-        let round =
-            round_in_shard.wrapping_mul(shard_count).wrapping_add(u64::from(self.shard.index));
-        let scenario = number % scenario_count;
+        let scenario_count = self.scenarios.len() as u64;
+        let scenario = usize::try_from(number % scenario_count).unwrap_or_default();
+        self.run_after(scenario, number / scenario_count)
+    }
+
+    /// Returns the next run of a scenario that this part has run `earlier_runs` times.
+    fn run_after(&self, scenario: usize, earlier_runs: u64) -> PlannedRun {
+        let offset =
+            earlier_runs.wrapping_mul(self.shard.of.into()).wrapping_add(self.shard.index.into());
         // Hash the numbers, so that repeated runs are spread evenly over machines and scenarios. The factor is 2^64
         // divided by the golden ratio.
-        let hash = (round ^ scenario << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
+        let hash = (offset ^ (scenario as u64) << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
         PlannedRun {
-            scenario: usize::try_from(scenario).unwrap_or_default(),
-            seed: self.first.wrapping_add(round),
+            scenario,
+            seed: self.first.wrapping_add(offset),
             verified: hash.is_multiple_of(VERIFIED_ONE_IN),
         }
     }
@@ -136,10 +148,50 @@ impl FuzzCampaign<'_> {
         from: u64,
         pool: &ThreadPool,
         monitor: &dyn Monitor,
+        on_result: impl FnMut(JudgedRun) -> ControlFlow<()>,
+    ) -> Result<(), (PlannedRun, SimulatorFailure)> {
+        let remaining = self.run_count().saturating_sub(from);
+        let plan = |number| self.planned_run(from + number);
+        self.run_planned(remaining, plan, pool, monitor, on_result)
+    }
+
+    /// Like [`Self::run`], but makes the runs of a round, or of its rest. Each has the next seed of its scenario after
+    /// those that `progress` counts.
+    ///
+    /// # Errors
+    /// Fails if the simulator panicked in a run.
+    ///
+    /// # Panics
+    /// Panics if `on_result` does, or if `round` has a scenario that the campaign or `progress` lacks.
+    pub fn run_round(
+        &self,
+        round: &[usize],
+        progress: &[ScenarioProgress],
+        pool: &ThreadPool,
+        monitor: &dyn Monitor,
+        on_result: impl FnMut(JudgedRun) -> ControlFlow<()>,
+    ) -> Result<(), (PlannedRun, SimulatorFailure)> {
+        let mut run_counts: Vec<_> = progress.iter().map(|made| made.runs).collect();
+        let mut runs = Vec::new();
+        for &scenario in round {
+            runs.push(self.run_after(scenario, run_counts[scenario]));
+            run_counts[scenario] += 1;
+        }
+        let plan = |number| runs[usize::try_from(number).unwrap_or_default()];
+        self.run_planned(runs.len() as u64, plan, pool, monitor, on_result)
+    }
+
+    /// Makes the runs that `plan` returns for the numbers below `count`.
+    fn run_planned(
+        &self,
+        count: u64,
+        plan: impl Fn(u64) -> PlannedRun + Sync,
+        pool: &ThreadPool,
+        monitor: &dyn Monitor,
         mut on_result: impl FnMut(JudgedRun) -> ControlFlow<()>,
     ) -> Result<(), (PlannedRun, SimulatorFailure)> {
         let make_run = |number| {
-            let planned = self.planned_run(from + number);
+            let planned = plan(number);
             let LoadedScenario { scenario, prepared, .. } = &self.scenarios[planned.scenario];
             let result = run_checked(&**prepared, planned.seed, planned.verified, monitor);
             let outcome = result.map_err(|failure| (planned, failure))?;
@@ -149,8 +201,7 @@ impl FuzzCampaign<'_> {
                 JudgedRun { turn: planned, outcome, judgement }
             }))
         };
-        let remaining = self.run_count().saturating_sub(from);
-        run_in_order(pool, monitor, remaining, make_run, |judged| {
+        run_in_order(pool, monitor, count, make_run, |judged| {
             judged.map_or(ControlFlow::Break(()), &mut on_result)
         })
     }
@@ -224,6 +275,22 @@ mod tests {
             result.unwrap();
         }
         assert_eq!(seen, expected.collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn a_round_takes_the_next_seeds_of_its_shard() {
+        let scenarios = loaded(2);
+        let shard = Shard { index: 1, of: 3 };
+        let fuzz = FuzzCampaign { scenarios: &scenarios, first: 100, seeds: u64::MAX, shard };
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().unwrap();
+        let progress = [0, 10].map(|runs| ScenarioProgress::new(runs, 0, 0));
+        let mut seen = Vec::new();
+        let result = fuzz.run_round(&[1, 0, 1, 1, 0], &progress, &pool, &NoMonitor, |judged| {
+            seen.push((judged.turn.scenario, judged.outcome.seed));
+            ControlFlow::Continue(())
+        });
+        result.unwrap();
+        assert_eq!(seen, [(1, 131), (0, 101), (1, 134), (1, 137), (0, 104)]);
     }
 
     #[test]
