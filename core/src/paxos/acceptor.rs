@@ -135,6 +135,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         }
         if !config.rules.may_promise(self.acceptor.promised, ballot) {
+            cx.probe("paxos/stale-prepare");
             self.refuse(config, from, ballot, cx);
             return;
         }
@@ -170,10 +171,21 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         }
         if !config.rules.may_accept(self.acceptor.promised, ballot) {
+            cx.probe("paxos/stale-accept");
+            // Only a planted bug writes here.
+            if config.rules.stores_refused_entry()
+                && let Some(slot_state) = self.log.get(slot)
+            {
+                cx.write(
+                    record::entry_place(slot, slot_state.area),
+                    Record::Accepted { slot, ballot, entry },
+                );
+            }
             self.refuse(config, from, ballot, cx);
             return;
         }
         if slot < self.log.start() {
+            cx.probe("paxos/stale-accept-below-snapshot");
             let body = Body::AlreadyChosen { ballot, log_start: self.log.start() };
             Self::send(config, from, body, cx);
             return;
@@ -276,7 +288,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             self.log.get_mut(slot).filter(|slot_state| is_covered(slot_state.ballot))
         else {
             // The entry was replaced, or a snapshot has removed the slot from the log.
-            return;
+            return cx.probe("paxos/stale-sync");
         };
         slot_state.is_durable = true;
         let accepted_in = slot_state.ballot;
@@ -399,15 +411,18 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !config.rules.may_reveal_promise(self.acceptor.durable_copy_count(promised)) {
             return;
         }
-        let deferred_promise =
-            self.acceptor.deferred_promise.take().filter(|reply| reply.ballot == promised);
-        if let Some(DeferredPromise { ballot, first_slot }) = deferred_promise {
+        if self.acceptor.deferred_promise.take_if(|reply| reply.ballot != promised).is_some() {
+            cx.probe("paxos/stale-deferred-promise");
+        }
+        if let Some(DeferredPromise { ballot, first_slot }) = self.acceptor.deferred_promise.take()
+        {
             let promise = self.build_promise(config, ballot, first_slot);
             Self::send(config, ballot.node, Body::Promise(promise), cx);
         }
-        let deferred_grant =
-            self.acceptor.deferred_grant.take().filter(|reply| reply.ballot == promised);
-        if let Some(DeferredGrant { ballot, sequence }) = deferred_grant {
+        if self.acceptor.deferred_grant.take_if(|reply| reply.ballot != promised).is_some() {
+            cx.probe("paxos/stale-deferred-grant");
+        }
+        if let Some(DeferredGrant { ballot, sequence }) = self.acceptor.deferred_grant.take() {
             Self::send(config, ballot.node, Body::Grant { ballot, sequence }, cx);
         }
         self.answer_deferred_accepts(config, promised, cx);
@@ -442,12 +457,13 @@ impl<A: App, R: Rules> Paxos<A, R> {
     ) -> Box<Promise<A>> {
         let reports = self.log.iter_from(first_slot).filter_map(|(slot, slot_state)| {
             let entry = || slot_state.entry.clone();
+            let accepted_in = config.rules.reported_ballot(config.me(), slot_state.ballot, ballot);
             let reported = if slot_state.is_chosen {
                 ReportedEntry::Chosen { entry: entry() }
             } else if slot_state.is_faulty && config.rules.reports_lost_slots() {
                 ReportedEntry::Faulty
-            } else if !slot_state.ballot.is_none() {
-                ReportedEntry::Accepted { ballot: slot_state.ballot, entry: entry() }
+            } else if !accepted_in.is_none() {
+                ReportedEntry::Accepted { ballot: accepted_in, entry: entry() }
             } else {
                 return None;
             };

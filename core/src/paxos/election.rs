@@ -69,11 +69,13 @@ impl Election {
         }
     }
 
-    /// Stores another node's answer, unless it belongs to an earlier round.
-    pub(super) fn on_tell(&mut self, from: NodeId, round: u64, view: ElectionView) {
-        if round == self.heartbeat_round {
+    /// Stores another node's answer. Returns false if it is ignored, because it belongs to an earlier round.
+    pub(super) fn on_tell(&mut self, from: NodeId, round: u64, view: ElectionView) -> bool {
+        let is_current = self.is_current_round(round);
+        if is_current {
             self.views[from] = Some(view);
         }
+        is_current
     }
 
     /// Returns true if answers for this round still count.

@@ -37,9 +37,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 break;
             };
             if !slot_state.is_chosen {
-                if slot_state.ballot.is_none()
-                    || !config.rules.is_announced_entry(slot_state.ballot, ballot)
-                {
+                if slot_state.ballot.is_none() {
+                    break;
+                }
+                if !config.rules.is_announced_entry(slot_state.ballot, ballot) {
+                    cx.probe("paxos/stale-entry-not-announced");
                     break;
                 }
                 slot_state.is_chosen = true;

@@ -71,6 +71,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         }
         if !config.rules.may_grant(self.acceptor.promised, ballot) {
+            cx.probe("paxos/stale-heartbeat");
             self.refuse(config, from, ballot, cx);
             return;
         }
@@ -116,6 +117,8 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if config.rules.counts_reply(leader.ballot, ballot) {
             leader.responders.insert(from);
             self.add_grant(config, from, sequence, cx);
+        } else {
+            cx.probe("paxos/stale-grant");
         }
     }
 
@@ -136,7 +139,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             .into_iter()
             .find(|heartbeat| config.rules.counts_grant(heartbeat.sequence, sequence))
         else {
-            return;
+            return cx.probe("paxos/stale-grant-of-earlier-heartbeat");
         };
         heartbeat.grants.add(from);
         if !config.rules.may_hold(heartbeat.grants, config.settings().members) {
@@ -215,12 +218,24 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if leader.lease_until.is_some() {
             cx.fact(Fact::LeaseLost { ballot });
         }
-        self.on_release(config, ballot);
+        self.on_release(config, ballot, cx);
         Self::broadcast(config, &Body::Release { ballot }, cx);
     }
 
     /// Forgets the grant for a ballot that its owner has given up.
-    pub(super) fn on_release(&mut self, config: &Config<R>, ballot: Ballot) {
+    pub(super) fn on_release(
+        &mut self,
+        config: &Config<R>,
+        ballot: Ballot,
+        cx: &mut Context<'_, Self>,
+    ) {
         self.acceptor.latest_grant.take_if(|grant| config.rules.is_released(grant.ballot, ballot));
+        if self
+            .acceptor
+            .latest_grant
+            .is_some_and(|grant| grant.ballot.node == ballot.node && grant.ballot > ballot)
+        {
+            cx.probe("paxos/stale-release");
+        }
     }
 }

@@ -129,7 +129,22 @@ pub const PROBES: &[&str] = &[
     "paxos/repeated-request-answered",
     "paxos/slot-left-open",
     "paxos/snapshot-installed",
+    "paxos/stale-accept",
+    "paxos/stale-accept-below-snapshot",
+    "paxos/stale-accepted",
+    "paxos/stale-deferred-grant",
+    "paxos/stale-deferred-promise",
+    "paxos/stale-entry-not-announced",
+    "paxos/stale-grant",
+    "paxos/stale-grant-of-earlier-heartbeat",
+    "paxos/stale-heartbeat",
+    "paxos/stale-nack",
+    "paxos/stale-prepare",
+    "paxos/stale-promise",
+    "paxos/stale-release",
     "paxos/stale-snapshot-ignored",
+    "paxos/stale-sync",
+    "paxos/stale-tell",
 ];
 
 /// One node of the consensus service.
@@ -255,12 +270,14 @@ impl<A: App, R: Rules> Paxos<A, R> {
             Body::Grant { ballot, sequence } => {
                 self.on_grant(config, from, ballot, sequence, cx);
             }
-            Body::Release { ballot } => self.on_release(config, ballot),
+            Body::Release { ballot } => self.on_release(config, ballot, cx),
             Body::Ask { round } => self.on_ask(config, from, round, cx),
             Body::Tell { round, candidacy, elected, happy, chosen_upto } => {
                 let view =
                     election::ElectionView { candidacy, elected, is_happy: happy, chosen_upto };
-                self.election.on_tell(from, round, view);
+                if !self.election.on_tell(from, round, view) {
+                    cx.probe("paxos/stale-tell");
+                }
             }
             Body::Fetch { from: first_slot } => self.on_fetch(config, from, first_slot, cx),
             Body::Chosen(batch) => self.on_chosen(config, from, &batch, cx),

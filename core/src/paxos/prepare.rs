@@ -114,7 +114,8 @@ impl<A: App, R: Rules> Paxos<A, R> {
                     self.propose_open_slots(config, cx);
                 }
             }
-            _ => {}
+            Role::Candidate(_) | Role::Leader(_) => cx.probe("paxos/stale-promise"),
+            Role::Follower => {}
         }
     }
 
@@ -128,7 +129,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         };
         let phase1 = &candidate.phase1;
-        if !config.rules.is_quorum(phase1.promises, config.settings().members) {
+        if !config.rules.may_lead_with(phase1.promises, config.settings().members) {
             return;
         }
         if phase1.log_start > self.last_applied.next() {
@@ -156,7 +157,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             Role::Leader(leader) => (&mut leader.ballot, &mut leader.refusing_nodes),
         };
         if !config.rules.counts_reply(*own_ballot, ballot) || promised <= *own_ballot {
-            return;
+            return cx.probe("paxos/stale-nack");
         }
         let next_ballot = config.rules.ballot_after_refusal(*own_ballot, promised);
         if next_ballot == *own_ballot {

@@ -241,7 +241,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         };
         if !config.rules.counts_vote(leader.ballot, ballot) {
-            return;
+            return cx.probe("paxos/stale-accepted");
         }
         leader.responders.insert(from);
         leader.refusing_nodes.remove(from);

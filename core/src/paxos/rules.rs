@@ -74,6 +74,11 @@ pub trait AcceptorRules: Send + Sync {
         ballot >= promised
     }
 
+    /// Returns true if the acceptor also writes the entry of an accept that it refuses.
+    fn stores_refused_entry(&self) -> bool {
+        false
+    }
+
     /// Returns true if a new entry may replace the one in the slot. An entry known to be chosen must stay: a
     /// late accept of a losing ballot must not replace it, even if no higher ballot was promised here.
     fn may_displace(&self, is_chosen: bool, is_same_entry: bool) -> bool {
@@ -104,6 +109,13 @@ pub trait AcceptorRules: Send + Sync {
     /// Returns the start of the log to report in a promise. Every slot below it is chosen, never empty.
     fn log_start_told(&self, log_start: LogSlot) -> LogSlot {
         log_start
+    }
+
+    /// Returns the ballot that the acceptor `me` reports for a slot in its promise for `promised`. It is the ballot of
+    /// the acceptance, `accepted_in`. A slot with [`Ballot::NONE`] is left out.
+    fn reported_ballot(&self, me: NodeId, accepted_in: Ballot, promised: Ballot) -> Ballot {
+        let _ = (me, promised);
+        accepted_in
     }
 
     /// Returns true if a promise lists the entries lost from the disk, so that it does not count for their
@@ -205,6 +217,11 @@ pub trait ProposerRules {
         replies.is_majority(members)
     }
 
+    /// Returns true if these promises complete phase 1.
+    fn may_lead_with(&self, promises: ReplyCount, members: u8) -> bool {
+        self.is_quorum(promises, members)
+    }
+
     /// Returns true if the proposer `me` considers the entries reported by `reporter`.
     fn heeds_report_of(&self, me: NodeId, reporter: NodeId) -> bool {
         let _ = (me, reporter);
@@ -226,6 +243,11 @@ pub trait ProposerRules {
     /// entry would then believe that the leader's entry was chosen.
     fn may_lead_on(&self, is_own_entry: bool) -> bool {
         is_own_entry
+    }
+
+    /// Returns true if a leader assumes that a snapshot from another node contains its own pending proposals.
+    fn snapshot_confirms_proposals(&self) -> bool {
+        false
     }
 
     /// Returns true if a node may take over as leader. It must be connected to a majority, and neither it nor

@@ -210,7 +210,12 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
         cx.probe("paxos/snapshot-installed");
         // A snapshot does not show which entries were chosen, so any pending proposal may have been overtaken.
-        self.step_down_if_overtaken(config, snapshot.applied, false, cx);
+        self.step_down_if_overtaken(
+            config,
+            snapshot.applied,
+            config.rules.snapshot_confirms_proposals(),
+            cx,
+        );
         let Replica { app, sessions } = snapshot.replica.clone();
         self.replica.app = app;
         if config.rules.installs_sessions() {

@@ -1,6 +1,6 @@
 //! A1: acceptors keep their promises.
 //!
-//! A1 has two clauses:
+//! Two clauses of A1 are judged here, and the others in `property_judge::dangers`:
 //!
 //! - *Durable.* When a node sends a promise, an acceptance or a grant in ballot b, one copy of its promise on its disk
 //!   is at least b. Later writes and damage never leave the highest intact copy below that, as long as the node
@@ -19,7 +19,7 @@ use super::losses::Losses;
 use super::properties::A1;
 use interregnum_core::consensus::{App, LogSlot};
 use interregnum_core::paxos::{Ballot, Promise, ReportedEntry};
-use interregnum_core::{NodeId, StableHash};
+use interregnum_core::{NodeId, NodeSet, StableHash};
 use interregnum_sim::check::{Failure, PropertyCounts};
 use interregnum_sim::cluster::clock::TrueTime;
 use std::cmp::Reverse;
@@ -146,6 +146,49 @@ impl AcceptorJudge {
     pub(super) fn has_promised_above(&self, node: NodeId, ballot: Ballot) -> bool {
         let acceptor = self.acceptors.get(node.index());
         acceptor.is_some_and(|acceptor| acceptor.promise_copies.iter().all(|copy| *copy > ballot))
+    }
+
+    /// Returns the highest ballot in a promise, an acceptance or a grant that `node` sent.
+    #[inline]
+    pub(super) fn revealed_ballot(&self, node: NodeId) -> Ballot {
+        self.acceptors.get(node.index()).map_or(Ballot::NONE, |acceptor| acceptor.revealed_ballot)
+    }
+
+    /// Returns an intact copy of `node`'s promise that is below `ballot`, with the time of its last change.
+    pub(super) fn copy_below(
+        &self,
+        node: NodeId,
+        ballot: Ballot,
+        losses: &Losses,
+    ) -> Option<(Ballot, TrueTime)> {
+        let acceptor = self.acceptors.get(node.index()).filter(|_| losses.has_memory(node))?;
+        let is_below = |copy: &usize| {
+            acceptor.promise_copies[*copy] < ballot && !losses.is_promise_lost(node, *copy)
+        };
+        let copy = (0..2).find(is_below)?;
+        Some((acceptor.promise_copies[copy], acceptor.copies_changed_at[copy]))
+    }
+
+    /// Returns the highest ballot in which `node` acknowledged `slot`, with the time of the first message.
+    pub(super) fn acknowledged_ballot(
+        &self,
+        node: NodeId,
+        slot: LogSlot,
+    ) -> Option<(Ballot, TrueTime)> {
+        let acceptor = self.acceptors.get(node.index())?;
+        let index = usize::try_from(slot.0.checked_sub(acceptor.first_slot.0)?).ok()?;
+        let Acknowledgement { ballot, first_sent_at } = *acceptor.acknowledged.get(index)?;
+        (!ballot.is_none()).then_some((ballot, first_sent_at))
+    }
+
+    /// Returns the nodes that sent a promise for `ballot`, and those whose promises of that time were dropped.
+    pub(super) fn nodes_that_promised(&self, ballot: Ballot) -> NodeSet {
+        let has_promised = |Acceptor { promises, .. }: &Acceptor| {
+            promises.iter().any(|sent| sent.ballot == ballot)
+                || (promises.len() == MAX_PROMISES && promises[0].ballot > ballot)
+        };
+        let nodes = (0..=u8::MAX).map(NodeId).zip(&self.acceptors);
+        nodes.filter(|(_, acceptor)| has_promised(acceptor)).map(|(node, _)| node).collect()
     }
 
     /// Records that `node` started: with its promise, or without it at the given time.

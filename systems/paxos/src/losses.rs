@@ -86,6 +86,11 @@ impl Losses {
         self.nodes.get(node.index()).is_none_or(NodeLosses::has_memory)
     }
 
+    /// Returns true if a copy of the promise of `node` is damaged.
+    pub(super) fn is_promise_lost(&self, node: NodeId, copy: usize) -> bool {
+        self.nodes.get(node.index()).is_some_and(|losses| losses.lost_promises[copy])
+    }
+
     /// Returns the last slot of the snapshot that was damaged at one of the two places for snapshots, if any.
     pub(super) fn lost_snapshot(&self, node: NodeId, snapshot_place: usize) -> Option<LogSlot> {
         *self.nodes.get(node.index())?.lost_snapshots.get(snapshot_place)?

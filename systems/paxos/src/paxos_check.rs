@@ -8,9 +8,9 @@ use super::evidence::{DISK_KINDS, KINDS, PaxosEvent, PaxosLayer, area_of, decode
 use super::progress::LivenessBounds;
 use super::property_judge::PropertyJudge;
 use super::uncounted_acceptances::UncountedAcceptances;
-use interregnum_core::paxos::{Body, Record};
+use interregnum_core::paxos::{Body, Record, record};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, PropertyCounts, Report, View};
+use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKinds};
 use std::fmt;
@@ -34,6 +34,8 @@ pub struct PaxosCheck<M: Machine, L: PaxosLayer<M>> {
     pub(super) uncounted_acceptances: UncountedAcceptances<L::App>,
     disk_reliability: DiskReliability,
     layer: PhantomData<fn() -> (M, L)>,
+    /// True in a search. It finishes the checks after each answer, and reports a failure that was held back itself.
+    is_searched: bool,
 }
 
 impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
@@ -45,6 +47,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
             uncounted_acceptances: UncountedAcceptances::new(),
             disk_reliability,
             layer: PhantomData,
+            is_searched: false,
         }
     }
 
@@ -87,6 +90,9 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
 
     #[inline(never)]
     fn decode_and_judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
+        if let Event::Erased { node, volume: record::VOLUME, slots, .. } = *event {
+            self.property_judge.judge_erased_places(now, node, slots);
+        }
         if let Some(paxos_event) = decode::<M, L>(event) {
             self.property_judge.observe(now, &paxos_event, report);
         }
@@ -130,6 +136,7 @@ impl<M: Machine, L: PaxosLayer<M>> Clone for PaxosCheck<M, L> {
             property_judge: self.property_judge.clone(),
             uncounted_acceptances: self.uncounted_acceptances.clone(),
             disk_reliability: self.disk_reliability,
+            is_searched: self.is_searched,
             layer: PhantomData,
         }
     }
@@ -140,12 +147,13 @@ impl<M: Machine, L: PaxosLayer<M>> StableHash for PaxosCheck<M, L> {
         self.property_judge.fold(into);
         self.uncounted_acceptances.fold(into);
         self.disk_reliability.fold(into);
+        self.property_judge.held_back().is_some().fold(into);
     }
 }
 
 impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
+        Some(Box::new(Self { is_searched: true, ..*self }))
     }
 
     fn interest(&self) -> EventKinds {
@@ -164,7 +172,14 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
     }
 
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        if let Some(failure) = self.property_judge.held_back().filter(|_| !self.is_searched) {
+            report.fail(failure.clone());
+        }
         self.property_judge.finish(view.now(), report);
+    }
+
+    fn held_back(&self) -> Option<&Failure> {
+        self.property_judge.held_back()
     }
 
     fn settled(&self) -> bool {

@@ -25,6 +25,9 @@ const OVERTAKEN_LEADER: [(&str, &str); 2] = [
     ("A9", "another leader has answered in the meantime, and the read misses that write"),
 ];
 
+/// The messages show a leader without a majority of promises, even if it does no damage.
+const UNPROMISED: (&str, &str) = ("A4", "a node leads in a ballot that no majority promised");
+
 interregnum_sim::planted_bugs! {
     system "paxos", scenarios in "../scenarios/audit";
 
@@ -60,10 +63,10 @@ interregnum_sim::planted_bugs! {
         "a proposer ignores the entries that other acceptors report, and considers only its own";
     "P9" VotesByMessage = "votes-by-message", caught by "A5", searched:
         "votes are counted by message, so that a duplicate counts twice",
-        or by [("A2", "a quorum of promises misses a chosen entry")];
+        or by [("A2", "a quorum of promises misses a chosen entry"), UNPROMISED];
     "P10" MinorityQuorum = "minority-quorum", caught by "A5", searched:
         "one node fewer than a majority counts as a quorum",
-        or by [("A2", "a quorum of promises misses a chosen entry")];
+        or by [("A2", "a quorum of promises misses a chosen entry"), UNPROMISED];
     "P11" VotesAcrossBallots = "votes-across-ballots", caught by "A5":
         "a leader adds up votes for an equal entry from different ballots",
         or by [
@@ -73,7 +76,7 @@ interregnum_sim::planted_bugs! {
         ];
     "P12" LateReplies = "late-replies-count", caught by "A2":
         "replies to an earlier ballot count for the current one",
-        or by [("A5", "an entry that was never chosen is treated as chosen")];
+        or by [("A5", "an entry that was never chosen is treated as chosen"), UNPROMISED];
     "P13" DamageReadAsEmpty = "damage-read-as-empty", caught by "A1":
         "an acceptor treats a damaged log entry as an empty slot",
         or by [
@@ -95,7 +98,8 @@ interregnum_sim::planted_bugs! {
             ("A9", "a read returns the older state"),
         ];
     "P18" TruncatesEarly = "truncates-early", caught by "A3":
-        "a node truncates its log before the snapshot is durable";
+        "a node truncates its log before the snapshot is durable",
+        or by [("A6", "enough other nodes still hold the erased entries")];
     "P19" AppliesOverGaps = "applies-over-gaps", caught by "A8":
         "a node applies an entry although it does not know the entry before it",
         or by [
@@ -113,7 +117,7 @@ interregnum_sim::planted_bugs! {
         "a node outbids the candidate of every election round";
     "P25" RaisesBallot = "raises-ballot-in-place", caught by "A2", searched:
         "a refused leader raises its ballot but keeps the promises for the old one",
-        or by [("A8", "a client gets an answer from an entry that another one replaces")];
+        or by [("A8", "a client gets an answer from an entry that another one replaces"), UNPROMISED];
     "P26" FaultyCountsAsEmpty = "faulty-counts-as-empty", caught by "A2":
         "a proposer treats a slot that an acceptor reports as damaged as an empty one";
     "P27" ReadsBeforeRecovery = "reads-before-recovery", caught by "A9":
@@ -127,7 +131,8 @@ interregnum_sim::planted_bugs! {
     "P32" NeverAbdicates = "never-abdicates", caught by "V1":
         "a leader that gets no answers from a majority stays leader";
     "P33" LeadsOnOvertaken = "leads-on-overtaken", caught by "A7":
-        "a leader continues although another ballot chose a different entry than it proposed";
+        "a leader continues although another ballot chose a different entry than it proposed",
+        or by [("A5", "the leader announces its own entry as chosen")];
     "P34" DisplacesChosen = "displaces-chosen", caught by "A5":
         "a late accept overwrites an entry that is known to be chosen";
     "P35" NeverErases = "never-erases", caught by "V7":
@@ -172,6 +177,28 @@ interregnum_sim::planted_bugs! {
         "the host passes on altered facts instead of those that the machine reported";
     "H5" HostDropsFacts = "host-drops-facts", caught by "A2":
         "the host drops all facts that the machine reports";
+
+    added
+    "P38" = "ballot-half-durable", caught by "A1":
+        "a proposer uses a ballot when only one of the two copies of its own promise is durable";
+    "P39" = "stores-refused-entry", caught by "A1":
+        "an acceptor refuses a late accept, but writes its entry over the one of a higher ballot",
+        or by [("A2", "the refused entry is on a majority"), ("A3", "the overwritten entry was chosen")];
+    "P40" = "reports-promised-ballot", caught by "A1":
+        "a promise reports its own ballot for each entry, instead of the ballot of the acceptance",
+        or by [("A2", "an old entry outranks the chosen one")];
+    "P41" = "omits-own-acceptance", caught by "A1":
+        "a promise leaves out the entries that its sender accepted as a leader",
+        or by [("A2", "a quorum of promises misses a chosen entry")];
+    "P42" = "leads-one-promise-short", caught by "A4":
+        "a proposer leads when one node fewer than a majority has promised",
+        or by [("A2", "the promises miss a chosen entry")];
+    "P43" = "leads-on-after-snapshot", caught by "A5":
+        "a leader continues after a snapshot has replaced slots in which it proposed",
+        or by [("A7", "a follower takes the leader's entries for the chosen ones")];
+    "P44" = "erases-before-pointer", caught by "A6":
+        "a node erases its log when the snapshot is durable, but not yet the pointer to it",
+        or by [("A3", "a majority loses the entries"), ("A1", "a promise omits the erased slots")];
 
     exempt
     "P28" = "non-leader-acknowledges":
@@ -235,6 +262,17 @@ impl AcceptorRules for Planted {
         self.answer(Bug::PromiseNotDurable, answer, || true)
     }
 
+    fn stores_refused_entry(&self) -> bool {
+        self.answer_added("P39", CorrectRules.stores_refused_entry(), || true)
+    }
+
+    fn reported_ballot(&self, me: NodeId, accepted_in: Ballot, promised: Ballot) -> Ballot {
+        let answer = CorrectRules.reported_ballot(me, accepted_in, promised);
+        let answer =
+            self.answer_added("P40", answer, || if answer.is_none() { answer } else { promised });
+        self.answer_added("P41", answer, || if answer.node == me { Ballot::NONE } else { answer })
+    }
+
     fn reports_lost_slots(&self) -> bool {
         self.answer(Bug::DamageReadAsEmpty, CorrectRules.reports_lost_slots(), || false)
     }
@@ -280,7 +318,8 @@ impl AcceptorRules for Planted {
     }
 
     fn may_truncate(&self, stage: SnapshotStage) -> bool {
-        self.answer(Bug::TruncatesEarly, CorrectRules.may_truncate(stage), || true)
+        let answer = self.answer(Bug::TruncatesEarly, CorrectRules.may_truncate(stage), || true);
+        self.answer_added("P44", answer, || stage >= SnapshotStage::Durable)
     }
 
     fn erases_what_is_cut(&self) -> bool {
@@ -299,7 +338,9 @@ impl ProposerRules for Planted {
     }
 
     fn may_use_ballot(&self, durable_copy_count: u8) -> bool {
-        self.answer(Bug::BallotNotDurable, CorrectRules.may_use_ballot(durable_copy_count), || true)
+        let answer = CorrectRules.may_use_ballot(durable_copy_count);
+        let answer = self.answer(Bug::BallotNotDurable, answer, || true);
+        self.answer_added("P38", answer, || durable_copy_count >= 1)
     }
 
     fn repeats_prepare(&self, has_refused: bool) -> bool {
@@ -323,6 +364,16 @@ impl ProposerRules for Planted {
             (replies.voters.len() + 1) * 2 > u32::from(members)
         });
         self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(members))
+    }
+
+    fn may_lead_with(&self, promises: ReplyCount, members: u8) -> bool {
+        self.answer_added("P42", self.is_quorum(promises, members), || {
+            (promises.voters.len() + 1) * 2 > u32::from(members)
+        })
+    }
+
+    fn snapshot_confirms_proposals(&self) -> bool {
+        self.answer_added("P43", CorrectRules.snapshot_confirms_proposals(), || true)
     }
 
     fn heeds_report_of(&self, me: NodeId, reporter: NodeId) -> bool {

@@ -10,10 +10,11 @@ use interregnum_sim::check::{Property, PropertyKind};
 pub const A1: Property = Property {
     id: "A1",
     name: "acceptors keep their promises",
-    formula: "if a node sends a promise, an acceptance or a lease grant in ballot b, its disk holds a promise of at \
-              least b. A node sends an acceptance only after the acceptance is durable. If a node promises ballot p, \
-              and sends an acceptance for slot s in a ballot below p, before or after the promise, then the promise \
-              reports slot s",
+    formula: "if a node sends a prepare, a promise, an acceptance or a lease grant in ballot b, each intact copy of \
+              its promise is at least b, and stays so. A node sends an acceptance only after the acceptance is \
+              durable, and never overwrites it with a lower one. If a node promises ballot p, and sends an acceptance \
+              for slot s in a ballot below p, before or after the promise, then the promise reports slot s. It also \
+              reports what the node accepted as a leader, and only entries that were proposed in the reported ballot",
     kind: PropertyKind::Invariant,
 };
 
@@ -40,7 +41,8 @@ pub const A4: Property = Property {
     id: "A4",
     name: "a ballot proposes one entry per slot",
     formula: "all accepts of one ballot and slot have the same entry, and all requests sent in one ballot come from \
-              one life of the node that owns the ballot",
+              one life of the node that owns the ballot. Accepts and heartbeats are sent only after a majority has \
+              promised their ballot",
     kind: PropertyKind::Invariant,
 };
 
@@ -49,7 +51,8 @@ pub const A5: Property = Property {
     id: "A5",
     name: "only chosen entries are treated as chosen",
     formula: "if a message, a durable entry or snapshot, or an answer to a client treats entry v as chosen for slot s, \
-              then a majority of distinct nodes each made v durable for s before, all in one ballot",
+              then a majority of distinct nodes each made v durable for s before, all in one ballot. An accept or a \
+              heartbeat that announces s as chosen treats the entry of its own ballot as chosen",
     kind: PropertyKind::Invariant,
 };
 
@@ -58,7 +61,7 @@ pub const A6: Property = Property {
     id: "A6",
     name: "the snapshot covers what was cut from the log",
     formula: "every slot below a durable log start is chosen, and lies inside the durable snapshot that the pointer on \
-              the same disk names",
+              the same disk names. A node erases only the records of slots inside that snapshot",
     kind: PropertyKind::Invariant,
 };
 

@@ -6,6 +6,7 @@
 //! chosen. A run may ignore violations of some properties, so judging continues after a failure.
 
 mod counts;
+mod dangers;
 mod disk;
 
 use super::acceptors::AcceptorJudge;
@@ -44,6 +45,12 @@ pub struct PropertyJudge<A: App> {
     catch_up: CatchUpJudge,
     /// The last slot of the latest snapshot that was sent to each node.
     last_snapshots_sent: Vec<LogSlot>,
+    /// The ballot and the last chosen slot in each node's latest accept or heartbeat, which need no second judgement.
+    #[stable_hash(skip)]
+    judged_announcements: Vec<(Ballot, LogSlot)>,
+    /// The first violation of a clause in `dangers`.
+    #[stable_hash(skip)]
+    first_danger: Option<Box<Failure>>,
     #[stable_hash(skip)]
     leader_changes: u64,
     #[stable_hash(skip)]
@@ -72,6 +79,8 @@ impl<A: App> PropertyJudge<A> {
             recovery: RecoveryJudge::new(members, bounds),
             catch_up: CatchUpJudge::new(members, bounds.catch_up),
             last_snapshots_sent: vec![LogSlot::ZERO; usize::from(members)],
+            judged_announcements: vec![(Ballot::NONE, LogSlot::ZERO); usize::from(members)],
+            first_danger: None,
             leader_changes: 0,
             requests_chosen: 0,
             commands_chosen: 0,
@@ -109,11 +118,13 @@ impl<A: App> PropertyJudge<A> {
                 self.on_answered(now, client, id, reply, report)
             }
             PaxosEvent::Granted { from, ballot } => {
+                self.judge_revealed(now, from, ballot);
                 let (revealed, losses) = ((ballot, "sent a grant"), &self.ledger.losses);
                 report.judge(|| self.acceptors.on_revealed(now, from, revealed, losses));
                 report.judge(|| self.recovery.on_followed(now, from, ballot));
             }
             PaxosEvent::Beaten { from, ballot, chosen_upto } => {
+                self.judge_announcement(now, from, ballot, chosen_upto);
                 report.judge(|| self.ballots.on_used(now, from, ballot));
                 self.on_claimed_upto(now, from, chosen_upto, "sent", report);
             }
@@ -129,6 +140,7 @@ impl<A: App> PropertyJudge<A> {
     fn observe_rare(&mut self, now: TrueTime, event: &PaxosEvent<'_, A>, report: &mut Report) {
         match *event {
             PaxosEvent::Prepared { from, ballot } => {
+                self.judge_promise_copies(now, from, ballot, "sent a prepare");
                 if let Some(takeover) = self.recovery.on_prepared(now, from, ballot) {
                     report.fail_if_stable(takeover);
                 }
@@ -199,6 +211,11 @@ impl<A: App> PropertyJudge<A> {
         report: &mut Report,
     ) {
         report.judge(|| self.on_proposed(now, from, proposal));
+        let (ballot, slot, _) = proposal;
+        self.judge_announcement(now, from, ballot, chosen_upto);
+        if slot <= chosen_upto {
+            self.judge_announced_slot(now, from, ballot, slot);
+        }
         self.on_claimed_upto(now, from, chosen_upto, "sent", report);
     }
 
@@ -211,9 +228,13 @@ impl<A: App> PropertyJudge<A> {
         slot: LogSlot,
         report: &mut Report,
     ) {
+        self.judge_revealed(now, from, ballot);
         let is_durable = self.ledger.has_accepted(from, ballot, slot);
         let (accepted, losses) = ((ballot, slot), &self.ledger.losses);
         report.judge(|| self.acceptors.on_acknowledged(now, from, accepted, is_durable, losses));
+        if self.ledger.is_contended(slot) {
+            self.judge_acknowledged_is_kept(now, from, (ballot, slot));
+        }
         report.judge(|| self.recovery.on_followed(now, from, ballot));
     }
 
@@ -249,6 +270,9 @@ impl<A: App> PropertyJudge<A> {
     ) {
         self.catch_up.on_stored(node, slot);
         let counted = self.ledger.on_accepted(now, node, ballot, (slot, area), entry);
+        if self.ledger.is_contended(slot) {
+            self.judge_acknowledged_is_kept(now, node, (ballot, slot));
+        }
         self.on_counted(now, node, slot, counted, report);
     }
 
@@ -353,6 +377,8 @@ impl<A: App> PropertyJudge<A> {
         promise: &Promise<A>,
         report: &mut Report,
     ) {
+        self.judge_revealed(now, from, promise.ballot);
+        self.judge_reports(now, from, promise);
         report.judge(|| self.acceptors.on_promised(now, from, promise, &self.ledger.losses));
         for slot_report in &promise.reports {
             if let ReportedEntry::Chosen { entry } = &slot_report.held {

@@ -70,6 +70,11 @@ impl RetentionJudge {
         }
     }
 
+    /// Returns the last slot of the snapshot that `node`'s pointer names, even if a fault has damaged it.
+    pub(super) fn pointed_upto(&self, node: NodeId) -> LogSlot {
+        self.disks.get(node.index()).map_or(LogSlot::ZERO, |disk| disk.applied)
+    }
+
     /// Judges a snapshot that became durable at one of the two places.
     pub(super) fn on_snapshot<A: App>(
         &mut self,

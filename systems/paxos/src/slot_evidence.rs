@@ -26,7 +26,7 @@ pub(super) struct Proposal<A: App> {
 
 impl<A: App> Proposal<A> {
     #[inline(always)]
-    fn is_of(&self, ballot: Ballot, entry: &LogEntry<A>) -> bool {
+    pub(super) fn is_of(&self, ballot: Ballot, entry: &LogEntry<A>) -> bool {
         self.ballot == ballot && self.entry == *entry
     }
 }
@@ -100,6 +100,20 @@ impl<A: App> SlotEvidence<A> {
     pub(super) fn has_record(&self, node: NodeId, area: usize) -> bool {
         self.recorded_as_chosen[area].contains(node)
             || self.proposals().any(|p| p.holders[area].contains(node))
+    }
+
+    /// Returns true if the disk of `node` holds an acceptance in `ballot` or above, or an entry recorded as chosen.
+    pub(super) fn is_held_from(&self, node: NodeId, ballot: Ballot) -> bool {
+        let holds = |[zero, one]: [NodeSet; 2]| zero.union(one).contains(node);
+        holds(self.recorded_as_chosen)
+            || self.proposals().any(|p| p.ballot >= ballot && holds(p.holders))
+    }
+
+    /// Returns the highest of `node`'s own ballots in which it accepted an entry, if its disk has not lost that.
+    pub(super) fn highest_own_acceptance(&self, node: NodeId) -> Option<Ballot> {
+        let own =
+            self.proposals().filter(|p| p.ballot.node == node && p.accepted_by.contains(node));
+        own.map(|p| p.ballot).max().filter(|ballot| self.is_held_from(node, *ballot))
     }
 
     pub(super) fn proposal_count(&self) -> usize {

@@ -44,6 +44,25 @@ fn a1_one_copy_may_decay_if_both_hold_the_promise() {
 }
 
 #[test]
+fn a1_only_a_fault_may_lower_one_copy_of_a_promise() {
+    for is_overwritten in [true, false] {
+        let mut script = Script::new();
+        (0..2).for_each(|at| store_promise(&mut script, at, 2));
+        grant(&mut script, 2);
+        if is_overwritten {
+            store_promise(&mut script, 0, 1);
+        } else {
+            damage(&mut script, 1, DiskPart::Promise(0));
+            store_promise(&mut script, 1, 3);
+            grant(&mut script, 3);
+        }
+        script.assert_ok();
+        let held_back = script.property_judge.held_back().map(|failure| failure.property.id);
+        assert_eq!(held_back, is_overwritten.then_some("A1"));
+    }
+}
+
+#[test]
 fn a1_two_torn_copies_are_no_excuse_but_one_torn_and_one_decayed_are() {
     for second_copy_decays in [true, false] {
         let mut script = Script::new();

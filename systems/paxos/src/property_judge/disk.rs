@@ -26,10 +26,17 @@ impl<A: App> PropertyJudge<A> {
                 self.ledger.losses.regain_promise(node, copy);
                 let losses = &self.ledger.losses;
                 report.judge(|| self.acceptors.on_copy_changed(now, node, (copy, ballot), losses));
+                let revealed = self.acceptors.revealed_ballot(node);
+                if ballot < revealed {
+                    self.judge_promise_copies(now, node, revealed, "has overwritten that copy");
+                }
             }
             PaxosEvent::Stored { node, ballot, slot, entry, lane: area } => {
                 self.catch_up.on_stored(node, slot);
                 self.ledger.on_stored(now, node, ballot, (slot, area), entry);
+                if self.ledger.is_contended(slot) {
+                    self.judge_acknowledged_is_kept(now, node, (ballot, slot));
+                }
                 let (cause, ledger) = ("stores something else", &self.ledger);
                 report.judge(|| self.retention.judge_slot(now, node, slot, cause, ledger));
             }
