@@ -4,7 +4,7 @@ use super::boot::SavedTerms;
 use super::message::{Ballot, Message};
 use super::rules::{AcceptorRules, Rules};
 use super::{Config, PaxosLease};
-use crate::{Deadline, FingerprintHasher, LocalTime, StableHash};
+use crate::{Context, Deadline, FingerprintHasher, LocalTime, StableHash};
 use alloc::vec::Vec;
 
 /// The acceptor's state, which is lost when the process ends.
@@ -83,12 +83,14 @@ impl<R: Rules> PaxosLease<R> {
         config: &Config<R>,
         ballot: Ballot,
         now: LocalTime,
+        cx: &mut Context<'_, Self>,
     ) -> Option<Message> {
         if !self.may_answer(config, now) {
             return None;
         }
         let promised = self.acceptor.promised;
         if !config.rules.may_promise(promised, ballot) {
+            cx.probe("paxos-lease/stale-prepare");
             return Some(Message::Refused { ballot, promised });
         }
         self.acceptor.promised = ballot;
@@ -106,12 +108,14 @@ impl<R: Rules> PaxosLease<R> {
         config: &Config<R>,
         ballot: Ballot,
         now: LocalTime,
+        cx: &mut Context<'_, Self>,
     ) -> Option<Message> {
         if !self.may_answer(config, now) {
             return None;
         }
         let promised = self.acceptor.promised;
         if !config.rules.may_accept(promised, ballot) {
+            cx.probe("paxos-lease/stale-accept");
             return Some(Message::Refused { ballot, promised });
         }
         self.acceptor.promised = config.rules.promised_by_accepting(promised, ballot);
@@ -120,16 +124,32 @@ impl<R: Rules> PaxosLease<R> {
             !old.until.is_passed(now) && !config.rules.may_replace(old.ballot, ballot)
         };
         self.acceptor.recorded.retain(is_kept);
+        if !self.acceptor.recorded.is_empty() {
+            cx.probe("paxos-lease/recorded-beside-another");
+        }
         self.acceptor.recorded.push(RecordedLease { ballot, until });
         Some(Message::Accepted { ballot })
     }
 
     /// Removes the record of an abandoned ballot. During the silence after a restart there are no records.
-    pub(super) fn on_release(&mut self, config: &Config<R>, ballot: Ballot, now: LocalTime) {
+    pub(super) fn on_release(
+        &mut self,
+        config: &Config<R>,
+        ballot: Ballot,
+        now: LocalTime,
+        cx: &mut Context<'_, Self>,
+    ) {
         if self.may_answer(config, now) {
             let is_kept =
                 |recorded: &RecordedLease| !config.rules.is_released(recorded.ballot, ballot);
             self.acceptor.recorded.retain(is_kept);
+            if self
+                .acceptor
+                .live_leases(now)
+                .any(|live| live.ballot.node == ballot.node && live.ballot > ballot)
+            {
+                cx.probe("paxos-lease/stale-release");
+            }
         }
     }
 }

@@ -99,7 +99,7 @@ impl<R: Rules> PaxosLease<R> {
             .map(|attempt| attempt.ballot);
         for ballot in [Some(ballot), renewal].into_iter().flatten() {
             Self::broadcast(config, Message::Release { ballot }, cx);
-            self.on_release(config, ballot, now);
+            self.on_release(config, ballot, now, cx);
         }
         // Give other nodes the first chance.
         cx.arm(Timer::Attempt, config.settings().attempt);

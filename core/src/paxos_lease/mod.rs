@@ -95,6 +95,12 @@ pub const PROBES: &[&str] = &[
     "paxos-lease/foreign-message",
     "paxos-lease/other-terms",
     "paxos-lease/promised-too-late",
+    "paxos-lease/recorded-beside-another",
+    "paxos-lease/stale-accept",
+    "paxos-lease/stale-prepare",
+    "paxos-lease/stale-release",
+    "paxos-lease/stale-reply",
+    "paxos-lease/stale-reply-to-earlier-life",
     "paxos-lease/taken",
 ];
 
@@ -237,17 +243,17 @@ impl<R: Rules> PaxosLease<R> {
                 cx.probe("paxos-lease/other-terms");
             }
             Message::Prepare { ballot, .. } => {
-                Self::send_answer(from, self.on_prepare(config, ballot, now), cx);
+                Self::send_answer(from, self.on_prepare(config, ballot, now, cx), cx);
             }
             Message::Accept { ballot, .. } => {
-                Self::send_answer(from, self.on_accept(config, ballot, now), cx);
+                Self::send_answer(from, self.on_accept(config, ballot, now, cx), cx);
             }
-            Message::Release { ballot } => self.on_release(config, ballot, now),
+            Message::Release { ballot } => self.on_release(config, ballot, now, cx),
             Message::Promise { ballot, live: live_ballot } => {
                 self.on_promise(config, from, ballot, live_ballot, now, cx);
             }
             Message::Accepted { ballot } => self.on_accepted(config, from, ballot, now, cx),
-            Message::Refused { ballot, promised } => self.on_refused(config, ballot, promised),
+            Message::Refused { ballot, promised } => self.on_refused(config, ballot, promised, cx),
         }
     }
 

@@ -95,7 +95,7 @@ impl<R: Rules> PaxosLease<R> {
         }
         let terms = *config.terms();
         Self::broadcast(config, Message::Prepare { ballot, terms }, cx);
-        let answer = self.on_prepare(config, ballot, now);
+        let answer = self.on_prepare(config, ballot, now, cx);
         self.on_own_answer(config, answer, now, cx);
     }
 
@@ -115,30 +115,41 @@ impl<R: Rules> PaxosLease<R> {
                 self.on_accepted(config, config.me(), ballot, now, cx);
             }
             Some(Message::Refused { ballot, promised }) => {
-                self.on_refused(config, ballot, promised);
+                self.on_refused(config, ballot, promised, cx);
             }
             // The acceptor is silent.
             _ => {}
         }
     }
 
-    /// Returns the current attempt, if it is in `phase` and a reply that names `reply_ballot` counts for it.
-    fn waiting_attempt(
+    /// Returns the current attempt, if a reply that names `reply_ballot` counts for it.
+    fn answered_attempt(
         &self,
         config: &Config<R>,
-        phase: Phase,
         reply_ballot: Ballot,
+        cx: &mut Context<'_, Self>,
     ) -> Option<Attempt> {
-        self.proposer.attempt.filter(|attempt| {
-            attempt.phase == phase && config.rules.counts_reply(attempt.ballot, reply_ballot)
-        })
+        let attempt = self.proposer.attempt?;
+        if config.rules.counts_reply(attempt.ballot, reply_ballot) {
+            return Some(attempt);
+        }
+        if reply_ballot.restart == attempt.ballot.restart {
+            cx.probe("paxos-lease/stale-reply");
+        } else {
+            cx.probe("paxos-lease/stale-reply-to-earlier-life");
+        }
+        None
     }
 
     /// Counts a reply. Returns true if a majority has replied.
     fn add_reply(&mut self, config: &Config<R>, mut attempt: Attempt, from: NodeId) -> bool {
         attempt.replies.add(from);
         self.proposer.attempt = Some(attempt);
-        config.rules.is_quorum(attempt.replies, config.settings().members)
+        let members = config.settings().members;
+        match attempt.phase {
+            Phase::Preparing => config.rules.may_ask_to_record(attempt.replies, members),
+            Phase::Accepting => config.rules.is_quorum(attempt.replies, members),
+        }
     }
 
     /// Returns the end of the requested lease, or `None` if it has already passed.
@@ -161,7 +172,8 @@ impl<R: Rules> PaxosLease<R> {
         now: LocalTime,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(mut attempt) = self.waiting_attempt(config, Phase::Preparing, ballot) else {
+        let attempt = self.answered_attempt(config, ballot, cx);
+        let Some(mut attempt) = attempt.filter(|attempt| attempt.phase == Phase::Preparing) else {
             return;
         };
         if !config.rules.is_open(live_ballot, attempt.renewed_ballot, config.me()) {
@@ -183,7 +195,7 @@ impl<R: Rules> PaxosLease<R> {
         self.proposer.attempt = Some(attempt);
         let (ballot, terms) = (attempt.ballot, *config.terms());
         Self::broadcast(config, Message::Accept { ballot, terms }, cx);
-        let answer = self.on_accept(config, ballot, now);
+        let answer = self.on_accept(config, ballot, now, cx);
         self.on_own_answer(config, answer, now, cx);
     }
 
@@ -196,7 +208,10 @@ impl<R: Rules> PaxosLease<R> {
         now: LocalTime,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(attempt) = self.waiting_attempt(config, Phase::Accepting, ballot) else { return };
+        let attempt = self.answered_attempt(config, ballot, cx);
+        let Some(attempt) = attempt.filter(|attempt| attempt.phase == Phase::Accepting) else {
+            return;
+        };
         if !self.add_reply(config, attempt, from) {
             return;
         }
@@ -210,9 +225,14 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// Abandons the attempt after a refusal. A lease that is already held stays valid until its end.
-    pub(super) fn on_refused(&mut self, config: &Config<R>, ballot: Ballot, promised: Ballot) {
-        let attempt = self.proposer.attempt;
-        if attempt.is_some_and(|attempt| config.rules.counts_reply(attempt.ballot, ballot)) {
+    pub(super) fn on_refused(
+        &mut self,
+        config: &Config<R>,
+        ballot: Ballot,
+        promised: Ballot,
+        cx: &mut Context<'_, Self>,
+    ) {
+        if self.answered_attempt(config, ballot, cx).is_some() {
             self.proposer.attempt = None;
             self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
         }

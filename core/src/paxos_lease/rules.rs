@@ -164,6 +164,11 @@ pub trait ProposerRules {
         replies.is_majority(members)
     }
 
+    /// Returns true if these promises complete phase 1.
+    fn may_ask_to_record(&self, promises: ReplyCount, members: u8) -> bool {
+        self.is_quorum(promises, members)
+    }
+
     /// Returns true if a renewal extends the lease when it is requested, instead of when a majority has
     /// recorded it.
     fn renews_before_quorum(&self) -> bool {

@@ -6,6 +6,7 @@
 //! | `settings`, `clients` | the settings of a scenario, and the requests of its clients |
 //! | `leases` | events translated for the lease check: L1, L2, L3 |
 //! | `ballots` | a check of the ballots in which nodes ask for the lease: L5 |
+//! | `messages` | a check that each message is true when it is sent: L8 |
 //! | `counts` | the counters of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -20,6 +21,7 @@ mod clients;
 mod counts;
 mod explore;
 mod leases;
+mod messages;
 mod planted_bugs;
 pub mod properties;
 mod settings;
@@ -95,8 +97,8 @@ impl System for PaxosLeaseSystem {
     const RECORD_KINDS: &'static [&'static str] = &["starts", "terms"];
 
     fn properties(&self) -> Vec<Property> {
-        use properties::{L1, L2, L3, L5, V10};
-        vec![L1, L2, L3, L5, V10]
+        use properties::{L1, L2, L3, L5, L8, V10};
+        vec![L1, L2, L3, L5, L8, V10]
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Self::Process>, Vec<Mistake>> {
@@ -141,8 +143,13 @@ impl System for PaxosLeaseSystem {
             |reply| matches!(reply, Reply::Acted { .. })
         });
         let counts = counts::LeaseCounts::default();
-        let mut checks: Vec<Box<dyn Check<Self::Process>>> =
-            vec![Box::new(leases), Box::new(ballots), Box::new(clients_served), Box::new(counts)];
+        let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
+            Box::new(leases),
+            Box::new(ballots),
+            Box::new(messages::MessageCheck::new(members)),
+            Box::new(clients_served),
+            Box::new(counts),
+        ];
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());
             checks.push(Box::new(DeviationCounter::new(counter)));

@@ -18,6 +18,14 @@ use interregnum_core::{Deadline, LocalTime, Machine, NodeId, Span};
 const TWO_HOLDERS: [(&str, &str); 1] =
     [("L1", "another node gets the lease while the first one still holds it")];
 
+/// Some of them show in a message, even if they do no damage.
+const FALSE_MESSAGE: [(&str, &str); 2] =
+    [TWO_HOLDERS[0], ("L8", "a promise, an acceptance or a request is false")];
+
+/// The consequences of a false message.
+const NO_MAJORITY: [(&str, &str); 2] =
+    [TWO_HOLDERS[0], ("L2", "a grantor of the holder supports another node")];
+
 interregnum_sim::planted_bugs! {
     system "paxos-lease", scenarios in "../scenarios/audit";
 
@@ -29,29 +37,29 @@ interregnum_sim::planted_bugs! {
     "E2" HeldWithoutMargin = "held-without-margin", caught by "L2", searched:
         "a node holds its lease for the full time granted, without a margin for clock drift", or by TWO_HOLDERS;
     "E2b" GrantWithoutMargin = "granted-without-margin", caught by "L2", searched:
-        "acceptors record a lease only for the time it is held, without a margin for clock drift", or by TWO_HOLDERS;
+        "acceptors record a lease only for the time it is held, without a margin for clock drift", or by FALSE_MESSAGE;
     "E3" NoSilence = "no-silence-after-restart", caught by "L3", searched:
         "a restarted acceptor answers at once, although a lease that it granted may still run";
     "E3b" ShortSilence = "silence-a-tick-short", caught by "L3", searched:
         "a restarted acceptor answers one tick before the last lease that it granted must have ended";
     "E5" ReleaseByOwner = "release-by-owner", caught by "L2", searched:
-        "a late release of an old lease also ends the owner's newer one", or by TWO_HOLDERS;
+        "a late release of an old lease also ends the owner's newer one", or by FALSE_MESSAGE;
     "E6" LateReplies = "late-replies-count", caught by "L2", searched:
-        "a reply to an earlier request counts for the current one", or by TWO_HOLDERS;
+        "a reply to an earlier request counts for the current one", or by FALSE_MESSAGE;
     "P9" VotesByMessage = "votes-by-message", caught by "L2", searched:
-        "votes are counted by message, so that a duplicate counts twice", or by TWO_HOLDERS;
+        "votes are counted by message, so that a duplicate counts twice", or by FALSE_MESSAGE;
     "P10" MinorityQuorum = "minority-quorum", caught by "L2", searched:
-        "one node fewer than a majority counts as a quorum", or by TWO_HOLDERS;
+        "one node fewer than a majority counts as a quorum", or by FALSE_MESSAGE;
     "P3" AcceptIgnoresPromise = "accept-ignores-promise", caught by "L2", searched:
-        "an acceptor accepts a lease in a ballot below the one that it promised", or by TWO_HOLDERS;
+        "an acceptor accepts a lease in a ballot below the one that it promised", or by FALSE_MESSAGE;
     "E4" OwnIsOpen = "own-lease-is-open", caught by "L2":
         "a node treats a lease from an attempt that it gave up as its own, without knowing when it ends",
-        or by TWO_HOLDERS;
+        or by FALSE_MESSAGE;
     "E22" LateReplaces = "late-record-replaces", caught by "L2":
-        "a request that arrives too late replaces the record of another owner's lease", or by TWO_HOLDERS;
+        "a request that arrives too late replaces the record of another owner's lease", or by FALSE_MESSAGE;
     "E26" TellsOfLast = "tells-of-the-last-lease", caught by "L2":
         "an acceptor reports the lease recorded last, which may be an expired one, instead of the one that runs",
-        or by TWO_HOLDERS;
+        or by FALSE_MESSAGE;
     "E21" HeldRoundedUp = "held-rounded-up", caught by "L2", searched:
         "the duration of a lease is rounded up instead of down", or by TWO_HOLDERS;
     "E25" HeldForOneClock = "held-for-one-clock", caught by "L2":
@@ -59,9 +67,9 @@ interregnum_sim::planted_bugs! {
     "E7" EndsByTimer = "ends-by-timer", caught by "L2", searched:
         "a lease ends only when a timer fires, and the timer may be late", or by TWO_HOLDERS;
     "E8" WallClock = "wall-clock", caught by "L2":
-        "durations are measured on the wall clock, which may be set back", or by TWO_HOLDERS;
+        "durations are measured on the wall clock, which may be set back", or by FALSE_MESSAGE;
     "E11" HearsAll = "hears-other-terms", caught by "L2":
-        "an acceptor with a short lease time grants leases to a node that holds them for longer", or by TWO_HOLDERS;
+        "an acceptor with a short lease time grants leases to a node that holds them for longer", or by FALSE_MESSAGE;
     "E11b" ForgetsTerms = "forgets-its-terms", caught by "L3":
         "a node restarted with a shorter lease time waits for that time only, not for the old one",
         or by TWO_HOLDERS;
@@ -72,17 +80,19 @@ interregnum_sim::planted_bugs! {
         or by [
             ("L2", "the holder has no majority"),
             ("L5", "the next life has the same number of starts, and uses the same ballots"),
+            ("L8", "the node asks before its disk holds the number of its start"),
         ];
     "E23" AmnesiacAsks = "amnesiac-asks", caught by "L5":
         "a node asks for the lease although its disk lost the number of its starts",
         or by [("L2", "the holder has no majority")];
     "E24" PromiseSinks = "promise-sinks", caught by "L2", searched:
-        "an acceptor promises a ballot below the one that it promised before", or by TWO_HOLDERS;
+        "an acceptor promises a ballot below the one that it promised before", or by FALSE_MESSAGE;
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "L3":
         "the host reports a sync as complete before the data is durable",
         or by [
             ("L2", "the proposer's own acceptor forgot the lease that it had recorded"),
             ("L5", "the next life has the same number of starts, and uses the same ballots"),
+            ("L8", "the node asks before its disk holds the number of its start"),
         ];
     "H2" HostFiresTimersEarly = "host-fires-timers-early", caught by "V10":
         "the host fires timers after a quarter of the shortest time requested";
@@ -90,6 +100,17 @@ interregnum_sim::planted_bugs! {
         "the host passes on altered facts instead of those that the machine reported";
     "H5" HostDropsFacts = "host-drops-facts", caught by "L1":
         "the host drops all facts that the machine reports";
+
+    added
+    "P6" = "ballots-tie", caught by "L8":
+        "ballots with the same counter compare as equal, although different nodes own them", or by NO_MAJORITY;
+    "E37" = "release-ends-any-lease", caught by "L8":
+        "a late release also ends the lease of another owner", or by NO_MAJORITY;
+    "E38" = "records-one-promise-short", caught by "L8":
+        "a node asks to record its lease when one node fewer than a majority has promised", or by NO_MAJORITY;
+    "E39" = "asks-before-start-is-durable", caught by "L8":
+        "a node asks for the lease before its number of starts is durable",
+        or by [("L5", "the next life has the same number of starts, and uses the same ballots")];
 
     exempt
     "E9" = "subtraction-wraps":
@@ -138,12 +159,15 @@ impl Rules for Planted {}
 
 impl AcceptorRules for Planted {
     fn may_promise(&self, promised: Ballot, ballot: Ballot) -> bool {
-        self.answer(Bug::PromiseSinks, CorrectRules.may_promise(promised, ballot), || true)
+        let answer =
+            self.answer(Bug::PromiseSinks, CorrectRules.may_promise(promised, ballot), || true);
+        self.answer_added("P6", answer, || ballot.counter >= promised.counter)
     }
 
     fn may_accept(&self, promised: Ballot, ballot: Ballot) -> bool {
         let answer = CorrectRules.may_accept(promised, ballot);
-        self.answer(Bug::AcceptIgnoresPromise, answer, || true)
+        let answer = self.answer(Bug::AcceptIgnoresPromise, answer, || true);
+        self.answer_added("P6", answer, || ballot.counter >= promised.counter)
     }
 
     fn tells_of_others(&self) -> bool {
@@ -186,13 +210,19 @@ impl AcceptorRules for Planted {
 
     fn is_released(&self, recorded_ballot: Ballot, released_ballot: Ballot) -> bool {
         let answer = CorrectRules.is_released(recorded_ballot, released_ballot);
+        let answer = self.answer_added("E37", answer, || true);
         self.answer(Bug::ReleaseByOwner, answer, || recorded_ballot.node == released_ballot.node)
     }
 }
 
 impl ProposerRules for Planted {
     fn may_use_ballot(&self, start_is_durable: bool) -> bool {
-        self.answer(Bug::StartNotDurable, CorrectRules.may_use_ballot(start_is_durable), || true)
+        let answer = self.answer(
+            Bug::StartNotDurable,
+            CorrectRules.may_use_ballot(start_is_durable),
+            || true,
+        );
+        self.answer_added("E39", answer, || true)
     }
 
     fn may_propose_after_amnesia(&self) -> bool {
@@ -249,6 +279,12 @@ impl ProposerRules for Planted {
             (replies.voters.len() + 1) * 2 > u32::from(members)
         });
         self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(members))
+    }
+
+    fn may_ask_to_record(&self, promises: ReplyCount, members: u8) -> bool {
+        self.answer_added("E38", self.is_quorum(promises, members), || {
+            (promises.voters.len() + 1) * 2 > u32::from(members)
+        })
     }
 
     fn renews_before_quorum(&self) -> bool {

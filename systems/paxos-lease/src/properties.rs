@@ -11,6 +11,15 @@ pub const L5: Property = Property::invariant(
      uses ballots with a higher number of starts",
 );
 
+/// The receiver of a message may rely on it.
+pub const L8: Property = Property::invariant(
+    "L8",
+    "each message is true when it is sent",
+    "within one life, an acceptor neither promises nor accepts below its promise, and a promise reports another \
+     owner's lease while its grant runs; a node asks for promises only if its disk holds the number of its start, and \
+     asks to record a lease only after a majority has promised without reporting another owner's",
+);
+
 /// After the faults, a node gets the lease.
 pub const V10: Property = Property::liveness(
     "V10",
