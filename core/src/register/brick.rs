@@ -4,7 +4,7 @@ use super::message::{BlockId, BlockState, Message, Round, Ticket};
 use super::record::{self, Record, VOLUME};
 use super::rules::Rules;
 use super::{Config, Register};
-use crate::copies::{self, MirroredRecord};
+use crate::copies::{self, FoundCopies, MirroredRecord};
 use crate::{Context, DiskImage, NodeId, OpaqueValue, StableHash};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -54,6 +54,7 @@ fn is_at_least_as_new<V>(state: &BlockState<V>, other: &BlockState<V>) -> bool {
 
 /// Reads all blocks from the boot image.
 pub(super) fn read_blocks<V: OpaqueValue>(
+    rules: &impl Rules,
     image: &DiskImage<Record<V>>,
 ) -> BTreeMap<BlockId, StoredBlock<V>> {
     let block_state = |record: &Record<V>| match record {
@@ -63,7 +64,15 @@ pub(super) fn read_blocks<V: OpaqueValue>(
     let is_newer = |one: &BlockState<V>, other: &BlockState<V>| !is_at_least_as_new(other, one);
     let blocks = image.range(VOLUME, 0..u64::MAX).filter_map(|(slot, _)| record::block_at(slot.0));
     let read_block = |(block, _)| {
-        let found_copies = copies::read(image, record::place(block), block_state, is_newer);
+        let found_copies = match copies::read(image, record::place(block), block_state, is_newer) {
+            FoundCopies::Once { record, .. } if rules.trusts_single_copy() => {
+                FoundCopies::Twice(record)
+            }
+            FoundCopies::Once { record, worse } => {
+                FoundCopies::Once { record, worse: rules.copy_to_write_first(worse) }
+            }
+            found_copies => found_copies,
+        };
         let (latest, copies) = MirroredRecord::from_copies(found_copies, BlockState::NOTHING);
         (block, StoredBlock::new(latest, copies))
     };
@@ -97,7 +106,14 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let stored = self.blocks.entry(block).or_insert_with(unwritten_block);
         let Some(state) = &mut stored.latest else { return };
         let ok = apply_request(&config.rules, request, state);
-        let answer = PendingAnswer { to: from, round, ok, state: *state };
+        match request {
+            Message::Order { .. } if !ok => cx.probe("register/stale-order"),
+            Message::Write { .. } if !ok => cx.probe("register/stale-write"),
+            _ => {}
+        }
+        let reported =
+            config.rules.reported_state(*state, matches!(request, Message::Order { .. }));
+        let answer = PendingAnswer { to: from, round, ok, state: reported };
         let is_read = matches!(request, Message::Read { .. });
         let awaits_sync =
             config.rules.awaits_sync() && (!is_read || config.rules.awaits_sync_for_reads());
@@ -106,7 +122,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
             self.pending_answer_count += 1;
             stored.pending_answers.push(answer);
         }
-        self.store_block(block, cx);
+        self.store_block(config, block, cx);
         if can_answer {
             self.send_answer(config, answer, cx);
         }
@@ -123,21 +139,24 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     }
 
     /// Starts to write the state of a block, unless it is already durable or another write of the block is in progress.
-    fn store_block(&mut self, block: BlockId, cx: &mut Context<'_, Self>) {
+    fn store_block(&mut self, config: &Config<R>, block: BlockId, cx: &mut Context<'_, Self>) {
         let Some(stored) = self.blocks.get_mut(&block) else { return };
         let Some(state) = stored.latest.filter(|latest| *latest != stored.copies.kept) else {
             return;
         };
         if !stored.copies.is_busy() {
             let copy = stored.copies.begin_write(state);
+            if !config.rules.writes_copies_in_turn() {
+                cx.write(record::place(block).offset(u64::from(1 - copy)), Record::Block(state));
+            }
             write_copy(block, copy, state, cx);
         }
     }
 
     /// After a start, writes every block again that has only one good copy.
-    pub(super) fn repair_copies(&mut self, cx: &mut Context<'_, Self>) {
+    pub(super) fn repair_copies(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         let blocks: Vec<_> = self.blocks.keys().copied().collect();
-        blocks.into_iter().for_each(|block| self.store_block(block, cx));
+        blocks.into_iter().for_each(|block| self.store_block(config, block, cx));
     }
 
     /// Handles a completed sync of a block's copy. Writes the other copy or a newer state next, and sends the answers
@@ -160,7 +179,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         self.pending_answer_count -= u32::try_from(durable_answers.len()).unwrap_or(u32::MAX);
         match next_write {
             Some((copy, state)) => write_copy(block, copy, state, cx),
-            None => self.store_block(block, cx),
+            None => self.store_block(config, block, cx),
         }
         durable_answers.into_iter().for_each(|answer| self.send_answer(config, answer, cx));
     }

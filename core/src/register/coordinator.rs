@@ -180,7 +180,15 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         self.learn_timestamps(config, &state);
         let mut operations = self.operations.iter_mut();
         let operation = operations.find(|operation| rules.counts_answer(operation.round, round));
-        let Some(operation) = operation else { return };
+        let Some(operation) = operation else {
+            // Late answers of this life are not rare: a round ends before the last brick has answered.
+            if self.operations.iter().any(|operation| operation.round.number == round.number) {
+                cx.probe("register/stale-answer-with-reused-number");
+            } else if round.restart != self.starts.current {
+                cx.probe("register/stale-answer-to-earlier-life");
+            }
+            return;
+        };
         let is_read = matches!(operation.phase, Phase::Read { .. });
         operation.answers.add(from, ok, state, is_read);
         let Operation { id, call, phase, answers, .. } = *operation;
@@ -191,7 +199,9 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
             }
             // More bricks may still agree. Otherwise the retry timer starts the next read.
             Phase::Read { .. } => {}
-            Phase::Order { timestamp } if is_quorum(answers.accepted) => {
+            Phase::Order { timestamp }
+                if rules.is_ordered(answers.accepted, config.settings().bricks) =>
+            {
                 self.on_ordered(config, id, call, timestamp, answers.newest_state.value, cx);
             }
             Phase::Write { reply, .. } if is_quorum(answers.accepted) => {

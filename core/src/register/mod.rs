@@ -63,7 +63,13 @@ use alloc::vec::Vec;
 use core::marker::PhantomData;
 
 /// The names of the probes with which this protocol marks rare branches.
-pub const PROBES: &[&str] = &["register/foreign-message"];
+pub const PROBES: &[&str] = &[
+    "register/foreign-message",
+    "register/stale-answer-to-earlier-life",
+    "register/stale-answer-with-reused-number",
+    "register/stale-order",
+    "register/stale-write",
+];
 
 /// The identifier for calls of a layer above. Clients never use it.
 const UPPER_CALL: CallId = CallId(u64::MAX);
@@ -101,12 +107,12 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
 
     /// The blocks read here may be used only after the first sync. After a process crash the disk may still hold writes
     /// that were never synced.
-    fn boot(_: &Config<R>, image: &DiskImage<Record<V>>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot(config: &Config<R>, image: &DiskImage<Record<V>>, cx: &mut Context<'_, Self>) -> Self {
         let starts = StartCounter::from_image::<Self>(image);
         starts.make_durable(image, cx);
         Self {
             starts,
-            blocks: brick::read_blocks(image),
+            blocks: brick::read_blocks(&config.rules, image),
             pending_answer_count: 0,
             operations: Vec::new(),
             highest_counter: 0,
@@ -177,7 +183,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
             Ticket::Start(number) => {
                 self.starts.on_synced(number, cx);
                 if self.starts.durable {
-                    self.repair_copies(cx);
+                    self.repair_copies(config, cx);
                 }
             }
             Ticket::Block(block) => self.on_block_synced(config, block, cx),

@@ -5,7 +5,7 @@
 
 use super::message::{BlockState, Round, Timestamp};
 use crate::starts::{StartCounter, StartNumber};
-use crate::{ReplyCount, StableHash};
+use crate::{OpaqueValue, ReplyCount, StableHash};
 use core::fmt::Debug;
 
 /// The correct rules.
@@ -55,9 +55,40 @@ pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
         true
     }
 
+    /// Returns the state that a brick with `state` reports. `is_order` is true if it answers an `Order`.
+    fn reported_state<V: OpaqueValue>(
+        &self,
+        state: BlockState<V>,
+        is_order: bool,
+    ) -> BlockState<V> {
+        let _ = is_order;
+        state
+    }
+
+    /// Returns true if a restarted brick relies on a state that it found in one copy, without writing the other one.
+    fn trusts_single_copy(&self) -> bool {
+        false
+    }
+
+    /// Returns the copy that a restarted brick writes first. It is the damaged or older one, `worse_copy`, because a
+    /// torn write would destroy the only good one.
+    fn copy_to_write_first(&self, worse_copy: u8) -> u8 {
+        worse_copy
+    }
+
+    /// Returns true if one copy is durable before the other one is written. A power failure may tear both otherwise.
+    fn writes_copies_in_turn(&self) -> bool {
+        true
+    }
+
     /// Returns true if these replies come from a majority of the `brick_count` bricks.
     fn is_quorum(&self, replies: ReplyCount, brick_count: u8) -> bool {
         replies.is_majority(brick_count)
+    }
+
+    /// Returns true if enough bricks have ordered a timestamp, so that a value may be written with it.
+    fn is_ordered(&self, replies: ReplyCount, brick_count: u8) -> bool {
+        self.is_quorum(replies, brick_count)
     }
 
     /// Returns true if an answer to the round `answered_round` counts for the operation in the round `current_round`.

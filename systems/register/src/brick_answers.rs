@@ -2,14 +2,16 @@
 //! has. Judged by messages and durable records.
 //!
 //! A violation shows that data can be lost, long before a client notices. The check reports it only when the run ends,
-//! because the failure that follows from it explains more.
+//! because the failure that follows from it explains more. The check also passes the events of disks to
+//! `good_copies` (RI9).
 
 use super::bricks::{DurableBlock, HighestTimestamps};
+use super::good_copies::{CopyId, GoodCopies};
 use super::properties::{RI7, RI8};
 use interregnum_core::register::{
     BlockId, BlockState, Message, Record, Reply, Round, Timestamp, record,
 };
-use interregnum_core::{Machine, NodeId, OpaqueValue};
+use interregnum_core::{DiskPlace, Machine, NodeId, OpaqueValue};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -70,6 +72,9 @@ pub(super) struct BrickAnswerCheck {
     /// The value in each copy of a block on each brick.
     stored_values: BTreeMap<(BlockId, NodeId, u8), u64>,
     durable_blocks: BTreeMap<(BlockId, NodeId), DurableBlock>,
+    /// The timestamps in the latest answer of each brick, with its time.
+    answered: BTreeMap<(BlockId, NodeId), (HighestTimestamps, TrueTime)>,
+    good_copies: GoodCopies,
     /// The latest requests, and those before them.
     requests: [BTreeMap<(NodeId, Round), Request>; 2],
     first_failure: Option<Failure>,
@@ -85,6 +90,8 @@ impl BrickAnswerCheck {
             value_count: 0,
             stored_values: BTreeMap::new(),
             durable_blocks: BTreeMap::new(),
+            answered: BTreeMap::new(),
+            good_copies: GoodCopies::new(),
             requests: [BTreeMap::new(), BTreeMap::new()],
             first_failure: None,
         }
@@ -101,6 +108,61 @@ impl BrickAnswerCheck {
     fn fail(&mut self, failure: Failure) {
         self.counts.violated += 1;
         self.first_failure.get_or_insert(failure);
+    }
+
+    fn hold_back(&mut self, failure: Option<Failure>) {
+        if self.first_failure.is_none() {
+            self.first_failure = failure;
+        }
+    }
+
+    /// Judges a request to store a value. Its receiver relies on a majority having ordered the timestamp.
+    fn on_write_request(
+        &mut self,
+        now: TrueTime,
+        coordinator: NodeId,
+        block: BlockId,
+        timestamp: Timestamp,
+    ) {
+        let has_ordered = |brick: &NodeId| {
+            let durable = self.durable_blocks.get(&(block, *brick));
+            durable.is_some_and(|durable| durable.in_both_copies.ordered >= timestamp)
+        };
+        let count = NodeId::first(self.bricks).filter(has_ordered).count();
+        if count * 2 <= usize::from(self.bricks) {
+            let summary = format!(
+                "{coordinator} writes {block:?} with {timestamp}, which only {count} of {} bricks have ordered",
+                self.bricks
+            );
+            self.fail(Failure::new(&RI7, summary).because(
+                now,
+                coordinator,
+                "asks to store the value",
+            ));
+        }
+    }
+
+    /// Judges that an answer is not stale: the brick reports at least the timestamps of its previous answer.
+    fn on_reported(
+        &mut self,
+        now: TrueTime,
+        brick: NodeId,
+        block: BlockId,
+        reported: HighestTimestamps,
+    ) {
+        let previous = self.answered.insert((block, brick), (reported, now));
+        if let Some((previous, at)) = previous.filter(|(previous, _)| !reported.covers(*previous)) {
+            let failure = Failure::new(
+                &RI7,
+                format!("{brick} reports older timestamps of {block:?} than before"),
+            );
+            let failure = failure.because(at, brick, format!("answers: {previous}"));
+            self.fail(failure.because(now, brick, format!("answers: {reported}")));
+        }
+        if reported != HighestTimestamps::NONE {
+            let failure = self.good_copies.on_answer(now, brick, block);
+            self.hold_back(failure);
+        }
     }
 
     fn on_value_stored(
@@ -172,6 +234,7 @@ impl BrickAnswerCheck {
         let Some(request) = request.copied() else { return };
         self.counts.exercised(now);
         let block = request.block();
+        self.on_reported(now, brick, block, HighestTimestamps::of(state));
         let durable = self.durable_blocks.get(&(block, brick)).copied().unwrap_or_default();
         let summary = if !durable.in_both_copies.covers(HighestTimestamps::of(state)) {
             format!("{brick} reports a state of {block:?} that is not in both copies")
@@ -211,12 +274,23 @@ impl BrickAnswerCheck {
     }
 }
 
+fn copy_at(brick: NodeId, at: DiskPlace) -> Option<CopyId> {
+    record::block_at(at.slot.0).map(|(block, copy)| (brick, block, copy))
+}
+
 impl<M> Check<M> for BrickAnswerCheck
 where
     M: Machine<Message = Message<u64>, Record = Record<u64>, Reply = Reply<u64>>,
 {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Durable, EventKind::Replied])
+        EventKinds::of(&[
+            EventKind::Sent,
+            EventKind::Durable,
+            EventKind::Replied,
+            EventKind::Written,
+            EventKind::Damaged,
+            EventKind::Booted,
+        ])
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
@@ -231,6 +305,7 @@ where
                 }
                 Message::Write { round, block, timestamp, .. } => {
                     self.on_request(from.node, round, Request::Write(block, timestamp));
+                    self.on_write_request(now, from.node, block, timestamp);
                 }
                 Message::Answer { round, ok, ref held } => {
                     self.on_answer(now, from.node, (to.node, round), ok, held);
@@ -238,6 +313,7 @@ where
             },
             Event::Durable { node, at, record: Record::Block(state), .. } => {
                 if let Some(place) = record::block_at(at.slot.0) {
+                    self.good_copies.on_durable((*node, place.0, place.1));
                     self.on_stored(now, *node, place, HighestTimestamps::of(state));
                     if let Some(value) = state.value {
                         self.on_value_stored(*node, place, state.written, value);
@@ -249,6 +325,14 @@ where
                 reply: Reply::Value { value: Some(value) } | Reply::Refused { found: Some(value) },
                 ..
             } => self.on_read(now, process.node, *value),
+            Event::Written { process, at, .. } if let Some(copy) = copy_at(process.node, *at) => {
+                let failure = self.good_copies.on_written(now, copy);
+                self.hold_back(failure);
+            }
+            Event::Damaged { node, at, .. } if let Some(copy) = copy_at(*node, *at) => {
+                self.good_copies.on_damaged(now, copy)
+            }
+            Event::Booted { process, .. } => self.good_copies.on_started(process.node),
             _ => {}
         }
     }
@@ -264,6 +348,6 @@ where
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone(), self.read_counts.clone()]
+        vec![self.counts.clone(), self.read_counts.clone(), self.good_copies.counts.clone()]
     }
 }

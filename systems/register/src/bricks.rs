@@ -20,7 +20,7 @@ pub(super) struct HighestTimestamps {
 }
 
 impl HighestTimestamps {
-    const NONE: Self = Self { ordered: Timestamp::NONE, written: Timestamp::NONE };
+    pub(super) const NONE: Self = Self { ordered: Timestamp::NONE, written: Timestamp::NONE };
 
     pub(super) const fn of<V>(held: &BlockState<V>) -> Self {
         Self { ordered: held.ordered, written: held.written }

@@ -9,6 +9,7 @@
 //! | `timestamps` | a check that each timestamp belongs to one value: RI3, RI4 |
 //! | `bricks` | a check of the durable records on bricks: RI5, RI6 |
 //! | `brick_answers` | a check of the answers of bricks, and of the values that clients read: RI7, RI8 |
+//! | `good_copies` | a check that a good copy of each block remains: RI9 |
 //! | `calls` | a check that every call is answered in time: V12 |
 //! | `disks` | the effects of damaged disks on which bricks can serve |
 //! | `counts` | the counters of a run |
@@ -28,6 +29,7 @@ mod counts;
 pub mod disks;
 mod explore;
 mod former_names;
+mod good_copies;
 mod planted_bugs;
 pub mod properties;
 mod sequential_blocks;
@@ -111,8 +113,8 @@ impl System for RegisterSystem {
     const RECORD_KINDS: &'static [&'static str] = disks::RECORD_KINDS;
 
     fn properties(&self) -> Vec<Property> {
-        use properties::{RI1, RI2, RI3, RI4, RI5, RI6, RI7, RI8, V5, V12};
-        vec![RI1, RI2, RI3, RI4, RI5, RI6, RI7, RI8, V5, V12]
+        use properties::{RI1, RI2, RI3, RI4, RI5, RI6, RI7, RI8, RI9, V5, V12};
+        vec![RI1, RI2, RI3, RI4, RI5, RI6, RI7, RI8, RI9, V5, V12]
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Self::Process>, Vec<Mistake>> {

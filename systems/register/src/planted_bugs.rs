@@ -4,6 +4,7 @@
 //! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
 //! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
+use interregnum_core::OpaqueValue;
 use interregnum_core::ReplyCount;
 use interregnum_core::register::{BlockState, CorrectRules, Round, Rules, Timestamp};
 use interregnum_core::starts::{StartCounter, StartNumber};
@@ -23,6 +24,14 @@ const DISKS_SHOW: [(&str, &str); 4] = [
     ("RI7", "a brick reports data that is not durable"),
 ];
 
+/// The disks show a write without enough orders, even if it does no damage.
+const UNORDERED: (&str, &str) =
+    ("RI7", "a coordinator writes with a timestamp that too few bricks have ordered");
+
+/// A wrong count of answers also affects the orders.
+const TOO_FEW_ORDERED: [(&str, &str); 4] =
+    [CLIENTS_NOTICE[0], CLIENTS_NOTICE[1], CLIENTS_NOTICE[2], UNORDERED];
+
 interregnum_sim::planted_bugs! {
     system "register", scenarios in "../scenarios/audit";
 
@@ -40,7 +49,7 @@ interregnum_sim::planted_bugs! {
         ];
     "R3" NoOrder = "writes-without-order", caught by "RI2":
         "a coordinator writes a value without ordering its timestamp first",
-        or by [("RI1", "a read that completes an earlier write overtakes this one")];
+        or by [("RI1", "a read that completes an earlier write overtakes this one"), UNORDERED];
     "R4" LateWrite = "write-ignores-orders", caught by "RI2":
         "a brick stores a value although a later timestamp is ordered",
         or by [
@@ -56,17 +65,18 @@ interregnum_sim::planted_bugs! {
         "timestamps lack the coordinator's number of starts, so that a restart repeats them",
         or by [("RI3", "two values have one timestamp")];
     "R9" VotesByMessage = "votes-by-message", caught by "RI5":
-        "votes are counted by message, so that a duplicate counts twice", or by CLIENTS_NOTICE;
+        "votes are counted by message, so that a duplicate counts twice", or by TOO_FEW_ORDERED;
     "R9b" LateAnswers = "late-answers-count", caught by "RI5":
-        "an answer to an earlier request counts for the current one", or by CLIENTS_NOTICE;
+        "an answer to an earlier request counts for the current one", or by TOO_FEW_ORDERED;
     "R10" MinorityQuorum = "minority-quorum", caught by "RI5":
-        "one brick fewer than a majority counts as a quorum", or by CLIENTS_NOTICE;
+        "one brick fewer than a majority counts as a quorum", or by TOO_FEW_ORDERED;
     "R15" BlankVotes = "blank-brick-votes", caught by "RI6":
         "a brick whose disk was replaced takes part as if it had never stored anything",
         or by [
             ("RI1", "a client reads an older value"),
             ("RI2", "a client reads an older value"),
             ("RI4", "the coordinator on that node uses its timestamps again"),
+            ("RI7", "the brick reports older timestamps than before"),
         ];
     "R17" NeverLearns = "timestamps-never-learned", caught by "V5":
         "a coordinator ignores the higher timestamps that bricks report, so that they reject its own";
@@ -78,7 +88,21 @@ interregnum_sim::planted_bugs! {
         "a reader that finds an interrupted write waits for its crashed writer until it gives up",
         or by [("V5", "all clients wait for such blocks")];
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "RI5":
-        "the host reports a sync as complete before the data is durable", or by DISKS_SHOW;
+        "the host reports a sync as complete before the data is durable",
+        or by [DISKS_SHOW[0], DISKS_SHOW[1], DISKS_SHOW[2], DISKS_SHOW[3], ("RI9", "both copies are unsynced")];
+
+    added
+    "R21" = "orders-one-brick-short", caught by "RI7":
+        "a coordinator writes when one brick fewer than a majority has ordered its timestamp", or by CLIENTS_NOTICE;
+    "R22" = "order-hides-value", caught by "RI7":
+        "the answer to an order reports the block as never written", or by CLIENTS_NOTICE;
+    "R23" = "trusts-single-copy", caught by "RI9":
+        "a restarted brick relies on a block that it found in one copy, and does not repair the other",
+        or by [("RI7", "the other copy is older"), ("RI5", "the other copy is older")];
+    "R24" = "overwrites-the-good-copy", caught by "RI9":
+        "a restarted brick first overwrites the better copy of a block, and not the damaged one";
+    "R25" = "writes-both-copies-at-once", caught by "RI9":
+        "a brick writes both copies of a block under one sync, so that a power failure may tear both";
 
     exempt
     "R6" = "value-apart-from-timestamp": "a value and its timestamp are one record";
@@ -138,6 +162,39 @@ impl Rules for Planted {
             (replies.voters.len() + 1) * 2 > u32::from(brick_count)
         });
         self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(brick_count))
+    }
+
+    fn is_ordered(&self, replies: ReplyCount, brick_count: u8) -> bool {
+        self.answer_added("R21", self.is_quorum(replies, brick_count), || {
+            (replies.voters.len() + 1) * 2 > u32::from(brick_count)
+        })
+    }
+
+    fn reported_state<V: OpaqueValue>(
+        &self,
+        state: BlockState<V>,
+        is_order: bool,
+    ) -> BlockState<V> {
+        let answer = CorrectRules.reported_state(state, is_order);
+        self.answer_added("R22", answer, || {
+            if is_order {
+                BlockState { ordered: state.ordered, ..BlockState::NOTHING }
+            } else {
+                answer
+            }
+        })
+    }
+
+    fn trusts_single_copy(&self) -> bool {
+        self.answer_added("R23", CorrectRules.trusts_single_copy(), || true)
+    }
+
+    fn copy_to_write_first(&self, worse_copy: u8) -> u8 {
+        self.answer_added("R24", CorrectRules.copy_to_write_first(worse_copy), || 1 - worse_copy)
+    }
+
+    fn writes_copies_in_turn(&self) -> bool {
+        self.answer_added("R25", CorrectRules.writes_copies_in_turn(), || false)
     }
 
     fn counts_answer(&self, current_round: Round, answered_round: Round) -> bool {

@@ -52,7 +52,8 @@ pub const RI7: Property = Property::invariant(
     "RI7",
     "a brick keeps what it answers",
     "when a brick answers, the reported timestamps are in both copies, and show whether it accepted the request; a brick \
-     never stores a value with a lower timestamp than it had ordered in both copies",
+     never stores a value with a lower timestamp than it had ordered in both copies, and never reports lower \
+     timestamps than before; a coordinator asks to store a value only after a majority has ordered its timestamp",
 );
 
 /// Clients read only what is on a majority of disks.
@@ -60,6 +61,14 @@ pub const RI8: Property = Property::invariant(
     "RI8",
     "a value that a client reads is on a majority of disks",
     "when a client gets a value, a majority of bricks has it, or a newer one, in both copies",
+);
+
+/// A power failure or one decayed sector never loses a block.
+pub const RI9: Property = Property::invariant(
+    "RI9",
+    "a brick keeps a good copy of each block",
+    "a brick does not write one copy of a block while a write of the other one is not yet durable; if a copy was \
+     damaged before the brick started, the brick writes that copy first, and before it answers",
 );
 
 /// After the faults, clients are served.

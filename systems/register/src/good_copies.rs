@@ -1,0 +1,98 @@
+//! RI9: a brick keeps a good copy of each block. Judged by what its disk holds now.
+//!
+//! A brick reads its disk only when it starts, so only damage from before its start is judged. As in `brick_answers`,
+//! a violation is reported only when the run ends.
+
+use super::properties::RI9;
+use interregnum_core::NodeId;
+use interregnum_core::register::BlockId;
+use interregnum_sim::check::{Failure, PropertyCounts};
+use interregnum_sim::cluster::clock::TrueTime;
+use std::collections::BTreeMap;
+
+/// A copy of a block on a brick: the brick, the block, and the number of the copy.
+pub(super) type CopyId = (NodeId, BlockId, u8);
+
+/// The reason why a copy cannot be relied on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Flaw {
+    /// The brick has written the copy in this life, and the write is not durable yet.
+    Unsynced,
+    /// The copy was damaged after the brick started.
+    UnseenDamage,
+    /// The copy was damaged when the brick started.
+    KnownDamage,
+}
+
+/// The copies that bricks cannot rely on.
+#[derive(Debug)]
+pub(super) struct GoodCopies {
+    pub(super) counts: PropertyCounts,
+    /// The flaw of each such copy, with the time at which it began.
+    flaws: BTreeMap<CopyId, (Flaw, TrueTime)>,
+}
+
+impl GoodCopies {
+    pub(super) const fn new() -> Self {
+        Self { counts: PropertyCounts::new(&RI9), flaws: BTreeMap::new() }
+    }
+
+    pub(super) fn on_damaged(&mut self, now: TrueTime, copy: CopyId) {
+        self.flaws.insert(copy, (Flaw::UnseenDamage, now));
+    }
+
+    pub(super) fn on_durable(&mut self, copy: CopyId) {
+        self.flaws.remove(&copy);
+    }
+
+    /// Records a start. The brick then reads the damage, and syncs the writes of earlier lives.
+    pub(super) fn on_started(&mut self, brick: NodeId) {
+        self.flaws.retain(|(owner, ..), (flaw, _)| *owner != brick || *flaw != Flaw::Unsynced);
+        let own = self.flaws.iter_mut().filter(|((owner, ..), _)| *owner == brick);
+        own.for_each(|(_, (flaw, _))| *flaw = Flaw::KnownDamage);
+    }
+
+    /// Judges the write of a copy: a power failure may tear it, so the other copy must be good.
+    pub(super) fn on_written(
+        &mut self,
+        now: TrueTime,
+        written @ (brick, block, copy): CopyId,
+    ) -> Option<Failure> {
+        self.counts.exercised(now);
+        // A damaged copy stays damaged if this write is lost.
+        self.flaws.entry(written).or_insert((Flaw::Unsynced, now));
+        let (flaw, since) = *self.flaws.get(&(brick, block, 1 - copy))?;
+        let (summary, fact) = match flaw {
+            Flaw::UnseenDamage => return None,
+            Flaw::Unsynced => {
+                (format!("{brick} writes both copies of {block:?} at once"), "written")
+            }
+            Flaw::KnownDamage => {
+                (format!("{brick} overwrites the only good copy of {block:?}"), "damaged")
+            }
+        };
+        self.counts.violated += 1;
+        let failure = Failure::new(&RI9, summary).because(
+            since,
+            brick,
+            format!("copy {} is {fact}", 1 - copy),
+        );
+        Some(failure.because(now, brick, format!("writes copy {copy}")))
+    }
+
+    /// Judges an answer that reports a timestamp: the brick has repaired the damage that it found when it started.
+    pub(super) fn on_answer(
+        &mut self,
+        now: TrueTime,
+        brick: NodeId,
+        block: BlockId,
+    ) -> Option<Failure> {
+        let mut flaws = self.flaws.range((brick, block, 0)..=(brick, block, 1));
+        let ((.., copy), (_, since)) = flaws.find(|(_, (flaw, _))| *flaw == Flaw::KnownDamage)?;
+        self.counts.violated += 1;
+        let failure =
+            Failure::new(&RI9, format!("{brick} answers for {block:?} with only one good copy"));
+        let failure = failure.because(*since, brick, format!("copy {copy} is damaged"));
+        Some(failure.because(now, brick, "answers after a restart, without having repaired it"))
+    }
+}
