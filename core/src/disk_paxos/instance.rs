@@ -63,6 +63,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             return cx.reply(id, Reply::Decided(decision));
         }
         if self.note_instance(config, number) {
+            cx.probe("disk-paxos/stale-proposal");
             return self.on_latest_call(config, id, cx);
         }
         if let Some(instance) = self.undecided.get_mut(&number) {
@@ -165,6 +166,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         instance.raise_highest_ballot(reuse.ballot_before(number));
         let user_of_slots = reuse.instance_of(number, instance.highest_ballot);
         if user_of_slots > number {
+            cx.probe("disk-paxos/stale-instance");
             self.note_instance(config, user_of_slots);
             return;
         }
@@ -214,6 +216,10 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         let own_block = instance.block;
         let exchange = instance.exchanges.iter_mut().find(|exchange| exchange.disk == disk);
         let is_complete = exchange.is_some_and(|exchange| {
+            // Without a retry, late answers are not rare: a phase ends before the last disk has answered.
+            if instance.retry_count > 0 && !exchange.waits_for(batch) {
+                cx.probe("disk-paxos/stale-answer-after-retry");
+            }
             exchange.on_answer(config, number, batch, operation, outcome, own_block)
         });
         if is_complete {
@@ -304,7 +310,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     ) {
         let own_blocks: Vec<_> =
             instance.completed_exchanges().flat_map(Exchange::own_blocks).collect();
-        own_blocks.iter().for_each(|block| instance.raise_highest_ballot(block.mbal));
+        own_blocks.iter().for_each(|block| {
+            instance.raise_highest_ballot(config.rules.highest_used_ballot(block))
+        });
         let choose_latest = |latest: Block<V>, block: Block<V>| {
             if config.rules.keeps_own_block(&latest, &block) { latest } else { block }
         };
@@ -332,7 +340,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             let proposed_in = config.slot_reuse().instance_of(number, block.bal);
             block.inp.is_some() && config.rules.may_adopt(number, proposed_in)
         };
-        let own_block = Some(&instance.block).filter(may_adopt).map_or(Block::NONE, |own| *own);
+        let own_block = Some(&instance.block).filter(may_adopt);
+        let own_block =
+            own_block.filter(|_| config.rules.adopts_own_value()).map_or(Block::NONE, |own| *own);
         let other_blocks =
             instance.completed_exchanges().flat_map(|exchange| &exchange.other_blocks);
         let adopted = other_blocks.filter(may_adopt).fold(own_block, |adopted, block| {
@@ -357,7 +367,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         let committed = instance.block.inp.unwrap_or(instance.own_proposal);
         let proposal = config.rules.decision_to_report(committed, instance.own_proposal);
         let decision = Decision { number, proposal };
-        if self.latest_decision().is_none_or(|latest| latest.number < number) {
+        if config.rules.records_decision(number, self.latest_decision().map(|latest| latest.number))
+        {
             let (purpose, processor_count) =
                 (SlotPurpose::Decided(config.me()), config.settings().processors);
             let disk_count = if config.rules.records_on_all_disks() { usize::MAX } else { 1 };
@@ -365,6 +376,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 // This record only informs other processors, so it need not be durable.
                 cx.write(place(disk, purpose, processor_count), Record::Decided(decision));
             }
+        } else {
+            cx.probe("disk-paxos/stale-decision");
         }
         Self::reply_to_callers(instance, decision, cx);
         self.on_decision(config, decision, cx);

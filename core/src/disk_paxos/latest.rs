@@ -103,6 +103,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         }
         let Some(query) = self.latest_query.as_mut().filter(|query| query.number == query_number)
         else {
+            if self.latest_query.as_ref().is_some_and(|query| query.retry_count > 0) {
+                cx.probe("disk-paxos/stale-latest-after-retry");
+            }
             return;
         };
         if let Some(unread_count) = query.unread_counts.get_mut(&disk) {

@@ -76,6 +76,11 @@ pub const PROBES: &[&str] = &[
     "disk-paxos/learned",
     "disk-paxos/recovered",
     "disk-paxos/retired",
+    "disk-paxos/stale-answer-after-retry",
+    "disk-paxos/stale-decision",
+    "disk-paxos/stale-instance",
+    "disk-paxos/stale-latest-after-retry",
+    "disk-paxos/stale-proposal",
 ];
 
 /// A processor. It uses no local disk.

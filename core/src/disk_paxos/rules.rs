@@ -44,6 +44,11 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
         self.keeps(block, other_block)
     }
 
+    /// Returns the ballot that a processor must exceed after it found this block of its own in phase 0.
+    fn highest_used_ballot<V>(&self, own_block: &Block<V>) -> Ballot {
+        own_block.mbal
+    }
+
     /// Returns the processor's next ballot, above `highest_seen`. It contains the processor's number, so that two
     /// processors never use the same ballot.
     fn next_ballot(&self, highest_seen: Ballot, me: NodeId) -> Ballot {
@@ -118,6 +123,11 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
         proposed_in == number
     }
 
+    /// Returns true if phase 1 also considers the processor's own block. Its value may be decided.
+    fn adopts_own_value(&self) -> bool {
+        true
+    }
+
     /// Returns true if phase 1 adopts the value of `block` and not that of `other_block`. The block with the higher
     /// phase-2 ballot is preferred.
     fn prefers<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {
@@ -139,6 +149,12 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     ) -> Decision<V> {
         let _ = latest;
         asked
+    }
+
+    /// Returns true if a processor records the decision of the instance `number`. The record must not replace that of a
+    /// later instance. `latest` is the latest instance that the processor knows to be decided.
+    fn records_decision(&self, number: InstanceNumber, latest: Option<InstanceNumber>) -> bool {
+        latest.is_none_or(|latest| latest < number)
     }
 
     /// Returns true if a processor records its decisions on all disks, and not only on the first one.

@@ -6,6 +6,7 @@
 //! | `decisions` | a check of the decisions that processors report: K2, K6 |
 //! | `blocks` | a check of the blocks that processors write to the disks: K3, K4, K5 |
 //! | `committed_values` | a check that a decision is on a majority of the disks: K8 |
+//! | `phases` | a check that phase 2 follows from phase 1: K12 |
 //! | `good_copies` | a check that a good copy of each block remains: K10, K11 |
 //! | `latest_answers` | a check of answers about the latest decision: K7 |
 //! | `recorded_decisions` | a check that processors record their decisions on all disks: K9 |
@@ -30,6 +31,7 @@ mod explore;
 mod former_names;
 mod good_copies;
 mod latest_answers;
+mod phases;
 mod planted_bugs;
 pub mod properties;
 mod recent_instances;
@@ -107,8 +109,8 @@ impl System for DiskPaxosSystem {
     const RECORD_KINDS: &'static [&'static str] = disks::RECORD_KINDS;
 
     fn properties(&self) -> Vec<Property> {
-        use properties::{K2, K3, K4, K5, K6, K7, K8, K9, K10, K11, V6, V13};
-        vec![K2, K3, K4, K5, K6, K7, K8, K9, K10, K11, V6, V13]
+        use properties::{K2, K3, K4, K5, K6, K7, K8, K9, K10, K11, K12, V6, V13};
+        vec![K2, K3, K4, K5, K6, K7, K8, K9, K10, K11, K12, V6, V13]
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Self::Process>, Vec<Mistake>> {
@@ -168,6 +170,7 @@ impl System for DiskPaxosSystem {
             let committed_values =
                 committed_values::CommittedValueCheck::new(processors, disks, reuse);
             checks.push(Box::new(committed_values));
+            checks.push(Box::new(phases::PhaseCheck::new(processors, disks, reuse)));
             let recorded = recorded_decisions::RecordedDecisionCheck::new(processors, disks);
             checks.push(Box::new(recorded));
             // This check notices dangerous writes at once. The planted bugs of other properties must show that those notice

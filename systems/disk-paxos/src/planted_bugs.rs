@@ -13,27 +13,34 @@ use interregnum_core::{Machine, NodeId, OpaqueValue};
 const DISKS_SHOW: (&str, &str) =
     ("K8", "too few disks have a decision, or a higher ballot proposes something else");
 
+/// The blocks on the disks also show a wrong phase 1 before any decision.
+const PHASES_SHOW: (&str, &str) = ("K12", "a block from phase 2 does not follow from phase 1");
+
+/// The consequences of a wrong phase 1.
+const SECOND_DECISION: [(&str, &str); 2] = [DISKS_SHOW, ("K2", "an instance decides twice")];
+
 interregnum_sim::planted_bugs! {
     system "disk-paxos", scenarios in "../scenarios/audit";
 
     "D1" ReadsFirst = "reads-before-writing", caught by "K2", searched:
         "a processor reads the others' blocks on a disk before its own block is durable there",
-        or by [DISKS_SHOW];
+        or by [DISKS_SHOW, PHASES_SHOW];
     "D3" NeverGivesWay = "commits-whatever-it-reads", caught by "K2", searched:
         "a processor in phase 2 continues although it read a higher ballot",
         or by [DISKS_SHOW];
     "D4" BelievesLatest = "believes-the-latest-ballot", caught by "K2", searched:
         "a processor adopts the block with the highest ballot in phase 1 instead of phase 2",
-        or by [DISKS_SHOW];
+        or by [DISKS_SHOW, PHASES_SHOW];
     "D5" CommitsEarly = "commits-in-phase-1", caught by "K2", searched:
         "an old proposal counts as committed in a new ballot as soon as phase 1 of that ballot begins",
-        or by [DISKS_SHOW, ("K3", "phase 1 ends with another proposal than it began with")];
+        or by [DISKS_SHOW, ("K3", "phase 1 ends with another proposal than it began with"), PHASES_SHOW];
     "D6" NoRecovery = "starts-without-reading", caught by "K4", searched:
         "a restarted processor writes its blocks before it has read them",
         or by [
             DISKS_SHOW,
             ("K2", "the new blocks overwrite a decision"),
             ("K3", "the processor makes another proposal in a ballot that it used before"),
+            PHASES_SHOW,
         ];
     "D7" RecoversFromOne = "recovers-from-one-disk", caught by "K4", searched:
         "a restarted processor reads its own blocks from only one disk",
@@ -41,27 +48,32 @@ interregnum_sim::planted_bugs! {
             DISKS_SHOW,
             ("K2", "the new blocks overwrite a decision"),
             ("K3", "the processor makes another proposal in a ballot that it used before"),
+            PHASES_SHOW,
         ];
     "D10" BadIsAbsent = "bad-block-is-absent", caught by "K2":
         "a processor treats an unreadable block as one that was never written",
-        or by [DISKS_SHOW];
+        or by [DISKS_SHOW, PHASES_SHOW];
     "D11" BlankDiskCounts = "blank-disk-counts", caught by "K2":
         "a blank replacement disk counts like the original one",
-        or by [DISKS_SHOW, ("K4", "a restarted processor finds none of its blocks on the new disk")];
+        or by [DISKS_SHOW, ("K4", "a restarted processor finds none of its blocks on the new disk"), PHASES_SHOW];
     "D12" BallotsTie = "ballots-without-owner", caught by "K5", searched:
         "a ballot does not name its owner, so that two processors may use the same one";
     "D13" MinorityQuorum = "minority-of-disks", caught by "K2", searched:
         "one disk fewer than a majority counts as a quorum",
-        or by [DISKS_SHOW, ("K4", "a restarted processor reads none of the disks that it wrote to")];
+        or by [DISKS_SHOW, ("K4", "a restarted processor reads none of the disks that it wrote to"), PHASES_SHOW];
     "D14" DecidesOwn = "answers-what-was-asked", caught by "K2", searched:
         "a processor reports its client's proposal as the decision, even if it committed another one",
         or by [DISKS_SHOW];
     "D16" ForgetsCommitted = "new-ballot-forgets", caught by "K4", searched:
         "when a processor begins a new ballot, it erases the proposal that it committed before",
-        or by [DISKS_SHOW, ("K2", "a decision is lost")];
+        or by [DISKS_SHOW, ("K2", "a decision is lost"), PHASES_SHOW];
     "D20" OneCopyCounts = "one-copy-counts", caught by "K8":
         "a block counts as written when only one of its two copies is durable",
-        or by [("K2", "the other copy of a decision is lost"), ("K4", "a processor restarts, and the copy is lost")];
+        or by [
+            ("K2", "the other copy of a decision is lost"),
+            ("K4", "a processor restarts, and the copy is lost"),
+            PHASES_SHOW,
+        ];
     "D21" TellsFromMemory = "latest-from-memory", caught by "K7":
         "a processor reports the latest decision that it remembers, without reading the disks";
     "D23" TellsNothing = "latest-is-nothing", caught by "K7":
@@ -82,11 +94,23 @@ interregnum_sim::planted_bugs! {
         "a processor syncs a disk before it writes the first copy of its block, and then writes the second copy";
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "K2":
         "the host reports a sync as complete before the data is durable",
-        or by [DISKS_SHOW, ("K4", "a processor restarts, and its last writes are lost")];
+        or by [DISKS_SHOW, ("K4", "a processor restarts, and its last writes are lost"), PHASES_SHOW];
 
     added
     "D29" = "adopts-an-earlier-generation", caught by "K6":
         "a processor adopts the value of an earlier instance that used the same slots";
+    "D30" = "prepares-on-one-disk", caught by "K12":
+        "a processor completes phase 1 with only one disk", or by SECOND_DECISION;
+    "D31" = "ignores-own-block", caught by "K12":
+        "a processor adopts only the values of others, and not the one that it committed before", or by SECOND_DECISION;
+    "D32" = "forgets-its-ballot", caught by "K12":
+        "a restarted processor counts its ballots from the start again",
+        or by [
+            ("K3", "the processor makes another proposal in a ballot that it used before"),
+            ("K4", "the ballot of phase 2 falls"),
+        ];
+    "D33" = "records-earlier-decision", caught by "K9":
+        "a processor that decides an earlier instance late overwrites its record of the latest decision";
 
     exempt
     "D2" = "separate-majorities":
@@ -161,6 +185,9 @@ impl Rules for Planted {
 
     fn is_quorum(&self, phase: Phase, exchange_count: u32, disk_count: u8) -> bool {
         let answer = CorrectRules.is_quorum(phase, exchange_count, disk_count);
+        let answer = self.answer_added("D30", answer, || {
+            answer || phase == Phase::Prepare && exchange_count > 0
+        });
         let answer = self.answer(Bug::RecoversFromOne, answer, || {
             answer || phase == Phase::Recover && exchange_count > 0
         });
@@ -172,6 +199,18 @@ impl Rules for Planted {
     fn may_adopt(&self, number: InstanceNumber, proposed_in: InstanceNumber) -> bool {
         let answer = CorrectRules.may_adopt(number, proposed_in);
         self.answer_added("D29", answer, || true)
+    }
+
+    fn highest_used_ballot<V>(&self, own_block: &Block<V>) -> Ballot {
+        self.answer_added("D32", CorrectRules.highest_used_ballot(own_block), || Ballot::NONE)
+    }
+
+    fn adopts_own_value(&self) -> bool {
+        self.answer_added("D31", CorrectRules.adopts_own_value(), || false)
+    }
+
+    fn records_decision(&self, number: InstanceNumber, latest: Option<InstanceNumber>) -> bool {
+        self.answer_added("D33", CorrectRules.records_decision(number, latest), || true)
     }
 
     fn prefers<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {

@@ -1,4 +1,4 @@
-//! The properties that are checked, with their formulas in words: K2 to K9 for safety, V6 and V13 for liveness. There
+//! The properties that are checked, with their formulas in words: K2 to K12 for safety, V6 and V13 for liveness. There
 //! is no K1.
 
 use interregnum_sim::check::Property;
@@ -62,7 +62,7 @@ pub const K9: Property = Property::invariant(
     "K9",
     "a decision is recorded on all disks",
     "before a processor tells a client a decision that it cannot have read on a disk, it records this decision or a later \
-     one on every disk",
+     one on every disk; within one life, it never replaces this record with that of an earlier instance",
 );
 
 /// The only good copy of a block is not overwritten.
@@ -79,6 +79,15 @@ pub const K11: Property = Property::invariant(
     "the copies of a block are written one after the other",
     "a processor does not write one copy of its block on a disk while an earlier write of the other copy is not yet \
      durable. A power failure may destroy both. Not judged while the disk may lose writes",
+);
+
+/// Readers may rely on a block from phase 2.
+pub const K12: Property = Property::invariant(
+    "K12",
+    "phase 2 follows from phase 1",
+    "a processor begins phase 2 of a ballot only after its block from phase 1 was on a majority of the disks, in both \
+     copies; its later lives use higher ballots; if a block from phase 2 was on a majority of the disks when a ballot \
+     began, this ballot proposes the value of that block or of a later one",
 );
 
 /// After the faults, a client gets a decision.

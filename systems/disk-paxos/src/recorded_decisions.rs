@@ -69,8 +69,21 @@ where
                     purpose(at.slot, self.processors) == SlotPurpose::Decided(process.node);
                 if let Volume::Shared(disk) = at.volume
                     && is_own
+                    && let Some(previous) =
+                        self.recorded.insert((process.node, disk), decision.number)
+                    && previous > decision.number
                 {
-                    self.recorded.insert((process.node, disk), decision.number);
+                    self.counts.violated += 1;
+                    let (node, number) = (process.node, decision.number);
+                    let failure = Failure::new(
+                        &K9,
+                        format!("{node} replaces its record of {previous} with {number}"),
+                    );
+                    report.fail(failure.because(
+                        view.now(),
+                        node,
+                        format!("records {number} on {disk}"),
+                    ));
                 }
             }
             Event::Replied { process, reply: Reply::Decided(Decision { number, .. }), .. } => {

@@ -12,7 +12,7 @@ use interregnum_core::{Layered, Machine, NodeSet, OpaqueValue};
 use interregnum_sim::check::{Check, LayerCheck, Property, SufficientSets, View};
 use interregnum_sim::scenario::Scenario;
 
-/// The properties that are judged. K6 to K10 are left out, because most are about the answers to clients, and only the
+/// The properties that are judged. K6 to K12 are left out, because most are about the answers to clients, and only the
 /// layer above makes requests.
 pub const PROPERTIES: [Property; 4] = [K2, K3, K4, K5];
 
