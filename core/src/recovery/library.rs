@@ -88,6 +88,9 @@ impl Library {
                     connections.get_or_insert_with(|| Connections::new(epoch, nodes));
                     LibraryNotice::Connected(epoch)
                 } else {
+                    if life.is_some() {
+                        cx.probe("recovery/stale-connect");
+                    }
                     LibraryNotice::Hello(cx.life())
                 };
                 notify(PROXY, Notice::Library(answer), cx);
@@ -140,6 +143,7 @@ impl Connections {
             LibraryNotice::Reduce { epoch, step, own, saved } if epoch == self.epoch => {
                 self.reduce(config, step, own, saved, cx);
             }
+            LibraryNotice::Reduce { .. } => cx.probe("recovery/stale-reduce"),
             _ => {}
         }
     }
@@ -157,11 +161,15 @@ impl Connections {
                 if config.rules.is_current(epoch, sent_in) {
                     self.record_saved(config, own.rank, saved);
                     self.on_contribution(config, (from, own), step, asks, cx);
+                } else {
+                    cx.probe("recovery/stale-contribution");
                 }
             }
             Message::Broadcast { epoch: sent_in, weights } => {
                 if config.rules.is_current(epoch, sent_in) {
                     self.on_broadcast(from, weights, cx);
+                } else {
+                    cx.probe("recovery/stale-broadcast");
                 }
             }
             message => {

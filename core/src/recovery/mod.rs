@@ -105,8 +105,32 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
 
-/// The names of the probes with which this protocol marks rare branches.
-pub const PROBES: &[&str] = &["recovery/log-is-busy", "recovery/waits-for-nodes"];
+/// The names of the probes with which this protocol marks rare branches. `stale-` marks a rejected input of another
+/// epoch or life.
+pub const PROBES: &[&str] = &[
+    "recovery/log-is-busy",
+    "recovery/stale-accusation",
+    "recovery/stale-broadcast",
+    "recovery/stale-connect",
+    "recovery/stale-contribution",
+    "recovery/stale-fetch",
+    "recovery/stale-hello",
+    "recovery/stale-idle",
+    "recovery/stale-inventory",
+    "recovery/stale-keep",
+    "recovery/stale-kept",
+    "recovery/stale-launch",
+    "recovery/stale-reduce",
+    "recovery/stale-reduced",
+    "recovery/stale-report",
+    "recovery/stale-restore",
+    "recovery/stale-roster-sync",
+    "recovery/stale-run",
+    "recovery/stale-step",
+    "recovery/stale-table",
+    "recovery/stale-total",
+    "recovery/waits-for-nodes",
+];
 
 /// The replicated log, which contains the table of epochs.
 pub type Log = Paxos<Epochs, paxos::CorrectRules>;

@@ -85,7 +85,12 @@ impl Program {
                 }
                 self.begin_step(config, cx);
             }
+            Notice::Restore { .. } => cx.probe("recovery/stale-restore"),
+            Notice::Total { epoch, .. } if epoch != self.epoch => cx.probe("recovery/stale-total"),
             Notice::Idle(ended) => {
+                if ended < self.epoch {
+                    cx.probe("recovery/stale-idle");
+                }
                 self.ended_epoch = self.ended_epoch.max(ended);
                 if self.epoch <= ended && !config.rules.works_on_when_idle() {
                     self.current_steps.clear();

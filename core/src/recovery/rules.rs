@@ -4,9 +4,10 @@
 //! predicates to test the checks.
 
 use super::config::LossPolicy;
-use super::epochs::{Epoch, RequiredOverlap};
+use super::epochs::{Epoch, Epochs, RequiredOverlap};
 use super::job::{JobState, Rank, RankData};
 use super::roster::{Roster, StableStates};
+use super::training::Shard;
 use crate::starts::StartCounter;
 use crate::{NodeId, NodeSet, StableHash};
 use alloc::collections::BTreeSet;
@@ -145,6 +146,26 @@ pub trait ManagerRules {
         rank_count
     }
 
+    /// Returns the table by which a service acts, given the one that its log has applied.
+    fn table_of_log(&self, applied: &Epochs) -> Epochs {
+        applied.clone()
+    }
+
+    /// Returns true if a service tells its proxy that the current epoch runs.
+    fn may_run(&self, table: &Epochs) -> bool {
+        table.runs
+    }
+
+    /// Returns true if the director replaces an epoch that has lost a spare. `runs` is true if the epoch runs.
+    fn needs_spares(&self, runs: bool) -> bool {
+        !runs
+    }
+
+    /// Returns true if a service accuses silent spares. `runs` is true if the epoch runs.
+    fn watches_spares(&self, runs: bool) -> bool {
+        !runs
+    }
+
     /// Returns true if a service leaves the epoch when the process of its library ends.
     fn watches_library(&self) -> bool {
         true
@@ -210,6 +231,26 @@ pub trait ProxyRules {
     /// node and on the node with the second copy.
     fn is_saved(&self, is_durable_here: bool, is_durable_next: bool) -> bool {
         is_durable_here && is_durable_next
+    }
+
+    /// Returns the number of disk slots in which a proxy looks for the newest roster.
+    fn roster_slot_count(&self) -> u64 {
+        2
+    }
+
+    /// Returns true if a node may confirm a second copy that it has written.
+    fn may_confirm_copy(&self, is_durable: bool) -> bool {
+        is_durable
+    }
+
+    /// Returns true if a proxy may list the checkpoints that it found at its start.
+    fn may_list_checkpoints(&self, is_synced: bool) -> bool {
+        is_synced
+    }
+
+    /// Returns the training data of a rank.
+    fn shard(&self, rank: Rank, rank_count: usize) -> Shard {
+        Shard::of(rank, rank_count)
     }
 
     /// Returns true if a failed sync makes all unsynced checkpoints doubtful, not only its own.

@@ -1,168 +1,304 @@
-//! Checks FS16: a node accuses others only after a fault.
+//! Checks FS16 and FS28: a node accuses others, and a director replaces an epoch, only after a fault that explains it.
 //!
-//! Every accusation costs all nodes a recovery, and the accused node may lose its rank. So each accusation must have a
-//! cause. A recent fault of the network or of a disk is a cause for any accusation. A recent fault of a process is a
-//! cause only if it happened on an accused node or on a node that keeps the log. All nodes depend on the log. A node
-//! that has stopped working in the epoch may also be accused, whatever the reason. The first node to stop needs one of
-//! the other causes. Messages that `network.loss` has hit may be a cause, too (`lost_messages`).
+//! A recovery hides the mistake that made it necessary, because the next epoch computes the same results. But it costs
+//! all nodes time and work, and an accused node may lose its rank.
 //!
-//! An accusation is judged when it is first made, which may be in a report of a proxy to its own service. The service
-//! may pause and pass the accusation on much later.
+//! An accusation or a request for an epoch is judged when it is first made. An accusation may first appear in a report
+//! of a proxy, whose service may pause and pass it on much later.
 
+use super::RecoverySettings;
+use super::agreed_epochs::AgreedEpochs;
 use super::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
 use super::lost_messages::LostMessages;
-use super::properties::FS16;
+use super::properties::{FS16, FS28};
+use super::recent_faults::RecentFaults;
+use interregnum_core::consensus::LogEntry;
+use interregnum_core::paxos::{Body::Accept, Record::Accepted};
 use interregnum_core::recovery::{
-    Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Rules,
+    Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Rules, Timer,
 };
-use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
+use interregnum_core::starts::StartNumber;
+use interregnum_core::{Layers, NodeId, NodeSet, Span, paxos};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{CrashCause, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
-use std::collections::BTreeSet;
 
-/// The kinds of faults that hit single processes, as scenario files name them.
-const PROCESS_FAULTS: [&str; 3] = ["crash", "power_loss", "pause"];
-
-/// The check of FS16.
+/// The check of FS16 and FS28. It also runs that of FS27, whose table it needs.
 #[derive(Clone, Debug)]
 pub(super) struct AccusationCheck {
-    counts: PropertyCounts,
-    /// The number of nodes that keep the log: nodes 0 to `keeper_count - 1`.
-    keeper_count: u8,
-    /// The time after the end of a fault during which it still counts as a cause.
-    cause_window: Span,
+    accusation_counts: PropertyCounts,
+    replacement_counts: PropertyCounts,
+    keepers: NodeSet,
+    checkpoint_interval: u64,
+    /// The longest time from a fault to the accusation that it causes.
+    window: Span,
+    agreed: AgreedEpochs,
+    faults: RecentFaults,
     lost_messages: LostMessages,
-    /// The time at which a process of each node last crashed, restarted or resumed.
-    last_process_fault: Vec<Option<TrueTime>>,
-    /// The faults in effect that hit processes, with their nodes. They also prevent starts of processes that were down
-    /// when the fault began.
-    process_faults: LiteMap<u32, NodeSet>,
-    /// Processes that have crashed and not restarted.
-    down_processes: BTreeSet<ProcessId>,
-    /// All other faults in effect, and the time at which the last one ended.
-    other_faults: BTreeSet<u32>,
-    last_other_fault_end: Option<TrueTime>,
-    /// The last epoch that each node's service has declared over.
-    ended_epochs: Vec<Epoch>,
+    current: CurrentEpoch,
+    /// The time at which each service began its last regular check. A pause may delay the messages that follow.
+    checked_at: LiteMap<NodeId, TrueTime>,
+    /// The number of each node's start, according to its last heartbeat.
+    starts: LiteMap<NodeId, StartNumber>,
     /// The nodes that have accused others in each epoch.
     accusers: LiteMap<Epoch, NodeSet>,
+    /// True in the calm phase, in which nothing is judged: faults end there without being healed.
     is_calm_phase: bool,
 }
 
+/// The course of the latest epoch in the log.
+#[derive(Clone, Debug, Default)]
+struct CurrentEpoch {
+    epoch: Epoch,
+    formed_at: TrueTime,
+    /// The time since which each service knows that the epoch runs.
+    runs_since: LiteMap<NodeId, TrueTime>,
+    /// The nodes that have contributed to a step, and those that have left the epoch.
+    contributors: NodeSet,
+    stopped: NodeSet,
+    /// The number of the latest checkpoint interval, and the times at which the one before it and this one began.
+    interval: u64,
+    interval_starts: [TrueTime; 2],
+    has_new_log_leader: bool,
+    /// True once a director has asked for the next epoch.
+    is_given_up: bool,
+}
+
 impl AccusationCheck {
-    pub(super) fn new(
-        nodes: u8,
-        keeper_count: u8,
-        cause_window: Span,
-        lost_messages: LostMessages,
-    ) -> Self {
+    pub(super) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
         Self {
-            counts: PropertyCounts::new(&FS16),
-            keeper_count,
-            cause_window,
-            lost_messages,
-            last_process_fault: vec![None; usize::from(nodes)],
-            process_faults: LiteMap::new(),
-            down_processes: BTreeSet::new(),
-            other_faults: BTreeSet::new(),
-            last_other_fault_end: None,
-            ended_epochs: vec![Epoch::default(); usize::from(nodes)],
+            accusation_counts: PropertyCounts::new(&FS16),
+            replacement_counts: PropertyCounts::new(&FS28),
+            keepers: NodeSet::first(settings.keeper_count(scenario)),
+            checkpoint_interval: settings.checkpoint_every.max(1),
+            window: settings.longest_until_accused(scenario),
+            agreed: AgreedEpochs::new(),
+            faults: RecentFaults::default(),
+            lost_messages: LostMessages::new(settings, scenario),
+            current: CurrentEpoch::default(),
+            checked_at: LiteMap::new(),
+            starts: LiteMap::new(),
             accusers: LiteMap::new(),
             is_calm_phase: false,
         }
     }
 
-    fn is_recent(&self, now: TrueTime, at: Option<TrueTime>) -> bool {
-        at.is_some_and(|at| now.since(at) <= self.cause_window)
+    /// Returns the earliest time of a fault that may cause an accusation at `at`.
+    fn window_before(&self, at: TrueTime) -> TrueTime {
+        TrueTime::ZERO.after(at.since(TrueTime::ZERO) - self.window)
     }
 
-    fn record_process_fault(&mut self, now: TrueTime, node: NodeId) {
-        if let Some(last) = self.last_process_fault.get_mut(node.index()) {
-            *last = Some(now);
-        }
+    /// Returns true if the service of `node` has known for long that the current epoch runs, and so needs no spares.
+    fn knows_run(&self, node: NodeId, now: TrueTime) -> bool {
+        self.current.runs_since.get(&node).is_some_and(|since| now.since(*since) > self.window)
     }
 
-    /// Judges the first accusation of node `by` in an epoch. Returns a failure if nothing explains it.
-    fn judge(
-        &mut self,
-        now: TrueTime,
+    /// Returns true if a fault or lost messages explain that the service of `listener` does not hear `node`.
+    fn explain_silence<R: Rules>(
+        &self,
+        (node, listener): (NodeId, NodeId),
+        view: View<'_, Recovery<R>>,
+    ) -> bool {
+        let at = self.checked_at.get(&listener).copied().unwrap_or_default();
+        self.faults.explain_silence((node, listener), self.window_before(at), view)
+            || self.lost_messages.explain_silence(node, listener, at)
+    }
+
+    /// Returns true if a fault explains that the current epoch is slow to begin. It depends on all its members, and on
+    /// the keepers of the log. The log can do without a minority that was already away when it formed the epoch.
+    fn explain_slow_start<R: Rules>(&self, view: View<'_, Recovery<R>>) -> bool {
+        let since = self.current.formed_at;
+        let keepers = self.keepers.iter().filter(|node| {
+            !self.faults.is_away(*node, view) || self.faults.has_service_changed(*node, since)
+        });
+        let keepers: NodeSet = keepers.collect();
+        2 * keepers.len() <= self.keepers.len()
+            || self.faults.have_hit(self.agreed.table.roster.nodes().union(keepers), since)
+    }
+
+    /// Returns true if the accusation of node `by` has a cause.
+    fn has_cause<R: Rules>(
+        &self,
         (epoch, by): (Epoch, NodeId),
-        blame: &Accusation,
+        Accusation { progress, on: accused }: Accusation,
+        view: View<'_, Recovery<R>>,
+    ) -> bool {
+        let (now, roster, current) = (view.now(), &self.agreed.table.roster, &self.current);
+        let (working, is_current) = (roster.working_nodes(), epoch == current.epoch);
+        if accused.is_empty() {
+            return self.faults.have_hit([by].into_iter().collect(), self.window_before(now));
+        }
+        // Only accusations of silence have the progress 0.
+        if progress == 0 {
+            let needs_spares = !(is_current && self.knows_run(by, now));
+            return (needs_spares || accused.is_subset(working))
+                && accused.iter().all(|node| self.explain_silence((node, by), view));
+        }
+        // An accused node may itself wait for a third one, or for a sync that began in the previous interval.
+        let (needed, has_fault) = if working.is_subset(current.contributors) {
+            let since = self.window_before(current.interval_starts[0]);
+            (working, self.faults.have_hit(working, since))
+        } else {
+            (roster.nodes(), self.explain_slow_start(view))
+        };
+        // A proxy accuses its own node if it does not know the nodes that it waits for.
+        let awaited = if accused.contains(by) { needed } else { accused };
+        has_fault
+            || !is_current
+            || !needed.intersection(current.stopped).is_empty()
+            || awaited.iter().any(|node| self.lost_messages.explain_wait(node, epoch, now))
+    }
+
+    /// Judges the first accusation of node `by` in an epoch.
+    fn on_accusation<R: Rules>(
+        &mut self,
+        (epoch, by): (Epoch, NodeId),
+        blame: Accusation,
+        view: View<'_, Recovery<R>>,
     ) -> Option<Failure> {
-        let accused = blame.on.difference([by].into_iter().collect());
-        if accused.is_empty()
-            || self.is_calm_phase
-            || !self.accusers.entry(epoch).or_default().insert(by)
-        {
+        if !self.accusers.entry(epoch).or_default().insert(by) {
             return None;
         }
         forget_earliest(&mut self.accusers, KEPT_EPOCHS);
-        let with_down_process: NodeSet =
-            self.down_processes.iter().map(|process| process.node).collect();
-        let faulty_nodes =
-            self.process_faults.values().fold(with_down_process, |all, nodes| all.union(*nodes));
-        let mut relevant_nodes = accused.union(NodeSet::first(self.keeper_count));
-        // A fault of the accusing node itself is no cause.
-        relevant_nodes.remove(by);
-        let has_recent_fault = |node: &NodeId| {
-            let at = self.last_process_fault.get(node.index()).copied().flatten();
-            faulty_nodes.contains(*node) || self.is_recent(now, at)
+        self.accusation_counts.exercised(view.now());
+        (!self.has_cause((epoch, by), blame, view)).then(|| {
+            self.accusation_counts.violated += 1;
+            let accused = if blame.on.is_empty() { "itself".into() } else { blame.on.to_string() };
+            let summary = format!(
+                "{by} accuses {accused} in {epoch}, although neither a recent fault nor lost messages explain it"
+            );
+            Failure::new(&FS16, summary).because(view.now(), by, format!("accuses {accused}"))
+        })
+    }
+
+    /// Judges a request of `director` to the log, if it is the first to replace the current epoch.
+    fn on_request<R: Rules>(
+        &mut self,
+        director: NodeId,
+        command: &Command,
+        view: View<'_, Recovery<R>>,
+    ) -> Option<Failure> {
+        let epoch = match command {
+            Command::Direct { command, .. } => return self.on_request(director, command, view),
+            Command::Form { after, .. } if *after == self.current.epoch => *after,
+            _ => return None,
         };
-        let has_stopped = |node: NodeId| self.ended_epochs.get(node.index()) >= Some(&epoch);
-        // Only accusations of silence have the progress 0.
-        let has_lost_messages = |node: NodeId| match blame.progress {
-            0 => self.lost_messages.explain_silence(node, by, now),
-            _ => self.lost_messages.explain_wait(node, epoch, now),
-        };
-        let has_cause = accused.iter().any(has_stopped)
-            || accused.iter().any(has_lost_messages)
-            || !self.other_faults.is_empty()
-            || self.is_recent(now, self.last_other_fault_end)
-            || relevant_nodes.iter().any(|node| has_recent_fault(&node));
-        self.counts.exercised(now);
-        if has_cause {
+        let (now, table) = (view.now(), &self.agreed.table);
+        // FL1 judges a job that never begins.
+        if std::mem::replace(&mut self.current.is_given_up, true) || table.ran.is_empty() {
             return None;
         }
-        self.counts.violated += 1;
-        let summary = format!(
-            "{by} accuses {accused} in {epoch}, although neither a recent fault nor lost messages explain it"
-        );
-        Some(Failure::new(&FS16, summary).because(now, by, format!("accuses {accused}")))
+        let (roster, knows_run) = (&table.roster, self.knows_run(director, now));
+        let working = roster.working_nodes();
+        let mut needed = roster.members().filter(|life| !knows_run || working.contains(life.node));
+        let has_lost_member = needed.any(|member| {
+            self.starts.get(&member.node) != Some(&member.start)
+                || self.explain_silence((member.node, director), view)
+        });
+        let is_slowed = self.current.has_new_log_leader
+            || self.explain_slow_start(view)
+            || working.iter().any(|node| self.lost_messages.explain_wait(node, epoch, now));
+        let has_cause = !table.blames.is_empty()
+            || !table.lacks.is_empty()
+            || has_lost_member
+            || is_slowed && !knows_run
+            || table.runs && working.iter().count() < roster.ranks.len()
+            || self.faults.has_service_changed(director, self.window_before(now));
+        self.replacement_counts.exercised(now);
+        (!has_cause).then(|| {
+            self.replacement_counts.violated += 1;
+            let summary = format!(
+                "{director} replaces {epoch}, although no accusation and no fault explains it"
+            );
+            Failure::new(&FS28, summary).because(now, director, "asks for the next epoch")
+        })
     }
-}
 
-/// Returns the accusation in an event, if there is one: its epoch, the accusing node and the accused ones.
-fn accusation_in<'a, R: Rules>(
-    event: &Event<'a, Recovery<R>>,
-) -> Option<(Epoch, NodeId, &'a Accusation)> {
-    if let Some((from, Notice::Report(progress))) = sent_notice(event) {
-        return Some((progress.epoch, from.node, progress.blame.as_ref()?));
-    }
-    match sent_message(event)? {
-        (from, Message::Order { command: Command::Accuse { epoch, by, blame }, .. })
-            if from.node == *by =>
-        {
-            Some((*epoch, *by, blame))
+    /// Records the course of the current epoch, and the starts and regular checks of services.
+    fn record<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>, view: View<'_, Recovery<R>>) {
+        let (now, epoch, current) = (view.now(), self.agreed.table.current(), &mut self.current);
+        if epoch != current.epoch {
+            let empty = CurrentEpoch::default();
+            *current = CurrentEpoch { epoch, formed_at: now, interval_starts: [now; 2], ..empty };
         }
-        _ => None,
+        match *event {
+            Event::Fired { process, timer: Layers::Upper(Timer::Again) }
+                if process.part == MANAGER =>
+            {
+                self.checked_at.insert(process.node, now);
+                let table = view.machine(process).and_then(Recovery::table);
+                if table.is_some_and(|table| table.runs && table.current() == epoch) {
+                    current.runs_since.entry(process.node).or_insert(now);
+                } else {
+                    current.runs_since.remove(&process.node);
+                }
+            }
+            Event::Sent { from, message: Layers::Upper(Message::Beat(beat)), .. } => {
+                self.starts.insert(from.node, beat.start);
+            }
+            Event::Sent {
+                from,
+                message: &Layers::Upper(Message::Contribute { epoch: sent_in, step, .. }),
+                ..
+            } if sent_in == epoch => {
+                current.contributors.insert(from.node);
+                if step / self.checkpoint_interval > current.interval {
+                    current.interval = step / self.checkpoint_interval;
+                    current.interval_starts = [current.interval_starts[1], now];
+                }
+            }
+            Event::Notified { from, notice: Layers::Upper(Notice::Idle(ended)), .. }
+                if *ended >= epoch =>
+            {
+                current.stopped.insert(from.node);
+            }
+            Event::Fact { fact: Layers::Lower(paxos::Fact::Led { .. }), .. } => {
+                current.has_new_log_leader = true;
+            }
+            Event::Calm { .. } => self.is_calm_phase = true,
+            _ => {}
+        }
+    }
+
+    /// Judges the accusation or the request for an epoch in this event, if there is one.
+    fn judge<R: Rules>(
+        &mut self,
+        event: &Event<'_, Recovery<R>>,
+        view: View<'_, Recovery<R>>,
+    ) -> Option<Failure> {
+        if let Some((from, Notice::Report(progress))) = sent_notice(event) {
+            return self.on_accusation((progress.epoch, from.node), progress.blame?, view);
+        }
+        // The request of a director that leads the log first appears as an entry.
+        if let Event::Written { record: Layers::Lower(Accepted { entry, ballot, .. }), .. }
+        | Event::Sent {
+            message: Layers::Lower(paxos::Message { body: Accept { entry, ballot, .. }, .. }),
+            ..
+        } = event
+            && let LogEntry::Order(command) = entry
+        {
+            return self.on_request(ballot.node, command, view);
+        }
+        let (from, Message::Order { command, .. }) = sent_message(event)? else { return None };
+        match *command {
+            Command::Accuse { epoch, by, blame } if by == from.node => {
+                self.on_accusation((epoch, by), blame, view)
+            }
+            _ => self.on_request(from.node, command, view),
+        }
     }
 }
 
 impl<R: Rules> Check<Recovery<R>> for AccusationCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Dropped,
-            EventKind::Notified,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::Booted,
-            EventKind::FaultBegan,
-            EventKind::FaultEnded,
-            EventKind::Calm,
-        ])
+        use EventKind::{Booted, Calm, Crashed, FaultBegan, FaultEnded, Halted, Paused, Resumed};
+        use EventKind::{Delivered, Dropped, Fact, Fired, Notified, Sent, ToldExit, Written};
+        EventKinds::of(&[Booted, Calm, Crashed, FaultBegan, FaultEnded, Halted, Paused, Resumed])
+            .union(EventKinds::of(&[
+                Delivered, Dropped, Fact, Fired, Notified, Sent, ToldExit, Written,
+            ]))
     }
 
     fn observe(
@@ -171,49 +307,22 @@ impl<R: Rules> Check<Recovery<R>> for AccusationCheck {
         view: View<'_, Recovery<R>>,
         report: &mut Report,
     ) {
-        let now = view.now();
-        self.lost_messages.on_event(event, now);
-        match event {
-            Event::FaultBegan { index, kind, nodes } if PROCESS_FAULTS.contains(kind) => {
-                self.process_faults.insert(*index, *nodes);
-            }
-            Event::FaultBegan { index, .. } => {
-                self.other_faults.insert(*index);
-            }
-            Event::FaultEnded { index, .. } => match self.process_faults.remove(index) {
-                Some(nodes) => nodes.iter().for_each(|node| self.record_process_fault(now, node)),
-                None if self.other_faults.remove(index) => self.last_other_fault_end = Some(now),
-                None => {}
-            },
-            // In the calm phase some links stay cut for good, so accusations are no longer judged.
-            Event::Calm { .. } => self.is_calm_phase = true,
-            // Services routinely end and launch their proxies. That is no fault.
-            Event::Crashed { why: CrashCause::Killed, .. } => {}
-            Event::Crashed { process, .. } | Event::Halted { process, .. } => {
-                self.down_processes.insert(*process);
-                self.record_process_fault(now, process.node);
-            }
-            Event::Booted { process, incarnation } => {
-                self.down_processes.remove(process);
-                if *incarnation > 1 && process.part == MANAGER {
-                    self.record_process_fault(now, process.node);
-                }
-            }
-            _ => {}
+        if let Some(failure) = self.agreed.on_event(event, view) {
+            return report.fail(failure);
         }
-        if let Some((from, Notice::Idle(epoch))) = sent_notice(event)
-            && let Some(ended_epoch) = self.ended_epochs.get_mut(from.node.index())
-        {
-            *ended_epoch = (*ended_epoch).max(*epoch);
-        }
-        if let Some((epoch, by, blame)) = accusation_in(event)
-            && let Some(failure) = self.judge(now, (epoch, by), blame)
+        self.faults.on_event(event, view.now());
+        self.lost_messages.on_event(event, view.now());
+        self.record(event, view);
+        if !self.is_calm_phase
+            && let Some(failure) = self.judge(event, view)
         {
             report.fail(failure);
         }
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
+        [&self.accusation_counts, &self.agreed.counts, &self.replacement_counts]
+            .map(PropertyCounts::clone)
+            .into()
     }
 }

@@ -28,8 +28,9 @@
 //! | `kept_states` | checks that nodes keep the checkpoints of two stable states: FS24 |
 //! | `results`, `plain_training` | compares the results with those of a plain loop: FS11 |
 //! | `idle_programs` | checks that programs are idle during a recovery: FS14 |
-//! | `accusations` | checks that accusations have a cause: FS16 |
-//! | `lost_messages` | the accusations that `network.loss` explains |
+//! | `agreed_epochs` | checks the table of epochs with a second implementation: FS27 |
+//! | `accusations` | checks that accusations and new epochs have a cause: FS16, FS28 |
+//! | `recent_faults`, `lost_messages` | the possible causes: faults, and messages that `network.loss` has hit |
 //! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
 //! | `progress` | checks that the job goes on after the faults: FL1 |
 //! | `growth` | checks that a job that has shrunk uses all healed nodes again: FL2 |
@@ -47,6 +48,7 @@
 
 mod abandoned_work;
 mod accusations;
+mod agreed_epochs;
 mod assignments;
 mod checkpoint_interval;
 mod clients;
@@ -65,6 +67,7 @@ mod plain_training;
 mod planted_bugs;
 mod progress;
 pub mod properties;
+mod recent_faults;
 mod recoveries;
 mod recovery_counts;
 mod reports;
@@ -157,11 +160,11 @@ impl System for RecoverySystem {
     fn properties(&self) -> Vec<Property> {
         use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, V1, V7};
         use properties::{FL1, FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21};
-        use properties::{FL2, FS22, FS23, FS24, FS25, FS26};
+        use properties::{FL2, FS22, FS23, FS24, FS25, FS26, FS27, FS28};
         let log = [A1, A2, A3, A4, A5, A6, A7, V1, V7];
         [
             FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21, FS22, FS23, FS24, FS25,
-            FS26, FL1, FL2,
+            FS26, FS27, FS28, FL1, FL2,
         ]
         .into_iter()
         .chain(log)
@@ -199,22 +202,17 @@ impl System for RecoverySystem {
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
         let (settings, scenario) = (setup.settings, setup.scenario);
         let nodes = scenario.cluster.nodes;
-        let (keeper_count, task) = (settings.keeper_count(scenario), settings.task);
+        let task = settings.task;
         let mut checks: Vec<Box<dyn Check<Process>>> = vec![
             Box::new(lockstep::LockstepCheck::new()),
             Box::new(rollback::RollbackCheck::new(settings.checkpoint_every, task)),
             Box::new(reports::ReportCheck::new(nodes, task)),
             Box::new(abandoned_work::AbandonedWorkCheck::new(settings.checkpoint_every)),
-            Box::new(saved_states::SavedStateCheck::new(nodes)),
+            Box::new(saved_states::SavedStateCheck::new()),
             Box::new(kept_states::KeptStateCheck::new()),
             Box::new(results::ResultCheck::new(settings.rank_count(scenario), task)),
             Box::new(idle_programs::IdleProgramCheck::new(nodes)),
-            Box::new(accusations::AccusationCheck::new(
-                nodes,
-                keeper_count,
-                settings.cause_window(scenario),
-                lost_messages::LostMessages::new(settings, scenario),
-            )),
+            Box::new(accusations::AccusationCheck::new(settings, scenario)),
             Box::new(assignments::AssignmentCheck::new(settings.on_loss)),
             Box::new(recovery_counts::RecoveryCounts::new(settings, scenario)),
             Box::new(training::TrainingCurve::new()),

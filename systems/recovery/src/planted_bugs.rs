@@ -4,8 +4,8 @@
 //! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::recovery::{
-    CorrectRules, Epoch, Inventory, JobState, LossPolicy, ManagerRules, ProgramRules, ProxyRules,
-    Rank, RankData, RequiredOverlap, Roster, Rules, StableStates,
+    CorrectRules, Epoch, Epochs, Inventory, JobState, LossPolicy, ManagerRules, ProgramRules,
+    ProxyRules, Rank, RankData, RequiredOverlap, Roster, Rules, Shard, StableStates,
 };
 use interregnum_core::starts::StartCounter;
 use interregnum_core::{NodeId, NodeSet};
@@ -91,6 +91,26 @@ interregnum_sim::planted_bugs! {
     "H3" HostDropsNotices = "host-drops-notices", caught by "FL1":
         "the host drops all notices between the processes of a node";
 
+    added
+    "FB81" = "forgets-earlier-stable-state", caught by "FS27":
+        "the table of epochs loses the stable state before the newest one when the job goes on in a new epoch";
+    "FB82" = "replaces-epoch-for-spare", caught by "FS28":
+        "a director replaces a running epoch because a spare is gone";
+    "FB83" = "accuses-spares", caught by "FS16":
+        "a service accuses a silent spare, although the running epoch does not need it";
+    "FB84" = "reads-one-roster-slot", caught by "FS16":
+        "a proxy looks for its roster in one of the two slots only, so that every second epoch fails";
+    "FB85" = "runs-before-all-are-ready", caught by "FS13":
+        "an epoch runs as soon as one rank is ready";
+    "FB86" = "confirms-unsynced-copy", caught by "FS13":
+        "a node confirms a second copy that it is still writing, if the request is repeated";
+    "FB87" = "lists-unsynced-checkpoints", caught by "FS13":
+        "a new proxy lists the checkpoints that it finds before it has synced them";
+    "FB88" = "deletes-after-starting-anew", caught by "FS13":
+        "a job that has gone back to its start deletes new checkpoints until a state is stable";
+    "FB89" = "shards-overlap", caught by "FS11":
+        "the training data is divided as if the job had one rank less, so that some of it counts twice";
+
     exempt
     "FB3b" = "linked-to-the-one-before":
         "other rules hide this bug: a node that accuses others has already ended its own proxy. A search of the epoch \
@@ -136,7 +156,31 @@ impl ManagerRules for Planted {
 
     fn needed_from(&self, stable: &StableStates) -> u64 {
         let answer = CorrectRules.needed_from(stable);
-        self.answer(Bug::KeepsOneState, answer, || stable.state.step)
+        let answer = self.answer(Bug::KeepsOneState, answer, || stable.state.step);
+        let has_begun_anew = stable.ran > Epoch(1) && stable.state.step == 0;
+        self.answer_added("FB88", answer, || if has_begun_anew { u64::MAX } else { answer })
+    }
+
+    fn table_of_log(&self, applied: &Epochs) -> Epochs {
+        self.answer_added("FB81", CorrectRules.table_of_log(applied), || {
+            let mut table = applied.clone();
+            if table.stable.state.epoch < table.stable.ran {
+                (table.stable.before, table.stable.nodes_before) = Default::default();
+            }
+            table
+        })
+    }
+
+    fn needs_spares(&self, runs: bool) -> bool {
+        self.answer_added("FB82", CorrectRules.needs_spares(runs), || true)
+    }
+
+    fn watches_spares(&self, runs: bool) -> bool {
+        self.answer_added("FB83", CorrectRules.watches_spares(runs), || true)
+    }
+
+    fn may_run(&self, table: &Epochs) -> bool {
+        self.answer_added("FB85", CorrectRules.may_run(table), || !table.ready.is_empty())
     }
 
     fn keeps_reports(&self) -> bool {
@@ -185,6 +229,23 @@ impl ProxyRules for Planted {
     fn is_saved(&self, is_durable_here: bool, is_durable_next: bool) -> bool {
         let answer = CorrectRules.is_saved(is_durable_here, is_durable_next);
         self.answer(Bug::SavedBeforeCopied, answer, || is_durable_here)
+    }
+
+    fn roster_slot_count(&self) -> u64 {
+        self.answer_added("FB84", CorrectRules.roster_slot_count(), || 1)
+    }
+
+    fn may_confirm_copy(&self, is_durable: bool) -> bool {
+        self.answer_added("FB86", CorrectRules.may_confirm_copy(is_durable), || true)
+    }
+
+    fn may_list_checkpoints(&self, is_synced: bool) -> bool {
+        self.answer_added("FB87", CorrectRules.may_list_checkpoints(is_synced), || true)
+    }
+
+    fn shard(&self, rank: Rank, rank_count: usize) -> Shard {
+        let answer = CorrectRules.shard(rank, rank_count);
+        self.answer_added("FB89", answer, || Shard::of(rank, rank_count - 1))
     }
 
     fn doubts_other_writes(&self) -> bool {

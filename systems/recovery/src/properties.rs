@@ -45,8 +45,10 @@ pub const FS12: Property = Property::invariant(
 pub const FS13: Property = Property::invariant(
     "FS13",
     "saved states are durable on two nodes",
-    "when a rank reports that it can go on from a state, its part of the state is durable on two nodes of the epoch. \
-     An epoch runs only after all its ranks have reported that. When a state is reported as stable, every part of it is",
+    "when a rank reports that it can go on from a state or has saved it, the disks of two nodes of the epoch hold its \
+     part of the state. An epoch runs only after all its ranks can go on. When a state is reported as stable, two disks \
+     hold every part of it. A node lists or confirms only checkpoints that its disk holds. A damaged checkpoint counts \
+     until the node's next epoch",
 );
 
 /// FS14: programs are idle during a recovery.
@@ -60,9 +62,11 @@ pub const FS14: Property = Property::invariant(
 pub const FS16: Property = Property::invariant(
     "FS16",
     "a node accuses others only after a fault",
-    "an accusation has one of three causes: a recent fault of an accused node, a node that keeps the log, a disk or the \
-     network; several messages of an accused node that `network.loss` has hit; or an accused node that has stopped \
-     working in the epoch",
+    "a node is accused of silence only if the epoch needs it, and if its service, its link to the accuser or the \
+     timing of either had a recent fault. A node reports its own failure only after a recent fault on it. A rank waits \
+     too long only if a node that it needs has left the epoch, or after a fault of such nodes or between them. It needs \
+     the nodes with a rank, and until all of them work also the spares and the keepers of the log. Several messages \
+     that `network.loss` has hit count as a fault; duplicates and steps of the wall clock do not",
 );
 
 /// FS19: the job does not abandon a stable state.
@@ -130,6 +134,24 @@ pub const FS26: Property = Property::invariant(
     "in each epoch after the first, `spares` gives each node at most one rank. `wait` gives the ranks to the same \
      nodes as before, once an epoch has run. `shrink` spreads the ranks evenly over the members of the epoch: their \
      numbers of ranks differ by at most one, and no member is a spare while another has several",
+);
+
+/// FS27: the log decides the table of epochs.
+pub const FS27: Property = Property::invariant(
+    "FS27",
+    "the agreed commands decide the table of epochs",
+    "a second implementation of the table of epochs applies the entries of the log. Each service that knows all of its \
+     changes has the same table",
+);
+
+/// FS28: an epoch ends only for a reason.
+pub const FS28: Property = Property::invariant(
+    "FS28",
+    "an epoch is replaced only after a fault",
+    "once an epoch has run, a director asks for the next one only after an accusation, if checkpoints are missing, to \
+     let a shrunk job grow, or after a fault: a member that the epoch needs has restarted or cannot be heard, or the \
+     director's service has just stopped. An epoch that does not run may also be replaced if it was slowed by a fault \
+     of its members or the keepers of the log, by lost messages, or by a new leader of the log",
 );
 
 /// FL1: the job goes on after the faults.

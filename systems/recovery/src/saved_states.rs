@@ -1,14 +1,14 @@
 //! Checks FS13: saved states are durable on two nodes.
 //!
-//! The check judges each report of a proxy to its service by the checkpoints that are durable at that moment. FS5
-//! checks whether the histories of the parts match.
+//! The check judges each notice in which a proxy calls a checkpoint saved by the content of the disks at that moment.
 
-use super::evidence::{KEPT_EPOCHS, KEPT_STATES, RostersByEpoch, forget_earliest, sent_notice};
+use super::evidence::{KEPT_EPOCHS, RostersByEpoch, forget_earliest, sent_notice};
 use super::properties::FS13;
 use interregnum_core::recovery::{
-    Epoch, Notice, Rank, Record, Recovery, Report as Progress, Rules,
+    CHECKPOINTS, Epoch, JobState, LibraryNotice, Message, Notice, Rank, Record, Recovery,
+    Report as Progress, Roster, Rules,
 };
-use interregnum_core::{Layers, NodeId, NodeSet};
+use interregnum_core::{DiskSlot, Layers, NodeId, NodeSet};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -19,83 +19,180 @@ use litemap::LiteMap;
 pub(super) struct SavedStateCheck {
     counts: PropertyCounts,
     rosters: RostersByEpoch,
-    /// The nodes on which each rank's part of the state after each step is durable. Entries stay long after their
-    /// checkpoints, because a node that was cut off may still rely on a step that all others have passed.
-    nodes_with_part: LiteMap<u64, LiteMap<Rank, NodeSet>>,
-    /// The last step that is not judged: step 0, which needs no checkpoint, or one whose entry was forgotten.
-    last_unjudged_step: u64,
+    /// The latest epoch with a roster. Earlier ones are not judged, because later ones delete their checkpoints.
+    latest_epoch: Epoch,
+    /// The last epoch that a service has let run.
+    running_epoch: Epoch,
+    checkpoints: LiteMap<(NodeId, DiskSlot), Checkpoint>,
     /// The last report of each node.
-    last_reports: Vec<Progress>,
+    last_reports: LiteMap<NodeId, Progress>,
+    /// The last state whose barrier each node has entered, and the epoch.
+    last_barriers: LiteMap<NodeId, (Epoch, JobState)>,
     /// The nodes that have reported in each epoch that they can go on.
     ready_nodes: LiteMap<Epoch, NodeSet>,
 }
 
+/// The durable content of a disk slot.
+#[derive(Clone, Copy, Debug)]
+struct Checkpoint {
+    rank: Rank,
+    state: JobState,
+    /// True if a fault has destroyed the checkpoint. It counts until the node's next epoch, whose proxy reads the disk.
+    is_damaged: bool,
+}
+
 impl SavedStateCheck {
-    pub(super) fn new(nodes: u8) -> Self {
+    pub(super) fn new() -> Self {
         Self {
             counts: PropertyCounts::new(&FS13),
             rosters: RostersByEpoch::default(),
-            nodes_with_part: LiteMap::new(),
-            last_unjudged_step: 0,
-            last_reports: vec![Progress::default(); usize::from(nodes)],
+            latest_epoch: Epoch::default(),
+            running_epoch: Epoch::default(),
+            checkpoints: LiteMap::new(),
+            last_reports: LiteMap::new(),
+            last_barriers: LiteMap::new(),
             ready_nodes: LiteMap::new(),
         }
     }
 
-    /// Judges a report of a proxy if it names a new state. For a state that the node is ready to go on from, its own
-    /// part needs two durable copies. For a stable state, every part does.
-    fn on_report(&mut self, now: TrueTime, node: NodeId, progress: &Progress) -> Option<Failure> {
-        let last_report = std::mem::replace(self.last_reports.get_mut(node.index())?, *progress);
+    /// Follows the checkpoints on all disks.
+    fn record_disks<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+        match *event {
+            Event::Durable {
+                node,
+                at,
+                record: &Layers::Upper(Record::Checkpoint { rank, work }),
+                ..
+            } => {
+                let state = JobState { step: work.step, epoch: work.epoch, history: work.history };
+                self.checkpoints
+                    .insert((node, at.slot), Checkpoint { rank, state, is_damaged: false });
+            }
+            Event::Durable { node, record: Layers::Upper(Record::Roster(roster)), .. } => {
+                self.latest_epoch = self.latest_epoch.max(roster.epoch);
+                self.checkpoints.retain(|(on, _), held| *on != node || !held.is_damaged);
+            }
+            Event::Erased { node, volume: CHECKPOINTS, slots, .. } => {
+                self.checkpoints.retain(|(on, slot), _| *on != node || !slots.contains(slot));
+            }
+            Event::Damaged { node, at, .. } if at.volume == CHECKPOINTS => {
+                if let Some(held) = self.checkpoints.get_mut(&(node, at.slot)) {
+                    held.is_damaged = true;
+                }
+            }
+            Event::Replaced { node } => {
+                self.checkpoints
+                    .iter_mut()
+                    .for_each(|((on, _), held)| held.is_damaged |= *on == node);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the nodes whose disks hold a rank's part of a state. If a proxy names a state by its step alone, FS5
+    /// judges the histories.
+    fn holders(&self, rank: Rank, state: JobState) -> NodeSet {
+        let is_part = |held: &Checkpoint| {
+            let by_step = JobState { step: held.state.step, ..JobState::START };
+            held.rank == rank && [held.state, by_step].contains(&state)
+        };
+        self.checkpoints.iter().filter(|(_, held)| is_part(held)).map(|((on, _), _)| *on).collect()
+    }
+
+    /// Returns the roster of an epoch, if its notices are judged.
+    fn roster(&self, epoch: Epoch) -> Option<&Roster> {
+        self.rosters.get(epoch).filter(|_| epoch == self.latest_epoch)
+    }
+
+    /// Judges a proxy that relies on two copies of the parts of a state: those of node `of`, or else all.
+    fn judge_saved(
+        &mut self,
+        now: TrueTime,
+        (epoch, state): (Epoch, JobState),
+        of: Option<NodeId>,
+    ) -> Option<String> {
+        let roster = self.roster(epoch).filter(|_| state.step > 0)?;
+        let mut ranks = Rank::all(roster.ranks.len())
+            .filter(|rank| of.is_none() || roster.node_of(*rank) == of);
+        // A copy on a node that takes no part in the epoch does not count, because the node may never return.
+        let unsaved =
+            ranks.find(|rank| self.holders(*rank, state).intersection(roster.nodes()).len() < 2);
+        self.counts.exercised(now);
+        Some(format!(
+            "relies on {state:?}, but the part of {:?} is not durable on two nodes",
+            unsaved?
+        ))
+    }
+
+    /// Judges a report of a proxy if it names a new state.
+    fn on_report(&mut self, now: TrueTime, node: NodeId, progress: &Progress) -> Option<String> {
+        let (last, epoch) = (self.last_reports.insert(node, *progress), progress.epoch);
+        let last = last.unwrap_or_default();
         if progress.ready.is_some() {
-            self.ready_nodes.entry(progress.epoch).or_default().insert(node);
+            self.ready_nodes.entry(epoch).or_default().insert(node);
             forget_earliest(&mut self.ready_nodes, KEPT_EPOCHS);
         }
-        let roster = self.rosters.get(progress.epoch)?;
-        let ready = progress.ready.filter(|_| last_report.ready != progress.ready);
-        let own_part = ready.map(|state| (state, roster.ranks_of(node).collect::<Vec<_>>()));
-        let stable = progress.stable.filter(|_| last_report.stable != progress.stable);
-        let all_parts = stable.map(|state| (state, Rank::all(roster.ranks.len()).collect()));
-        for (state, ranks) in own_part
-            .into_iter()
-            .chain(all_parts)
-            .filter(|(state, _)| state.step > self.last_unjudged_step)
-        {
-            self.counts.exercised(now);
-            let parts = self.nodes_with_part.get(&state.step);
-            // A copy on a node that takes no part in the epoch does not count, because the node may never return.
-            let copy_count = |rank: &Rank| {
-                let holders = parts.and_then(|parts| parts.get(rank)).copied().unwrap_or_default();
-                holders.intersection(roster.nodes()).len()
-            };
-            if let Some(rank) = ranks.into_iter().find(|rank| copy_count(rank) < 2) {
-                self.counts.violated += 1;
-                let summary = format!(
-                    "relies on {state:?}, but the part of {rank:?} is not durable on two nodes"
-                );
-                return Some(
-                    Failure::new(&FS13, format!("{node} {summary}")).because(now, node, summary),
-                );
+        let ready = progress.ready.filter(|_| last.ready != progress.ready);
+        let stable = progress.stable.filter(|_| last.stable != progress.stable);
+        let mistake = ready.and_then(|state| self.judge_saved(now, (epoch, state), Some(node)));
+        mistake.or_else(|| self.judge_saved(now, (epoch, stable?), None))
+    }
+
+    /// Judges a message in which `node` tells another node of checkpoints on its disk.
+    fn on_message(&mut self, node: NodeId, to: NodeId, message: &Message) -> Option<String> {
+        let parts: Vec<_> = match *message {
+            // An inventory never changes, so it is outdated once the epoch runs.
+            Message::Inventory { epoch, ref held, .. } if epoch > self.running_epoch => {
+                self.roster(epoch).map(|_| held.iter().copied().collect())?
             }
-        }
-        None
+            Message::Kept { epoch, state } => {
+                let roster = self.roster(epoch)?;
+                let ranks = roster.ranks_of(to);
+                let kept = ranks.filter(|rank| roster.second_holder(*rank) == Some(node));
+                kept.map(|rank| (rank, state)).collect()
+            }
+            _ => return None,
+        };
+        self.counts.checked();
+        let (rank, state) =
+            parts.into_iter().find(|(rank, state)| !self.holders(*rank, *state).contains(node))?;
+        Some(format!(
+            "tells {to} that it has the part of {rank:?} of {state:?}, which is not durable on its disk"
+        ))
     }
 
     /// Judges that a service lets an epoch run. A node that is not ready may still lack the second copy of its part.
-    fn on_run(&mut self, now: TrueTime, node: NodeId, epoch: Epoch) -> Option<Failure> {
+    fn on_run(&mut self, epoch: Epoch) -> Option<String> {
+        self.running_epoch = self.running_epoch.max(epoch);
         let ready = self.ready_nodes.get(&epoch).copied().unwrap_or_default();
         let missing = self.rosters.get(epoch)?.working_nodes().difference(ready);
         self.counts.checked();
-        (!missing.is_empty()).then(|| {
-            self.counts.violated += 1;
-            let summary = format!("lets {epoch} run before {missing} has saved its part twice");
-            Failure::new(&FS13, format!("{node} {summary}")).because(now, node, summary)
-        })
+        (!missing.is_empty())
+            .then(|| format!("lets {epoch} run before {missing} has saved its part twice"))
+    }
+
+    /// Returns the mistake in a notice, as a clause about its node.
+    fn on_notice(&mut self, now: TrueTime, node: NodeId, notice: &Notice) -> Option<String> {
+        match *notice {
+            Notice::Report(ref progress) => self.on_report(now, node, progress),
+            Notice::Run { epoch, .. } => self.on_run(epoch),
+            Notice::Library(LibraryNotice::Send { to, ref message }) => {
+                self.on_message(node, to, message)
+            }
+            Notice::Library(LibraryNotice::Reduce { epoch, saved, .. }) => {
+                let is_new =
+                    self.last_barriers.insert(node, (epoch, saved)) != Some((epoch, saved));
+                is_new.then(|| self.judge_saved(now, (epoch, saved), Some(node)))?
+            }
+            _ => None,
+        }
     }
 }
 
 impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Notified, EventKind::Durable])
+        use EventKind::{Damaged, Durable, Erased, Notified, Replaced};
+        EventKinds::of(&[Damaged, Durable, Erased, Notified, Replaced])
     }
 
     fn observe(
@@ -105,25 +202,14 @@ impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
         report: &mut Report,
     ) {
         self.rosters.on_event(event);
-        if let Event::Durable {
-            node,
-            record: Layers::Upper(Record::Checkpoint { rank, work }),
-            ..
-        } = event
+        self.record_disks(event);
+        if let Some((from, notice)) = sent_notice(event)
+            && let Some(summary) = self.on_notice(view.now(), from.node, notice)
         {
-            let parts = self.nodes_with_part.entry(work.step).or_default();
-            parts.entry(*rank).or_default().insert(*node);
-            let forgotten = forget_earliest(&mut self.nodes_with_part, KEPT_STATES);
-            self.last_unjudged_step = self.last_unjudged_step.max(forgotten.unwrap_or(0));
+            self.counts.violated += 1;
+            let failure = Failure::new(&FS13, format!("{} {summary}", from.node));
+            report.fail(failure.because(view.now(), from.node, summary));
         }
-        let failure = match sent_notice(event) {
-            Some((from, Notice::Report(progress))) => {
-                self.on_report(view.now(), from.node, progress)
-            }
-            Some((from, Notice::Run { epoch, .. })) => self.on_run(view.now(), from.node, *epoch),
-            _ => None,
-        };
-        failure.into_iter().for_each(|failure| report.fail(failure));
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

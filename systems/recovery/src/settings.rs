@@ -266,14 +266,6 @@ impl RecoverySettings {
             + attempt.times(24)
     }
 
-    /// Returns the time after a fault during which the other nodes may still notice its effects: the log finds a new
-    /// leader, and two epochs in a row do not run.
-    pub(super) fn cause_window(&self, scenario: &Scenario) -> Span {
-        self.log_election(scenario)
-            + self.director_bound(scenario)
-            + self.core_settings(scenario).recovery.times(2)
-    }
-
     /// Returns the longest time for which a rank waits for the others in a step.
     pub(super) fn patience(&self, scenario: &Scenario) -> Span {
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));

@@ -128,7 +128,8 @@ impl Manager {
         let may_grow = loss_policy == LossPolicy::Shrink
             && self.coordinator.growth.is_due(settings, &self.table, available, now);
         let may_grow = config.rules.grows(may_grow);
-        if !needs_new_epoch(&self.table, available, has_timed_out) && !may_grow {
+        let needs_spares = config.rules.needs_spares(self.table.runs);
+        if !needs_new_epoch(&self.table, available, needs_spares, has_timed_out) && !may_grow {
             self.coordinator.next_epoch_at = None;
             return;
         }
@@ -217,13 +218,17 @@ fn required_overlap<R: Rules>(config: &Config<R>, loss_policy: LossPolicy) -> Re
 
 /// Returns true if there is no epoch yet, or if the current one cannot continue. `has_timed_out` is true if the epoch
 /// should run by now.
-fn needs_new_epoch(table: &Epochs, available: NodeSet, has_timed_out: bool) -> bool {
+fn needs_new_epoch(
+    table: &Epochs,
+    available: NodeSet,
+    needs_spares: bool,
+    has_timed_out: bool,
+) -> bool {
     let roster = &table.roster;
     let has_left = |member: &NodeLife| {
         !available.contains(member.node) || table.latest_life(member.node) != Some(*member)
     };
-    // A running epoch does not need its spares.
-    let spares = if table.runs { &[][..] } else { &roster.spares };
+    let spares = if needs_spares { &roster.spares } else { &[][..] };
     // A node that may hold the missing checkpoints can now join, or read its disk again.
     let has_awaited_node = !table.lacks.intersection(available).is_empty();
     table.current() == Epoch::default()

@@ -240,12 +240,16 @@ impl Manager {
         match message {
             Message::Beat(heartbeat) => self.on_heartbeat(config, from, heartbeat, cx),
             Message::Order { command, passed_on: is_forwarded } => {
-                if let Command::Accuse { epoch, by, blame: accusation } = command
-                    && epoch == self.epoch
-                {
-                    self.leave_epoch(config, cx);
-                    // The accusing node may crash before the log has its accusation.
-                    self.accusation.get_or_insert((by, accusation));
+                match command {
+                    Command::Accuse { epoch, by, blame: accusation } if epoch == self.epoch => {
+                        self.leave_epoch(config, cx);
+                        // The accusing node may crash before the log has its accusation.
+                        self.accusation.get_or_insert((by, accusation));
+                    }
+                    Command::Accuse { epoch, .. } if epoch < self.epoch => {
+                        cx.probe("recovery/stale-accusation");
+                    }
+                    _ => {}
                 }
                 if self.leads_log() {
                     self.propose(config, command, cx);
@@ -255,6 +259,9 @@ impl Manager {
             }
             Message::Table(table) if table.changes > self.table.changes => {
                 self.table = *table;
+            }
+            Message::Table(table) if table.current() < self.epoch => {
+                cx.probe("recovery/stale-table")
             }
             // The other messages are for proxies.
             _ => {}
@@ -311,6 +318,8 @@ impl Manager {
                     None => {}
                 }
             }
+            (Notice::Hello(_), Stage::Launched(_)) => cx.probe("recovery/stale-hello"),
+            (Notice::Report(_), Stage::Launched(_)) => cx.probe("recovery/stale-report"),
             _ => {}
         }
     }
@@ -380,6 +389,7 @@ impl Manager {
                     cx.spawn(PROGRAM);
                 }
             }
+            Ticket::Roster(epoch) if epoch < self.epoch => cx.probe("recovery/stale-roster-sync"),
             _ => {}
         }
     }
@@ -428,7 +438,8 @@ impl Manager {
             return;
         }
         let working_nodes = roster.ranks.iter().map(|member| member.node).collect();
-        let mut needed_nodes = if self.table.runs { working_nodes } else { roster.nodes() };
+        let watches_spares = config.rules.watches_spares(self.table.runs);
+        let mut needed_nodes = if watches_spares { roster.nodes() } else { working_nodes };
         needed_nodes.remove(config.me());
         let silent_nodes = needed_nodes.difference(self.heard_nodes(now));
         if !silent_nodes.is_empty() {
@@ -474,7 +485,7 @@ impl Manager {
         if let Some(log) = &self.log
             && log.app().changes > self.table.changes
         {
-            self.table = log.app().clone();
+            self.table = config.rules.table_of_log(log.app());
         }
         if self.table.changes == self.handled_changes {
             return;
@@ -507,7 +518,7 @@ impl Manager {
 
     /// Tells the proxy that the epoch runs, and which checkpoints are still needed.
     fn announce_run<R: Rules>(&self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        if self.table.runs && matches!(self.stage, Stage::Launched(_)) {
+        if config.rules.may_run(&self.table) && matches!(self.stage, Stage::Launched(_)) {
             let needed_from = config.rules.needed_from(&self.table.stable);
             notify(PROXY, Notice::Run { epoch: self.epoch, needed_from }, cx);
         }

@@ -149,8 +149,11 @@ impl Proxy {
         cx: &mut Cx<'_, R>,
     ) {
         let Some(owner) = self.roster.node_of(rank) else { return };
-        let is_durable =
-            |rank| self.store.get(rank, state).is_some_and(|checkpoint| checkpoint.is_durable);
+        let is_durable = |rank| {
+            self.store
+                .get(rank, state)
+                .is_some_and(|checkpoint| config.rules.may_confirm_copy(checkpoint.is_durable))
+        };
         let me = Some(config.me());
         let is_kept_here = |rank: &Rank| config.rules.second_holder(&self.roster, *rank) == me;
         let mut copies = self.roster.ranks_of(owner).filter(is_kept_here);

@@ -122,7 +122,7 @@ impl Proxy {
         image: &DiskImage<<Recovery<R> as Machine>::Record>,
         cx: &mut Cx<'_, R>,
     ) -> Self {
-        let (roster, store) = (store::read_roster::<R>(image), Store::read(config, image));
+        let (roster, store) = (store::read_roster(config, image), Store::read(config, image));
         cx.sync(CHECKPOINTS, Layers::Upper(Ticket::Found));
         notify(MANAGER, Notice::Hello(cx.life()), cx);
         let now = cx.now();
@@ -197,6 +197,11 @@ impl Proxy {
                 self.report_result(config);
                 self.on_step(config, step, own, checkpoint, cx);
             }
+            (Notice::Launch { life, .. }, _) if life != cx.life() => {
+                cx.probe("recovery/stale-launch")
+            }
+            (Notice::Run { .. }, _) => cx.probe("recovery/stale-run"),
+            (Notice::Step { .. }, _) => cx.probe("recovery/stale-step"),
             _ => {}
         }
     }
@@ -233,7 +238,11 @@ impl Proxy {
                 let rank_count = self.roster.ranks.len();
                 let ranks = self.ranks.iter();
                 self.restored = ranks
-                    .map(|rank| RankData { weights, ..RankData::at_start(*rank, rank_count) })
+                    .map(|rank| RankData {
+                        weights,
+                        shard: config.rules.shard(*rank, rank_count),
+                        ..RankData::initial(*rank)
+                    })
                     .collect();
                 self.restore(config, cx);
             }
@@ -243,6 +252,7 @@ impl Proxy {
             LibraryNotice::Awaits { epoch, step, nodes } if epoch == current => {
                 self.steps.on_awaited(step, nodes);
             }
+            LibraryNotice::Reduced { .. } => cx.probe("recovery/stale-reduced"),
             _ => {}
         }
     }
@@ -339,6 +349,10 @@ impl Proxy {
                 }
                 self.on_saved(config, state, cx);
             }
+            Message::Inventory { .. } if has_started => cx.probe("recovery/stale-inventory"),
+            Message::Keep { .. } if has_started => cx.probe("recovery/stale-keep"),
+            Message::Kept { .. } => cx.probe("recovery/stale-kept"),
+            Message::Fetch { .. } | Message::Part { .. } => cx.probe("recovery/stale-fetch"),
             _ => {}
         }
     }
@@ -365,8 +379,8 @@ impl Proxy {
 
     /// Begins to collect inventories, once the proxy is launched and connected, and its own checkpoints are durable.
     fn begin_selection<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        let is_ready = self.stage == (Stage::Starting { is_launched: true, is_synced: true });
-        if is_ready && self.is_connected {
+        let Stage::Starting { is_launched: true, is_synced } = self.stage else { return };
+        if config.rules.may_list_checkpoints(is_synced) && self.is_connected {
             self.add_inventory(config.me(), self.own_inventory.clone(), self.store.has_unreadable);
             self.enter_stage(config, Stage::Collecting, cx);
             self.request_inventories(cx);

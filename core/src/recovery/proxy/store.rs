@@ -31,9 +31,12 @@ pub(super) struct StoredCheckpoint {
 }
 
 /// Returns the newest roster on the disk.
-pub(super) fn read_roster<R: Rules>(image: &DiskImage<<Recovery<R> as Machine>::Record>) -> Roster {
-    let rosters = [FIRST_ROSTER_SLOT, FIRST_ROSTER_SLOT + 1].into_iter().filter_map(|slot| {
-        match image.record(DiskPlace::local(SERVICE_VOLUME, slot)) {
+pub(super) fn read_roster<R: Rules>(
+    config: &Config<R>,
+    image: &DiskImage<<Recovery<R> as Machine>::Record>,
+) -> Roster {
+    let rosters = (0..config.rules.roster_slot_count()).filter_map(|slot| {
+        match image.record(DiskPlace::local(SERVICE_VOLUME, FIRST_ROSTER_SLOT + slot)) {
             Some(Layers::Upper(Record::Roster(roster))) => Some(roster),
             _ => None,
         }
