@@ -104,6 +104,8 @@ impl<N: RoleKey> Client<N> {
                 if role_state.leadership.is_some_and(|(led_epoch, _)| led_epoch == epoch) {
                     role_state.stop_leading(role, StopReason::Yielded, cx);
                     self.send_status(cx);
+                } else if role_state.leadership.is_some() {
+                    cx.probe("leadership/yield-of-other-epoch");
                 }
             }
             Input::Notice {
@@ -121,6 +123,7 @@ impl<N: RoleKey> Client<N> {
                 let accepted = config.rules.reports_act(accepted);
                 cx.reply(call, Layers::Upper(Reply::Acted { epoch, accepted }));
             }
+            Input::Notice { .. } => cx.probe("leadership/notice-for-earlier-life"),
             _ => {}
         }
     }
@@ -271,7 +274,7 @@ impl<N: RoleKey> Client<N> {
     ) {
         let role_state = self.roles.entry(id).or_default();
         if config.rules.is_left(epoch, role_state.wish.left) {
-            return;
+            return cx.probe("leadership/elected-in-left-epoch");
         }
         if role_state.wish.wants.is_none() {
             // The client no longer wants the role for which it was elected.
@@ -283,13 +286,15 @@ impl<N: RoleKey> Client<N> {
         }
         // A delayed notice may contain a deadline that has passed. Another client may lead by now.
         if !config.rules.heeds_election(until.is_passed(cx.now())) {
-            return;
+            return cx.probe("leadership/elected-after-deadline");
         }
         match role_state.leadership {
             Some((led_epoch, deadline)) if led_epoch == epoch => {
                 role_state.leadership = Some((epoch, deadline.max(until)));
             }
-            Some((led_epoch, _)) if led_epoch > epoch => {}
+            Some((led_epoch, _)) if led_epoch > epoch => {
+                cx.probe("leadership/elected-in-earlier-epoch")
+            }
             _ => {
                 role_state.leadership = Some((epoch, until));
                 cx.fact(Layers::Upper(Fact::Leads { role: id, epoch }));

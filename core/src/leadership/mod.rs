@@ -74,6 +74,17 @@ use crate::{
 use alloc::boxed::Box;
 use core::ops::Range;
 
+/// The names of the probes with which this protocol marks rare branches.
+pub const PROBES: &[&str] = &[
+    "leadership/elected-after-deadline",
+    "leadership/elected-in-earlier-epoch",
+    "leadership/elected-in-left-epoch",
+    "leadership/notice-for-earlier-life",
+    "leadership/stale-status",
+    "leadership/status-of-earlier-life",
+    "leadership/yield-of-other-epoch",
+];
+
 /// The log below the service.
 pub type Log<R, N = RoleId> = Paxos<Roles<R, N>, paxos::CorrectRules>;
 

@@ -2,7 +2,7 @@
 
 use super::message::{Epoch, Priority};
 use crate::consensus::AppData;
-use crate::{Deadline, Life, LocalTime, Span};
+use crate::{Deadline, DiskSlot, Life, LocalTime, Span};
 
 /// The rules. The default implementations are correct.
 #[expect(deprecated, reason = "the methods call their former names, which programs may override")]
@@ -197,6 +197,16 @@ pub trait Rules: AppData {
     fn becomes_ready(&self, has_records: bool) -> bool {
         let _ = has_records;
         true
+    }
+
+    /// Returns the slot for the next record of a restarted store whose last record is in the slot `last`.
+    fn slot_after(&self, last: DiskSlot) -> DiskSlot {
+        DiskSlot(last.0 + 1)
+    }
+
+    /// Returns true if a store accepts an action in `epoch`. `highest` is the highest epoch that it has seen.
+    fn accepts_act(&self, highest: Epoch, epoch: Epoch) -> bool {
+        epoch >= highest
     }
 
     /// Returns true if a store writes an epoch that is higher than all that it has seen. `is_first` is true if it has

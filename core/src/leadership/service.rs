@@ -208,9 +208,11 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
     ) {
         let silent_from = Deadline::after(cx.now(), config.terms.silence());
         let state = client_state(&mut self.clients, from, silent_from);
-        let version = |status: &Status<N>| (status.life, status.version);
-        if version(&status) <= version(&state.status) {
-            return;
+        if status.life < state.status.life {
+            return cx.probe("leadership/status-of-earlier-life");
+        }
+        if status.life == state.status.life && status.version <= state.status.version {
+            return cx.probe("leadership/stale-status");
         }
         let old_wishes = &state.status.roles;
         let has_changed = |(id, wish): &(&N, &Wish)| old_wishes.get(id) != Some(wish);

@@ -9,8 +9,8 @@ use super::message::{Epoch, Message, Record, RoleId, RoleKey, Ticket};
 use super::rules::Rules;
 use super::{Config, LeadershipProcess};
 use crate::{
-    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layers, Machine, ProcessId,
-    SlotContent, StableHash, Volume,
+    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layers, Machine, SlotContent,
+    StableHash, Volume,
 };
 use alloc::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ impl<N: RoleKey> Store<N> {
     ) -> Self {
         let mut store = Self { seen: BTreeMap::new(), free: DiskSlot(0), ready: false };
         for (slot, content) in image.range(VOLUME, 0..u64::MAX) {
-            store.free = DiskSlot(slot.0 + 1);
+            store.free = config.rules.slot_after(slot);
             if let SlotContent::Intact {
                 record: Layers::Upper(Record::Seen { role, epoch }), ..
             } = content
@@ -81,7 +81,7 @@ impl<N: RoleKey> Store<N> {
             }
             Input::Disk { ticket: Layers::Upper(ticket), outcome } => {
                 if outcome == DiskOutcome::Synced {
-                    self.on_synced(ticket, cx);
+                    self.on_synced(config, ticket, cx);
                 } else {
                     cx.halt("the store cannot remember what it has seen");
                 }
@@ -92,26 +92,19 @@ impl<N: RoleKey> Store<N> {
 
     fn on_synced<R: Rules>(
         &mut self,
+        config: &Config<R>,
         ticket: Ticket<N>,
         cx: &mut Context<'_, LeadershipProcess<R, N>>,
     ) {
         match ticket {
             Ticket::Found => self.ready = true,
-            Ticket::Seen { to, role, epoch, call } => self.answer(to, role, epoch, call, cx),
+            Ticket::Seen { to, role, epoch, call } => {
+                // A higher epoch may have arrived while the store made this one durable.
+                let highest_epoch = self.seen.get(&role).copied().unwrap_or_default();
+                let accepted = config.rules.accepts_act(highest_epoch, epoch);
+                cx.send(to, Layers::Upper(Message::Acted { role, epoch, call, accepted }));
+            }
             Ticket::Start(_) => {}
         }
-    }
-
-    /// Answers an act. The store refuses it if a higher epoch has arrived, perhaps while it made this one durable.
-    fn answer<R: Rules>(
-        &self,
-        to: ProcessId,
-        role: N,
-        epoch: Epoch,
-        call: crate::CallId,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
-    ) {
-        let accepted = self.seen.get(&role).is_none_or(|highest_epoch| epoch >= *highest_epoch);
-        cx.send(to, Layers::Upper(Message::Acted { role, epoch, call, accepted }));
     }
 }

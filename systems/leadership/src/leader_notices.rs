@@ -5,11 +5,12 @@
 
 use crate::planted_bugs::Planted;
 use crate::properties::{SI10, SI11, SI12, SI13};
-use interregnum_core::consensus::{Consensus, LogEntry};
+use crate::proposals::proposed_change;
+use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
-    Change, Command, Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, SessionId,
+    Change, Epoch, LeadershipProcess, Notice, RoleId, SERVICE, SessionId,
 };
-use interregnum_core::{Deadline, Layers, LocalTime, NodeId, ProcessId, paxos};
+use interregnum_core::{Deadline, Layers, LocalTime, NodeId, ProcessId};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -265,23 +266,15 @@ impl Check<LeadershipProcess<Planted>> for LeaderNoticeCheck {
         view: SystemView<'_>,
         report: &mut Report,
     ) {
+        let change = proposed_change(event).inspect(|change| self.on_change(change, view));
         match *event {
-            Event::Sent {
-                from, message: Layers::Upper(Message::Propose { command, .. }), ..
-            } => match command.change {
-                Change::Open { node, session, .. } if node == from.node => {
+            Event::Sent { from, .. } => {
+                if let Some(Change::Open { node, session, .. }) = change
+                    && node == from.node
+                {
                     self.on_open(from, session, view, report);
                 }
-                _ => self.on_change(&command.change, view),
-            },
-            Event::Written {
-                record:
-                    Layers::Lower(paxos::Record::Accepted {
-                        entry: LogEntry::Order(Command { change, .. }),
-                        ..
-                    }),
-                ..
-            } => self.on_change(change, view),
+            }
             Event::Notified { from, to, notice: Layers::Upper(notice) } => {
                 self.on_notice_sent(from, ProcessId { part: to, ..from }, notice, view, report);
             }

@@ -10,10 +10,11 @@ use crate::forgetting::role_entry;
 use crate::leader_terms::{EndReason, LeaderTerms};
 use crate::planted_bugs::Planted;
 use crate::properties::{SI1, SI2, SI3, V2};
+use crate::proposals::{is_latest_renewal, proposed_change};
 use crate::role_liveness::RoleLiveness;
 use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
-    Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
+    Change, Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
 };
 use interregnum_core::{
     Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, ProcessId, Span, StableHash,
@@ -152,6 +153,32 @@ impl LeaderCheck {
             )
             .because(view.now(), client.node, format!("{client} {action} the role"));
         report.fail(failure);
+    }
+
+    /// Checks SI1 when a change is proposed. The table cannot tell if the leaders that it removes may still lead.
+    fn check_proposal(
+        &mut self,
+        change: Change,
+        view: View<'_, LeadershipProcess<Planted>>,
+        report: &mut Report,
+    ) {
+        let removes = |role: RoleId, client: ProcessId, leader: &KnownLeader| match change {
+            Change::Leave { role: freed, epoch } => (freed, epoch) == (role, leader.epoch),
+            Change::Expire { node, session, seq } => {
+                node == client.node && is_latest_renewal(node, (session, seq), view)
+            }
+            _ => false,
+        };
+        let removed = self.leaders.iter().find(|((role, client), leader)| {
+            removes(*role, *client, leader)
+                && !leader.deadline.is_passed(view.local_time(client.node))
+        });
+        let Some(((role, client), leader)) = removed else { return };
+        self.one_leader_counts.violated += 1;
+        let summary = format!("a service proposes to free {role} while {client} may lead it");
+        let heard = format!("{client} heard that it leads in {}", leader.epoch);
+        let failure = Failure::new(&SI1, summary).because(leader.elected_at, client.node, heard);
+        report.fail(failure.because(view.now(), client.node, format!("{change:?} is proposed")));
     }
 
     /// Checks SI2 when a client hears that it leads: no other client, and no other life, has heard of this epoch.
@@ -419,6 +446,7 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
             EventKind::Noticed,
             EventKind::Notified,
             EventKind::Sent,
+            EventKind::Written,
             EventKind::Called,
             EventKind::Crashed,
             EventKind::Halted,
@@ -433,6 +461,11 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
         view: View<'_, LeadershipProcess<Planted>>,
         report: &mut Report,
     ) {
+        if let Some(change @ (Change::Leave { .. } | Change::Expire { .. })) =
+            proposed_change(event)
+        {
+            self.check_proposal(change, view, report);
+        }
         match *event {
             Event::Noticed {
                 to,

@@ -16,6 +16,7 @@
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
 //! | `leaders` | checks that a role has one leader at a time: SI1, SI2, SI3 |
+//! | `proposals` | the changes that services propose, as evidence |
 //! | `role_liveness` | checks that a role gets a leader after faults: V2 |
 //! | `watchers` | checks the answers to watchers of a role: SI7 |
 //! | `role_table` | checks that the log decides who leads, and that healthy nodes take part: SI8, V15, V16, V17, V22 |
@@ -28,7 +29,7 @@
 //! | `home_moves` | checks when roles move back to their home nodes: V4 |
 //! | `release` | checks that ended and unwilling leaders free their roles: SI4 |
 //! | `stores` | checks that stores refuse former leaders: F1 |
-//! | `store_disks` | checks that stores remember epochs and answer: F5, V18 |
+//! | `store_disks` | checks that stores remember epochs, refuse with reason and answer: F5, F1, V18 |
 //! | `calls` | checks that clients answer every call: SI9 |
 //! | `replies` | checks that users get true answers: SI5 |
 //! | `periods` | checks that clients want roles for as long as their users do: SI14 |
@@ -60,6 +61,7 @@ mod periods;
 mod planted_bugs;
 mod priorities;
 pub mod properties;
+mod proposals;
 mod release;
 mod replies;
 mod role_liveness;
@@ -383,7 +385,7 @@ impl System for LeadershipSystem {
     }
 
     fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
-        Some(paxos::PROBES.to_vec())
+        Some([leadership::PROBES, paxos::PROBES].concat())
     }
 
     fn counters(&self) -> &'static [&'static str] {

@@ -7,7 +7,7 @@
 //! messages and records of the machine.
 
 use interregnum_core::leadership::{CorrectRules, Epoch, Priority, Rules};
-use interregnum_core::{Deadline, FingerprintHasher, Life, LocalTime, Span, StableHash};
+use interregnum_core::{Deadline, DiskSlot, FingerprintHasher, Life, LocalTime, Span, StableHash};
 use interregnum_sim::check::PlantedBug;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
@@ -119,6 +119,12 @@ interregnum_sim::planted_bugs! {
         "the host reports other facts than the machine emitted";
     "H5" HostDropsFacts = "host-drops-facts", caught by "A2":
         "the host drops all facts";
+
+    added
+    "S68" = "overwrites-last-record", caught by "F5":
+        "a restarted store writes its next epoch over its last record, which may belong to another role";
+    "S69" = "refuses-latest-epoch", caught by "F1":
+        "a store refuses actions of the highest epoch that it has seen";
 
     exempt
     "E8" = "session-on-wall-clock": "no part of the system reads a wall clock";
@@ -324,6 +330,14 @@ impl Rules for Planted {
     fn becomes_ready(&self, has_records: bool) -> bool {
         let answer = CorrectRules.becomes_ready(has_records);
         self.answer(Bug::SilentAfterRestart, answer, || !has_records)
+    }
+
+    fn slot_after(&self, last: DiskSlot) -> DiskSlot {
+        self.answer_added("S68", CorrectRules.slot_after(last), || last)
+    }
+
+    fn accepts_act(&self, highest: Epoch, epoch: Epoch) -> bool {
+        self.answer_added("S69", CorrectRules.accepts_act(highest, epoch), || epoch > highest)
     }
 
     fn writes_epoch(&self, is_first: bool) -> bool {

@@ -8,7 +8,8 @@ pub const SI1: Property = Property::invariant(
     "a role never has two leaders",
     "at each moment, at most one client may lead a role. A client may lead from when it hears of its election until it \
      leaves the epoch, or until its node's clock reaches the last deadline that it heard. Pauses do not change this. \
-     No client acts in a role while another client may lead it",
+     No client acts in a role while another client may lead it. No service proposes to free a role, or to expire the \
+     latest renewal of a session, while a client may lead by it",
 );
 
 /// SI2: at most one leader per epoch.
@@ -177,7 +178,8 @@ pub const V23: Property = Property::liveness(
 pub const F1: Property = Property::invariant(
     "F1",
     "stores refuse the late actions of a former leader",
-    "the epochs in which a store accepts actions for a role never decrease",
+    "the epochs in which a store accepts actions for a role never decrease. It refuses an action only after one of \
+     a later epoch has reached it",
 );
 
 /// V2: wanted roles get a leader after faults.
@@ -193,7 +195,8 @@ pub const V2: Property = Property::liveness(
 pub const F5: Property = Property::invariant(
     "F5",
     "a store remembers the epoch of each action that it accepts",
-    "when a store accepts an action, the epoch of the action or a later one of the same role is durable on its disk",
+    "from the moment when a store accepts an action, its disk holds the epoch of the action or a later one of the same \
+     role",
 );
 
 /// V18: stores answer.

@@ -1,22 +1,27 @@
-//! Checks F5 and V18: a store remembers the epochs of the actions that it accepts, and a healthy store answers.
+//! Checks F5, V18 and a part of F1: a store remembers the epochs of the actions that it accepts, a healthy store answers,
+//! and a refusal has a reason.
 //!
-//! The evidence for F5 is what became durable on the disk of the store's node.
+//! The evidence for F5 is the durable content of each slot on the disk of the store's node.
 
 use crate::healthy_nodes::{CHANGES, HealthyNodes};
 use crate::planted_bugs::Planted;
-use crate::properties::{F5, V18};
+use crate::properties::{F1, F5, V18};
 use interregnum_core::leadership::{Epoch, LeadershipProcess, Message, Record, RoleId, STORE};
-use interregnum_core::{Layers, NodeId, ProcessId, Span};
+use interregnum_core::{DiskPlace, Layers, NodeId, ProcessId, Span};
 use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
+use std::collections::BTreeMap;
 
-/// The check of F5 and V18.
+/// The check of F5, V18 and a part of F1.
 #[derive(Clone, Debug)]
 pub(super) struct StoreDiskCheck {
-    /// The highest epoch of each role on each node's disk.
-    durable_epochs: LiteMap<(NodeId, RoleId), Epoch>,
+    /// The role and the epoch in each slot.
+    slots: BTreeMap<(NodeId, DiskPlace), (RoleId, Epoch)>,
+    /// The highest epoch of each role that has reached the store of a node, and the highest that it has accepted.
+    received_epochs: LiteMap<(NodeId, RoleId), Epoch>,
+    accepted_epochs: LiteMap<(NodeId, RoleId), Epoch>,
     /// The time at which each store last started or resumed.
     started_at: LiteMap<ProcessId, TrueTime>,
     /// The stores that have received an action for which they were ready, and have not answered since.
@@ -29,6 +34,7 @@ pub(super) struct StoreDiskCheck {
     /// The longest time until a store answers.
     answer_bound: Span,
     durable_counts: PropertyCounts,
+    refusal_counts: PropertyCounts,
     answer_counts: PropertyCounts,
 }
 
@@ -40,7 +46,9 @@ impl StoreDiskCheck {
         let answer_counts =
             PropertyCounts { bound: Some(answer_bound), ..PropertyCounts::new(&V18) };
         Self {
-            durable_epochs: LiteMap::new(),
+            slots: BTreeMap::new(),
+            received_epochs: LiteMap::new(),
+            accepted_epochs: LiteMap::new(),
             started_at: LiteMap::new(),
             silent_stores: LiteMap::new(),
             met_deadlines: LiteMap::new(),
@@ -48,6 +56,7 @@ impl StoreDiskCheck {
             recovery_bound,
             answer_bound,
             durable_counts: PropertyCounts::new(&F5),
+            refusal_counts: PropertyCounts::new(&F1),
             answer_counts,
         }
     }
@@ -89,31 +98,80 @@ impl StoreDiskCheck {
         report.fail(Failure::new(&V18, summary).because(since, store.node, why));
     }
 
-    /// Handles the answer of a store that accepts an action.
-    fn on_accepted(
+    /// Judges the answer of a node's store to an action.
+    fn on_answer(
         &mut self,
-        store: ProcessId,
-        (role, epoch): (RoleId, Epoch),
+        (node, role): (NodeId, RoleId),
+        epoch: Epoch,
+        is_accepted: bool,
         now: TrueTime,
         report: &mut Report,
     ) {
-        self.durable_counts.exercised(now);
-        let durable = self.durable_epochs.get(&(store.node, role)).copied().unwrap_or_default();
-        if durable >= epoch {
+        if is_accepted {
+            self.durable_counts.exercised(now);
+            if self.accepted_epochs.get(&(node, role)) < Some(&epoch) {
+                self.accepted_epochs.insert((node, role), epoch);
+                self.judge_disk((node, role), now, report);
+            }
+        } else if self.received_epochs.get(&(node, role)) <= Some(&epoch) {
+            self.refusal_counts.exercised(now);
+            self.refusal_counts.violated += 1;
+            let summary = format!(
+                "the store of {node} refuses an action in {role} in {epoch}, the latest epoch"
+            );
+            report.fail(Failure::new(&F1, summary).because(now, node, "the store answers"));
+        }
+    }
+
+    /// Follows the slots of stores, and judges each record that is overwritten or erased.
+    fn on_disk_change(
+        &mut self,
+        event: &Event<'_, LeadershipProcess<Planted>>,
+        now: TrueTime,
+        report: &mut Report,
+    ) {
+        match *event {
+            Event::Durable {
+                node,
+                at,
+                record: &Layers::Upper(Record::Seen { role, epoch }),
+                ..
+            } => {
+                if let Some((old_role, _)) = self.slots.insert((node, at), (role, epoch)) {
+                    self.judge_disk((node, old_role), now, report);
+                }
+            }
+            Event::Erased { node, volume, slots, .. } => {
+                let [start, end] =
+                    [slots.start, slots.end].map(|slot| (node, DiskPlace { volume, slot }));
+                let erased: Vec<_> = self.slots.extract_if(start..end, |_, _| true).collect();
+                for (_, (role, _)) in erased {
+                    self.judge_disk((node, role), now, report);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Judges the disk of a node after its store has accepted a new epoch of a role, or lost a record of the role.
+    fn judge_disk(&mut self, (node, role): (NodeId, RoleId), now: TrueTime, report: &mut Report) {
+        let Some(&epoch) = self.accepted_epochs.get(&(node, role)) else { return };
+        let mut newest_first = self.slots.iter().rev().filter(|((on, _), _)| *on == node);
+        if newest_first.any(|(_, held)| held.0 == role && held.1 >= epoch) {
             return;
         }
         self.durable_counts.violated += 1;
         let summary = format!(
-            "the store {store} accepts an action in {role} in {epoch}, but its disk holds {durable} at most"
+            "the store of {node} has accepted an action in {role} in {epoch}, but its disk holds no such epoch"
         );
-        let why = "the store answers".to_owned();
-        report.fail(Failure::new(&F5, summary).because(now, store.node, why));
+        report.fail(Failure::new(&F5, summary).because(now, node, "the epoch is not durable"));
     }
 }
 
 impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
     fn interest(&self) -> EventKinds {
-        CHANGES.union(EventKinds::of(&[EventKind::Sent, EventKind::Delivered, EventKind::Durable]))
+        use EventKind::{Delivered, Durable, Erased, Sent};
+        CHANGES.union(EventKinds::of(&[Delivered, Durable, Erased, Sent]))
     }
 
     fn observe(
@@ -123,7 +181,13 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
         report: &mut Report,
     ) {
         match *event {
-            Event::Delivered { to, message: Layers::Upper(Message::Act { .. }), .. } => {
+            Event::Delivered {
+                to,
+                message: &Layers::Upper(Message::Act { role, epoch, .. }),
+                ..
+            } => {
+                let highest = self.received_epochs.entry((to.node, role)).or_default();
+                *highest = epoch.max(*highest);
                 self.on_action(to, view, report);
             }
             Event::Sent {
@@ -134,17 +198,12 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
                 if let Some(since) = self.silent_stores.remove(&from) {
                     self.met_deadlines.entry(from).or_insert(since.after(self.answer_bound));
                 }
-                if accepted {
-                    self.on_accepted(from, (role, epoch), view.now(), report);
-                }
+                self.on_answer((from.node, role), epoch, accepted, view.now(), report);
             }
-            Event::Durable {
-                node, record: &Layers::Upper(Record::Seen { role, epoch }), ..
-            } => {
-                let durable = self.durable_epochs.entry((node, role)).or_insert(epoch);
-                *durable = epoch.max(*durable);
+            Event::Durable { .. } | Event::Erased { .. } => {
+                self.on_disk_change(event, view.now(), report)
             }
-            Event::Sent { .. } | Event::Delivered { .. } | Event::Durable { .. } => {}
+            Event::Sent { .. } | Event::Delivered { .. } => {}
             _ => {
                 self.healthy.on_change(event, view.now());
                 self.met_deadlines.clear();
@@ -163,6 +222,6 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.durable_counts.clone(), self.answer_counts.clone()]
+        vec![self.durable_counts.clone(), self.refusal_counts.clone(), self.answer_counts.clone()]
     }
 }

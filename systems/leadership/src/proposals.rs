@@ -1,0 +1,40 @@
+//! The changes that services propose, as evidence for checks.
+
+use crate::planted_bugs::Planted;
+use interregnum_core::consensus::{Consensus, LogEntry};
+use interregnum_core::leadership::{Change, LeadershipProcess, Message, SessionId};
+use interregnum_core::{Layers, NodeId, ProcessId, paxos};
+use interregnum_sim::check::View;
+use interregnum_sim::cluster::seen::Event;
+
+/// Returns the change that is sent to a service or written to the log in this event. The service that leads the log sends
+/// no proposals of its own.
+pub(super) const fn proposed_change(
+    event: &Event<'_, LeadershipProcess<Planted>>,
+) -> Option<Change> {
+    match event {
+        Event::Sent { message: Layers::Upper(Message::Propose { command, .. }), .. }
+        | Event::Written {
+            record: Layers::Lower(paxos::Record::Accepted { entry: LogEntry::Order(command), .. }),
+            ..
+        } => Some(command.change),
+        _ => None,
+    }
+}
+
+/// Returns true if no deadline on `node` can come from a later renewal than this one. Returns false if that is unknown:
+/// the node's service is down, is in the middle of a step, or has restarted and not caught up.
+pub(super) fn is_latest_renewal(
+    node: NodeId,
+    (id, renewal): (SessionId, u64),
+    view: View<'_, LeadershipProcess<Planted>>,
+) -> bool {
+    let service = match view.machine(ProcessId::main(node)) {
+        Some(LeadershipProcess::Service(service)) => service,
+        Some(LeadershipProcess::Library(library)) => library.service(),
+        _ => return false,
+    };
+    let session = service.log().app().session(node);
+    service.is_in_table(node)
+        && session.is_some_and(|session| session.id == id && session.seq <= renewal)
+}
