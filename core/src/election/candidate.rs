@@ -156,6 +156,10 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             Some((_, until)) if latest.owner == cx.me().node => {
                 config.rules.holds_until(*until, now, hold)
             }
+            None if latest.owner == cx.me().node => {
+                cx.probe("election/period-of-earlier-life");
+                Deadline::PASSED
+            }
             _ => Deadline::PASSED,
         };
         self.proposals.retain(|(decree, _)| decree.period > latest.period);
@@ -167,6 +171,8 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         }
         if self.leads(config, cx.me().node, now) {
             cx.fact(Layers::Upper(Fact::Leads { period: latest.period, until: self.lead_until }));
+        } else if self.lead_until != Deadline::PASSED {
+            cx.probe("election/period-learned-too-late");
         }
     }
 
@@ -266,7 +272,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
                 // The act or its answer may be duplicated, but the client must receive only one reply.
                 let Some(index) = self.pending_acts.iter().rposition(|pending| *pending == call)
                 else {
-                    return;
+                    return cx.probe("election/answer-without-call");
                 };
                 if config.rules.replies_once() {
                     self.pending_acts.remove(index);

@@ -52,7 +52,12 @@ use alloc::boxed::Box;
 use core::fmt;
 
 /// The names of the probes with which this protocol marks rare branches.
-pub const PROBES: &[&str] = &["election/foreign-message"];
+pub const PROBES: &[&str] = &[
+    "election/answer-without-call",
+    "election/foreign-message",
+    "election/period-learned-too-late",
+    "election/period-of-earlier-life",
+];
 
 /// The process that is the resource by default, on node 0.
 pub const RESOURCE: ProcessId = ProcessId { node: crate::NodeId(0), part: NodePart(1) };
