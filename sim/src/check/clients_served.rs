@@ -4,7 +4,7 @@ use super::{Check, CopyableCheck, Failure, Property, PropertyCounts, Report, Vie
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
-use litemap::LiteMap;
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The liveness check of every system that serves clients. At least one call made in the calm phase, the time after the
@@ -20,7 +20,7 @@ pub struct ClientsServed<M: Machine> {
     is_excused: bool,
     /// True after the first call of the run. A search has no calm phase, so this tells none of its states apart.
     has_clients: bool,
-    unanswered_calls: LiteMap<CallId, ()>,
+    unanswered_calls: BTreeSet<CallId>,
 }
 
 impl<M: Machine> ClientsServed<M> {
@@ -33,7 +33,7 @@ impl<M: Machine> ClientsServed<M> {
     #[must_use]
     pub fn new(property: &'static Property, bound: Span) -> Self {
         let counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(property) };
-        let unanswered_calls = LiteMap::new_vec();
+        let unanswered_calls = BTreeSet::new();
         let (is_excused, has_clients) = (false, false);
         Self {
             counts,
@@ -78,8 +78,7 @@ impl<M: Machine> Clone for ClientsServed<M> {
 
 impl<M: Machine> StableHash for ClientsServed<M> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        (&self.counts, &self.calm_since, self.is_excused, self.unanswered_calls.as_slice())
-            .fold(into);
+        (&self.counts, &self.calm_since, self.is_excused, &self.unanswered_calls).fold(into);
     }
 }
 
@@ -104,10 +103,10 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
         };
         match event {
             Event::Asked { id, .. } if self.counts.took.is_none() => {
-                self.unanswered_calls.insert(*id, ());
+                self.unanswered_calls.insert(*id);
             }
             Event::Answered { id, reply, .. }
-                if self.unanswered_calls.remove(id).is_some()
+                if self.unanswered_calls.remove(id)
                     && self.is_answer.map_or(view.is_service(), |is_answer| is_answer(reply)) =>
             {
                 let took = now.since(calm_since);
