@@ -24,12 +24,20 @@ pub(super) struct AgreedEpochs {
     applied: LogSlot,
     /// The entry of the highest ballot in each later slot. Once a node applies the slot, this is the chosen entry.
     entries: BTreeMap<LogSlot, (Ballot, LogEntry<Epochs>)>,
+    /// The services that have had no input since their start. They copy the table from their log in the first step.
+    starting: NodeSet,
 }
 
 impl AgreedEpochs {
     pub(super) fn new() -> Self {
         let (table, counts) = (Epochs::default(), PropertyCounts::new(&FS27));
-        Self { table, counts, applied: LogSlot::ZERO, entries: BTreeMap::new() }
+        Self {
+            table,
+            counts,
+            applied: LogSlot::ZERO,
+            entries: BTreeMap::new(),
+            starting: NodeSet::EMPTY,
+        }
     }
 
     /// Follows the log. The table of a service is visible only between its steps, so it is judged before each input.
@@ -46,6 +54,10 @@ impl AgreedEpochs {
                 if self.entries.get(slot).is_none_or(|(highest, _)| ballot > highest) {
                     self.entries.insert(*slot, (*ballot, entry.clone()));
                 }
+                return None;
+            }
+            Event::Booted { process, .. } if process.part == MANAGER => {
+                self.starting.insert(process.node);
                 return None;
             }
             Event::Delivered { to: process, .. }
@@ -71,7 +83,8 @@ impl AgreedEpochs {
         }
         // A service that lags is judged once it has caught up, and then only once per beat.
         let is_due = matches!(event, Event::Fired { timer: Layers::Upper(_), .. });
-        if !(is_first || is_due && table.changes >= self.table.changes) {
+        let is_starting = self.starting.remove(service.node);
+        if is_starting || !(is_first || is_due && table.changes >= self.table.changes) {
             return None;
         }
         self.counts.exercised(view.now());
