@@ -40,10 +40,10 @@ impl Machine for Voter {
             Input::Message { from, message: Message::Ask(term) } if term > own_term => {
                 (self.votes, self.leads) = (NodeSet::EMPTY, false);
                 self.term.set(term, cx);
-                match cx.has_bug("votes-early") {
-                    true => cx.send(from, Message::Vote(term)),
-                    false => self.term.send(from, Message::Vote(term), cx),
+                if cx.has_bug("votes-early") {
+                    cx.send(from, Message::Vote(term));
                 }
+                self.term.send(from, Message::Vote(term), cx);
             }
             Input::Message { from, message: Message::Vote(term) } => {
                 if term == own_term || cx.has_bug("counts-old-votes") {

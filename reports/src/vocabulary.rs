@@ -6,14 +6,14 @@
 use crate::terminal::{TerminalStyle, table};
 use interregnum_sim::registry::scenario_schema;
 use interregnum_sim::registry::{AnySystem, Registry};
-use interregnum_sim::scenario::{COMMON_SEAMS, Fault};
+use interregnum_sim::scenario::{Fault, seams_with};
 use serde::Serialize;
 
 /// The version of the JSON document.
 const FORMAT_VERSION: u32 = 1;
 
 /// The forms of targets and their meanings. `WORD` and `OTHER` stand for words of the system.
-const TARGETS: [(&str, &str); 13] = [
+const TARGETS: [(&str, &str); 14] = [
     ("\"all\"", "every node"),
     ("\"majority\", \"minority\"", "a random smallest majority, a random largest minority"),
     (
@@ -37,6 +37,7 @@ const TARGETS: [(&str, &str); 13] = [
     ("{\"node\": 1}, {\"nodes\": [0, 1]}", "these nodes"),
     ("{\"node\": 1, \"part\": \"PART\"}", "one process of a node"),
     ("{\"group\": \"rack-1\"}", "the nodes of a group that `cluster.groups` names"),
+    ("{\"client\": 0}", "one client, in a partition or a fault of messages"),
     ("{\"fault\": 0}", "the nodes that fault 0 of the file hit"),
     ("[\"WORD\", {\"random\": 1}]", "all of these together"),
 ];
@@ -96,7 +97,7 @@ impl Vocabulary {
             parts: system.parts(),
             message_classes: system.message_classes(),
             record_kinds: system.record_kinds(),
-            seams: COMMON_SEAMS.into_iter().chain(system.seams().iter().copied()).collect(),
+            seams: seams_with(system.seams()),
         });
         Self {
             version: FORMAT_VERSION,

@@ -6,7 +6,7 @@ use super::processes::Processes;
 use interregnum_core::Span;
 use interregnum_sim::cluster::HostBug;
 use interregnum_sim::registry::live::FaultTargets;
-use interregnum_sim::scenario::{Fault, Partition, Scenario, Target};
+use interregnum_sim::scenario::{Fault, Scenario, Target};
 use std::collections::BTreeSet;
 
 /// The faults of a scenario that are still to begin or to end.
@@ -96,7 +96,10 @@ impl<'s> FaultSchedule<'s> {
             self.scenario.faults.get(number as usize).is_some_and(is_due)
                 && self.changes.iter().any(is_waiting)
         };
-        any_target(fault, &|target| matches!(target, Target::Fault(number) if is_pending(*number)))
+        fault
+            .targets()
+            .iter()
+            .any(|target| matches!(target, Target::Fault(number) if is_pending(*number)))
     }
 
     /// Lists the faults that have waited until the end of the run. They hit nothing.
@@ -148,30 +151,5 @@ fn needs_roles(fault: &Fault) -> bool {
     };
     // Some shapes of partitions depend on the leader.
     let has_shape = fault.partition.as_ref().is_some_and(|partition| partition.shape.is_some());
-    has_shape || any_target(fault, &is_role)
-}
-
-/// Returns true if `is_match` returns true for a target of the fault, or for a part of one.
-fn any_target(fault: &Fault, is_match: &dyn Fn(&Target) -> bool) -> bool {
-    let Some(kind) = fault.fault_kind() else { return false };
-    let of_partition = fault.partition.iter().flat_map(|partition| {
-        let Partition { isolate, from, to, without, around, groups, .. } = partition;
-        let single = [isolate, from, to, without, around].into_iter().flatten();
-        single.chain(groups.iter().flatten())
-    });
-    let peer = kind.message_filter().and_then(|only| only.peer.as_ref());
-    let mut targets = kind.target().into_iter().chain(peer).chain(of_partition);
-    targets.any(|target| has_part(target, is_match))
-}
-
-fn has_part(target: &Target, is_match: &dyn Fn(&Target) -> bool) -> bool {
-    let has_matching_part = match target {
-        Target::OtherThan { target, .. } => has_part(target, is_match),
-        Target::Any { other_than, .. } => {
-            other_than.as_ref().is_some_and(|target| has_part(target, is_match))
-        }
-        Target::Together(targets) => targets.iter().any(|target| has_part(target, is_match)),
-        _ => false,
-    };
-    has_matching_part || is_match(target)
+    has_shape || fault.targets().into_iter().any(is_role)
 }

@@ -118,7 +118,7 @@ fn name_of<M>() -> &'static str {
 }
 
 const fn chaos(time: Span) -> Chaos {
-    let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Drawn);
+    let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Fixed);
     Chaos { lasts: Duration(time), limits, settings, kinds: None }
 }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 /// The default kinds of random faults. None of them damages a synced record or a clock. `Duplication` must be the last.
 const DEFAULT_KINDS: &[ChaosKind] = {
     use ChaosKind::*;
-    &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Slow, Duplication]
+    &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Clog, Slow, SlowDisk, Duplication]
 };
 
 /// The time for which healed nodes run at least, so that invariants see their recovery.

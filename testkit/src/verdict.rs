@@ -22,7 +22,7 @@ use std::{env, fs};
 const MAX_FULLY_REPEATED: u64 = 16;
 
 impl<M: Machine> Simulation<M> {
-    /// Runs these seeds, on all processors.
+    /// Runs these seeds, on all processors. Prints for each planted bug how many events it took to catch it.
     ///
     /// | variable | effect |
     /// | --- | --- |
@@ -163,13 +163,21 @@ impl Test<'_> {
 
     fn require_catch(&self, sound: &Scenario, bug: &str, seeds: Seeds) -> Result<(), String> {
         let loaded = self.load(&Scenario { mutant: Some(bug.to_owned()), ..sound.clone() })?;
-        let mut has_acted = false;
+        let (mut has_acted, mut events) = (false, 0);
         let caught = self.find(&loaded, (seeds, RepeatedRuns::Failed), |outcome| {
+            events += outcome.events;
             has_acted |= outcome.counts.contains_key(DEVIATIONS);
             outcome.violation.as_ref().is_some_and(|violation| violation.invariant != REPEATABLE.id)
         })?;
         match caught {
-            Some(_) => Ok(()),
+            Some(Outcome { seed, faults, .. }) => {
+                let (begun, effective) =
+                    faults.iter().fold((0, 0), |sum, kind| (sum.0 + kind.fired, sum.1 + kind.bit));
+                println!(
+                    "{bug}: caught after {events} events, by seed {seed:#x} with {begun} faults, {effective} with an effect"
+                );
+                Ok(())
+            }
             None if has_acted => Err(format!(
                 "no property caught the planted bug `{bug}` in {seeds}; add a property, more seeds or other faults"
             )),

@@ -256,3 +256,29 @@ fn each_kind_of_fault_has_a_valid_constructor_and_prints_as_in_a_file() {
     let registry = Registry::new().with(register(idle(3).any_size()));
     interregnum_sim::registry::load_scenario(&text, &registry).unwrap();
 }
+
+#[test]
+fn a_call_that_the_network_lost_explains_no_reply() {
+    let counter = |script| {
+        simulation(1, script)
+            .clients(2, |_| ())
+            .linearizable(0, |count, ()| std::mem::replace(count, *count + 1))
+            .faults([Fault::loss(Target::client(1), 100)])
+    };
+    fn count<const SKIPPED: u64>(node: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+        if let Input::Call { id, .. } = input {
+            let next = node.received.entry(NodeId(0)).or_default();
+            *next += u64::from(*next == SKIPPED);
+            cx.reply(id, std::mem::replace(next, *next + 1));
+        }
+    }
+    counter(count::<{ u64::MAX }>).assert_holds(0..4);
+    failure(counter(count::<20>), 0..1, &["linearizable violated"]);
+}
+
+#[test]
+fn faults_can_name_only_clients_that_exist_and_only_for_links() {
+    let with = |fault| idle(3).clients(2, |_| ()).faults([fault]);
+    failure(with(Fault::isolate(Target::client(2))), 0..1, &["there is no client 2"]);
+    failure(with(Fault::crash(Target::client(0))), 0..1, &["can be named in a `partition`"]);
+}

@@ -105,10 +105,14 @@ pub(crate) mod root {
     #[deprecated = "renamed to `START_SEAM`"]
     pub const START: &str = START_SEAM;
 
-    /// The former name of [`COMMON_SEAMS`].
+    /// Two of the seams in every system.
     #[doc(hidden)]
-    #[deprecated = "renamed to `COMMON_SEAMS`"]
-    pub const SEAMS: [&str; 2] = COMMON_SEAMS;
+    #[deprecated = "use `seams_with(&[])`"]
+    pub const SEAMS: [&str; 2] = [SYNC_SEAM, START_SEAM];
+
+    /// Two of the seams in every system.
+    #[deprecated = "use `seams_with(&[])`"]
+    pub const COMMON_SEAMS: [&str; 2] = [SYNC_SEAM, START_SEAM];
 
     /// The former name of [`scenario_hash`].
     #[doc(hidden)]

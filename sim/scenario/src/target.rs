@@ -10,6 +10,7 @@
 //! | `{"group": "rack-1"}` | the nodes of a named group |
 //! | `{"node": 1}`, `{"node": 1, "part": "proxy"}` | one node; one process of it |
 //! | `{"nodes": [0, 1]}` | these nodes |
+//! | `{"client": 0}` | one client of the workload; only as an end of links |
 //! | `{"fault": 0}` | the nodes hit by `faults[0]`, if it has begun |
 //! | `{"holder": {"role": 3}}` | a role with an argument; each system defines its own |
 //! | `{"any": "follower", "other_than": {"fault": 0}}` | one random follower that `faults[0]` did not hit |
@@ -73,6 +74,36 @@ pub enum Target {
     },
     /// A role with an argument, such as `{"holder": {"role": 3}}`.
     Asked(String, Value),
+}
+
+/// The word in `{"client": 0}`. If a system has a role with this name, the word means that role.
+pub(crate) const CLIENT: &str = "client";
+
+impl Target {
+    /// Returns a client of the workload, as an end of the links that a partition or a fault of messages affects.
+    #[must_use]
+    pub fn client(number: u32) -> Self {
+        Self::Asked(CLIENT.to_owned(), number.into())
+    }
+
+    /// Returns the number of the client, if the target is one in a system with these roles.
+    #[must_use]
+    pub fn as_client(&self, roles: &[&str]) -> Option<u32> {
+        let Self::Asked(word, number) = self else { return None };
+        number.as_u64().filter(|_| word == CLIENT && !roles.contains(&CLIENT))?.try_into().ok()
+    }
+
+    /// Returns this target and all targets in it.
+    pub(crate) fn with_inner(&self) -> Vec<&Self> {
+        let inner = match self {
+            Self::OtherThan { target, .. } | Self::Any { other_than: Some(target), .. } => {
+                std::slice::from_ref(&**target)
+            }
+            Self::Together(targets) => targets,
+            _ => &[],
+        };
+        inner.iter().flat_map(Self::with_inner).chain([self]).collect()
+    }
 }
 
 /// Splits `leader/proxy` into a role and the name of a process. A name with a slash that is listed in `roles` stays
@@ -357,6 +388,7 @@ impl JsonSchema for Target {
                         "node": node,
                         "part": { "type": "string" },
                         "nodes": { "type": "array", "items": node },
+                        "client": { "minimum": 0 },
                         "fault": { "type": "integer", "minimum": 0 },
                         "other_than": target
                     }

@@ -209,8 +209,13 @@ fn with_conditions_of(conditions: &Scenario, own: &Scenario, faults: Vec<Fault>)
 }
 
 /// Returns the fault without the fields that depend on one system. It keeps the number of its random generator, so
-/// leaving out other faults does not change it.
+/// leaving out other faults does not change it. Random faults of single clients are left out, because the numbers of clients
+/// differ.
 fn comparable_fault((number, fault): (u32, &Fault)) -> Option<Fault> {
+    if fault.dice.is_some() && fault.targets().iter().any(|target| target.as_client(&[]).is_some())
+    {
+        return None;
+    }
     Some(Fault { dice: fault.dice.or(Some(number)), ..fault.for_any_system()? })
 }
 

@@ -320,6 +320,8 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for Lineariza
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let failure = match event {
+            // Otherwise each retry of a client that is cut off would stay open, and soon spend the budget.
+            Event::Asked { .. } if view.is_lost_call() => None,
             Event::Asked { client, id, call, .. } => S::asked(call)
                 .and_then(|requested| self.on_call(view.now(), *client, *id, requested)),
             Event::Answered { client, id, reply } => S::answered(reply)

@@ -16,6 +16,7 @@ pub struct View<'a, M: Machine> {
     cluster: &'a dyn ClusterAccess<M>,
     now: TrueTime,
     is_service: bool,
+    is_lost_call: bool,
 }
 
 impl<M: Machine> Clone for View<'_, M> {
@@ -28,7 +29,7 @@ impl<M: Machine> Copy for View<'_, M> {}
 
 impl<'a, M: Machine> View<'a, M> {
     pub(crate) const fn new(cluster: &'a Cluster<M>, now: TrueTime) -> Self {
-        Self { cluster, now, is_service: true }
+        Self { cluster, now, is_service: true, is_lost_call: cluster.is_call_lost }
     }
 
     /// Returns the same view for an answer. `is_service` says whether the answer serves its client.
@@ -42,7 +43,8 @@ impl<'a, M: Machine> View<'a, M> {
     where
         M: Layered<L>,
     {
-        inspect(View { cluster: &LayerView(self), now: self.now, is_service: self.is_service })
+        let Self { now, is_service, is_lost_call, .. } = self;
+        inspect(View { cluster: &LayerView(self), now, is_service, is_lost_call })
     }
 
     /// Returns true time.
@@ -60,6 +62,11 @@ impl<'a, M: Machine> View<'a, M> {
     #[must_use]
     pub const fn is_service(self) -> bool {
         self.is_service
+    }
+
+    /// Returns true if the current event is a client's call that the network loses. The client does not know this.
+    pub(crate) const fn is_lost_call(self) -> bool {
+        self.is_lost_call
     }
 
     /// Returns the nodes that run processes.

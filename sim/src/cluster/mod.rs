@@ -71,7 +71,7 @@ pub(crate) use misses::{FaultEffects, Miss};
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use recordings::RecordedAction;
-pub(crate) use seams::{ReachedSeam, SeamWatch};
+pub(crate) use seams::{ANY_WRITE, ReachedSeam, SeamWatch};
 pub(crate) use step::{call_id, client_of};
 
 /// An action that has been scheduled and has not happened yet. Messages are stored separately. The driver identifies an
@@ -235,6 +235,8 @@ pub struct Cluster<M: Machine> {
     power_failures: Vec<(u32, NodeId)>,
     /// Nodes that need time for each message. Usually empty.
     loaded_nodes: Vec<load::LoadedNode>,
+    /// True while observers see a call that the network loses.
+    pub(crate) is_call_lost: bool,
     /// Faults that wait for a seam, and those that have reached one.
     seam_watches: VecDeque<SeamWatch>,
     reached_seams: VecDeque<ReachedSeam>,
@@ -343,6 +345,7 @@ impl<M: Machine> Cluster<M> {
             delayed_actions: Vec::new(),
             power_failures: Vec::new(),
             loaded_nodes: Vec::new(),
+            is_call_lost: false,
             seam_watches: VecDeque::new(),
             reached_seams: VecDeque::new(),
             fault_effects: vec![FaultEffects::default(); fault_count],
@@ -430,7 +433,7 @@ impl<M: Machine> Cluster<M> {
         Endpoint { number: to_u32(self.processes.len() + disk.index()), node: Some(disk) }
     }
 
-    fn client_endpoint(&self, client: Client) -> Endpoint {
+    pub(crate) fn client_endpoint(&self, client: Client) -> Endpoint {
         let first_client = self.processes.len() + self.nodes.len();
         Endpoint { number: to_u32(first_client).saturating_add(client.0), node: None }
     }
@@ -454,13 +457,15 @@ impl<M: Machine> Cluster<M> {
         call: M::Call,
         driver: &mut impl Driver<M>,
     ) {
+        let delivery = self.process_index(to).map(|process_index| {
+            let (from, to) = (self.client_endpoint(client), self.endpoint(process_index));
+            (process_index, driver.decide_delivery(self, from, to, Payload::Call))
+        });
+        self.is_call_lost = matches!(delivery, Some((_, SendOutcome::Lost(_))));
         driver.see_frequent(self, &Event::Asked { client, id, to, call: &call });
-        let Some(process_index) = self.process_index(to) else { return };
-        let (from, to) = (self.client_endpoint(client), self.endpoint(process_index));
+        self.is_call_lost = false;
         // A call is never delivered twice, because the client's connection prevents it.
-        if let SendOutcome::Arrives { after, .. } =
-            driver.decide_delivery(self, from, to, Payload::Call)
-        {
+        if let Some((process_index, SendOutcome::Arrives { after, .. })) = delivery {
             let (key, place) = self.pending_actions.vacant_place();
             let delivery = Delivery::new(Input::Call { id, call });
             fill(

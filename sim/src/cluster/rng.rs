@@ -12,7 +12,7 @@ use std::num::NonZeroU64;
 /// A source of randomness. Each has its own stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RandomSource {
-    /// The kinds of random faults that occur in a run, and their combinations.
+    /// The kinds of random faults that occur in a run.
     Plan,
     /// The options, times and targets of random faults, with one stream for each kind of fault.
     Chaos(u8),
@@ -42,15 +42,15 @@ pub enum RandomSource {
     Settings,
     /// The periods in which faults do not change.
     Stretch,
-    /// The faults that occur while a node starts.
+    /// The episodes of random faults.
     Starts,
-    /// The leaders that are paused behind a partition.
+    /// No run uses this stream.
     Sleepers,
     /// The disks that hang at the end of the faults.
     Lasting,
-    /// The restarts that follow another fault of the same node.
+    /// No run uses this stream.
     RestartsAfterFaults,
-    /// The power failures that hit the same nodes several times in a row.
+    /// No run uses this stream.
     RepeatedPowerFailures,
 }
 
@@ -175,6 +175,19 @@ impl SeededRng {
             Some(width) if width.get() > 1 => min + Span::nanos(self.below(width)),
             _ => min,
         }
+    }
+
+    /// Returns a random span from `min` to `max`. Every order of magnitude is equally likely.
+    ///
+    /// The range is divided into intervals, of which each is twice as long as the previous one. All of them are equally
+    /// likely, and so are all times within one. There are no logarithms, because runs must not depend on floats.
+    pub fn log_uniform(&mut self, min: Span, max: Span) -> Span {
+        let (mut end, mut interval_count) = (min, 0);
+        while end < max && interval_count < 63 {
+            (end, interval_count) = (end.times(2), interval_count + 1);
+        }
+        let start = min.times(1 << self.index(interval_count.max(1)).unwrap_or(0));
+        self.between(start, start.times(2).min(max).max(start))
     }
 
     /// Puts `items` in a random order.

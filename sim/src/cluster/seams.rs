@@ -11,6 +11,9 @@ use crate::cluster::seen::{CrashCause, DropCause, Event, MessageId};
 use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
 use interregnum_core::{Effect, Machine, RecordRange};
 
+/// The name under which faults wait for the common seam `write`. A system may have a `write` of its own.
+pub(crate) const ANY_WRITE: &str = "any write";
+
 /// A fault that waits for a seam.
 #[derive(Debug)]
 pub(crate) struct SeamWatch {
@@ -58,7 +61,7 @@ impl<M: Machine> Cluster<M> {
         self.reached_seams.pop_front()
     }
 
-    /// Handles that a process is just before or just after a seam. Counts this for each fault that waits for it, and
+    /// Handles that a process is just before or just after these seams. Counts this for each fault that waits for one, and
     /// returns the interruption that is now due, if there is one.
     ///
     /// A process can be interrupted only once at one place. If several faults wait for it, the first one interrupts the
@@ -68,14 +71,14 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         side: SeamSide,
-        seam: &str,
+        seams: &[Option<&str>],
     ) -> Option<PlannedInterruption> {
         let mut interruption = None;
         let mut watch_index = 0;
         while let Some(watch) = self.seam_watches.get_mut(watch_index) {
             watch_index += 1;
             let is_reached = watch.side == side
-                && watch.seam == seam
+                && seams.contains(&Some(&watch.seam))
                 && watch.process_indices.contains(&process_index);
             if !is_reached || (interruption.is_some() && watch.interruption.is_some()) {
                 continue;
@@ -115,16 +118,16 @@ impl<M: Machine> Cluster<M> {
         effect: Effect<M>,
         driver: &mut impl Driver<M>,
     ) {
-        let mut seam = None;
+        let mut seams = [None; 2];
         if let EffectHandling::Interruptible(effect_count) =
             self.processes[process_index].effect_handling
         {
-            seam = self.seam_of(process_index, &effect, driver);
+            let is_write = matches!(effect, Effect::Write { .. });
+            seams = [self.seam_of(process_index, &effect, driver), is_write.then_some(ANY_WRITE)];
             let interruption = self.next_interruption(process_index, |interruption| {
                 interruption.after_effects <= effect_count
             });
-            let at_seam =
-                || seam.and_then(|seam| self.reach_seam(process_index, SeamSide::Before, seam));
+            let at_seam = || self.reach_seam(process_index, SeamSide::Before, &seams);
             if let Some(interruption) = interruption.or_else(at_seam) {
                 self.interrupt(process_index, interruption, driver);
             }
@@ -136,8 +139,7 @@ impl<M: Machine> Cluster<M> {
                     EffectHandling::Interruptible(effect_count + 1);
                 self.perform(process_index, effect, driver);
                 let is_up = self.processes[process_index].is_up;
-                let after_seam =
-                    || seam.and_then(|seam| self.reach_seam(process_index, SeamSide::After, seam));
+                let after_seam = || self.reach_seam(process_index, SeamSide::After, &seams);
                 if let Some(interruption) = is_up.then(after_seam).flatten() {
                     self.interrupt(process_index, interruption, driver);
                 }
@@ -240,7 +242,7 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> bool {
         let interruption =
-            seam.and_then(|seam| self.reach_seam(process_index, SeamSide::Before, seam));
+            seam.and_then(|_| self.reach_seam(process_index, SeamSide::Before, &[seam]));
         interruption
             .map(|interruption| self.interrupt(process_index, interruption, driver))
             .is_some()
@@ -269,7 +271,7 @@ impl<M: Machine> Cluster<M> {
         seam: Option<&'static str>,
     ) {
         let interruption =
-            seam.and_then(|seam| self.reach_seam(process_index, SeamSide::After, seam));
+            seam.and_then(|_| self.reach_seam(process_index, SeamSide::After, &[seam]));
         self.processes[process_index].planned_interruptions.extend(interruption);
     }
 
@@ -286,7 +288,7 @@ impl<M: Machine> Cluster<M> {
         if !process.is_up || process.life != life || process.is_paused() {
             return false;
         }
-        let Some(interruption) = self.reach_seam(process_index, side, SYNC_SEAM) else {
+        let Some(interruption) = self.reach_seam(process_index, side, &[Some(SYNC_SEAM)]) else {
             return false;
         };
         self.interrupt(process_index, interruption, driver);
@@ -305,7 +307,7 @@ impl<M: Machine> Cluster<M> {
         if self.seam_watches.is_empty() || !process.is_up || process.is_paused() {
             return;
         }
-        match self.reach_seam(process_index, side, START_SEAM) {
+        match self.reach_seam(process_index, side, &[Some(START_SEAM)]) {
             Some(interruption) if interruption.at_once && side == SeamSide::After => {
                 self.interrupt(process_index, interruption, driver)
             }

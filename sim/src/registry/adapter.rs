@@ -543,7 +543,8 @@ where
         let prepared = with_random_settings.as_ref().map_or(self, |(prepared, _)| prepared);
         let deployment = prepared.system.deploy(&prepared.setup()).ok()?;
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
-        let plan = plan::Plan::draw(&*prepared.system, &prepared.setup(), nodes, seed);
+        let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
+        let plan = plan::Plan::draw(&*prepared.system, &prepared.setup(), (nodes, clients), seed);
         Some(plan.explicit(&prepared.scenario))
     }
 }

@@ -197,6 +197,10 @@ fn list_processes<S: System<Process: EncodableMachine>>(
     if let Some(reason) = system.only_simulated(setup) {
         return Err(reason);
     }
+    let mut targets = setup.scenario.faults.iter().flat_map(|fault| fault.targets());
+    if targets.any(|target| target.as_client(system.target_words()).is_some()) {
+        return Err("faults of single clients are only simulated".to_owned());
+    }
     let staged = stage(system, setup).map_err(|mistakes| join_mistakes(&mistakes))?;
     if staged.deployment.shared_disks > 0 {
         return Err("shared disks are only simulated".to_owned());

@@ -56,6 +56,7 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
             format!("add `\"limits\": \"beyond\"`, or choose from `{}`", tolerated.join("`, `"));
         mistakes.push(Mistake::new("chaos.kinds", message).with_help(help));
     }
+    mistakes.extend(unknown_clients(system, setup));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
     }
@@ -68,6 +69,21 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
     }
     mistakes.extend(impossible_counts(scenario, &known, system.probes(setup)));
     mistakes
+}
+
+/// Returns a mistake for each listed fault that names a client which the workload lacks. Faults that a seed has chosen may
+/// do so, because the reduction of a failure removes clients.
+fn unknown_clients<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<Mistake> {
+    let faults = setup.scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none());
+    let mistakes = faults.filter_map(|(index, fault)| {
+        let targets = fault.targets().into_iter();
+        let highest = targets.filter_map(|target| target.as_client(system.target_words())).max()?;
+        let count = system.workload(setup).ok()?.clients();
+        let message =
+            format!("there is no client {highest}: the workload has {count}, numbered from 0");
+        (highest >= count).then(|| Mistake::new(format!("faults[{index}]"), message))
+    });
+    mistakes.collect()
 }
 
 fn impossible_counts(

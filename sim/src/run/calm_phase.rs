@@ -191,7 +191,7 @@ impl<S: System> Run<'_, S> {
     fn add_calm_fault(&mut self, now: TrueTime, cut_links: CutLinks) {
         let ends =
             cut_links.iter().fold(NodeSet::EMPTY, |all, (from, to)| all.union(*from).union(*to));
-        let affected = ResolvedTarget { process_indices: Vec::new(), nodes: ends, cut_links };
+        let affected = ResolvedTarget { nodes: ends, cut_links, ..ResolvedTarget::default() };
         let lost_messages = describe_lost_messages(&affected.cut_links);
         let choice = ("no messages in the calm phase".to_owned(), lost_messages);
         self.plan.random_choices.push(choice);

@@ -11,12 +11,13 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::cluster::seen::{CrashCause, Event};
 use crate::cluster::{
-    ClockFaultEffect, Interruption, Miss, PlannedInterruption, ReachedSeam, SeamWatch,
+    ANY_WRITE, ClockFaultEffect, Interruption, Miss, PlannedInterruption, ReachedSeam, SeamWatch,
 };
-use crate::cluster::{Driver as _, remove_first, single_links};
+use crate::cluster::{Driver as _, single_links};
 use crate::run::timeline::{LinkEffect, LinkFault, ResolvedFilter, ScheduledEvent};
 use crate::scenario::{
-    Crash, Duration, Fault, FaultKind, MessageFilter, Pause, SeamTrigger, Target,
+    ChaosKind, Crash, Duration, Fault, FaultKind, MessageFilter, Pause, Ratio, SeamTrigger, Target,
+    WRITE_SEAM,
 };
 use crate::system::System;
 use interregnum_core::NodeSet;
@@ -76,6 +77,9 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the reason if the targets of a fault that begins are already stopped, paused or cut off.
     fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
+        if !affected.clients.is_empty() {
+            return None;
+        }
         if let FaultKind::Partition(_) = kind {
             let mut links = single_links(&affected.cut_links).peekable();
             let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
@@ -114,7 +118,8 @@ impl<S: System> Run<'_, S> {
         let ends_at = state.ends_at;
         // The event contains the id and not the index in the plan, so that a plan written to a file gives the same run.
         let id = self.plan.faults[fault_index as usize].id;
-        let began = Event::FaultBegan { index: id, kind: fault.kind_name(), nodes: affected.nodes };
+        let kind = kind_in_events(fault, affected);
+        let began = Event::FaultBegan { index: id, kind, nodes: affected.nodes };
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));
@@ -126,7 +131,8 @@ impl<S: System> Run<'_, S> {
         let state = &mut self.fault_states[fault_index as usize];
         (state.is_active, state.ended_at) = (false, Some(self.timeline.time()));
         let planned = &self.plan.faults[fault_index as usize];
-        let ended = Event::FaultEnded { index: planned.id, kind: planned.fault.kind_name() };
+        let kind = kind_in_events(&planned.fault, &state.affected);
+        let ended = Event::FaultEnded { index: planned.id, kind };
         self.timeline.see(&self.cluster, &ended);
     }
 
@@ -149,9 +155,10 @@ impl<S: System> Run<'_, S> {
         (state.rng, state.has_no_target) = (Some(rng), watched.is_empty());
         let after_effects = fault.fault_kind().and_then(FaultKind::after_effects);
         let after_effects = after_effects.filter(|_| interruption.is_some());
+        let is_any_write = when.seam == WRITE_SEAM && !S::SEAMS.contains(&WRITE_SEAM);
         self.cluster.watch_seam(SeamWatch {
             fault: fault_index,
-            seam: when.seam.clone(),
+            seam: if is_any_write { ANY_WRITE } else { &when.seam }.to_owned(),
             side: when.side,
             remaining_count: when.nth,
             process_indices: watched.process_indices,
@@ -177,7 +184,7 @@ impl<S: System> Run<'_, S> {
                 return self.suspend(fault_index, &whole_node);
             }
             let process_indices = vec![process_index];
-            let affected = ResolvedTarget { process_indices, nodes, cut_links: Vec::new() };
+            let affected = ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() };
             self.record_start(fault_index, &fault, &affected);
         } else {
             self.trigger(fault_index, &fault);
@@ -222,6 +229,17 @@ impl<S: System> Run<'_, S> {
             }
             FaultKind::Partition(_) => {
                 self.cluster.network.add_cut(fault_index, affected.cut_links.clone());
+                for (ends, peers) in affected.cut_client_links.iter().cloned() {
+                    let (peers, all) = (Some(peers), ResolvedFilter::default());
+                    let filter = ResolvedFilter { ends, peers, is_one_way: true, ..all };
+                    let (effect, rng) = (LinkEffect::Loss(Ratio::ONE), rng.clone());
+                    self.timeline.link_faults.push_back(LinkFault {
+                        fault_index,
+                        filter,
+                        effect,
+                        rng,
+                    });
+                }
             }
             FaultKind::ClockRate(rate) => {
                 self.change_clocks(fault_index, affected, ClockFaultEffect::Rate(rate.ppm));
@@ -338,10 +356,16 @@ impl<S: System> Run<'_, S> {
         mut rng: SeededRng,
     ) {
         let peers = only.and_then(|only| only.peer.as_ref());
-        let peers = peers.map(|target| self.resolve(target, &mut rng).nodes);
+        let peers = peers.map(|target| self.resolve(target, &mut rng).ends());
         let message_class = only.and_then(|only| only.class.clone());
         let link_kind = only.and_then(|only| only.links);
-        let filter = ResolvedFilter { nodes: affected.nodes, peers, message_class, link_kind };
+        let filter = ResolvedFilter {
+            ends: affected.ends(),
+            peers,
+            is_one_way: false,
+            message_class,
+            link_kind,
+        };
         self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
     }
 
@@ -362,7 +386,7 @@ impl<S: System> Run<'_, S> {
         self.record_end(fault_index);
         self.cluster.network.remove_cut(fault_index);
         self.cluster.end_load(Some(fault_index));
-        remove_first(&mut self.timeline.link_faults, |fault| fault.fault_index == fault_index);
+        self.timeline.link_faults.retain(|fault| fault.fault_index != fault_index);
         for node in affected.nodes.iter() {
             self.cluster.release_disk(node, fault_index);
             self.cluster.restore_clock(node, fault_index, &mut self.timeline);
@@ -380,6 +404,12 @@ impl<S: System> Run<'_, S> {
         }
         self.end_disk_fault(fault_index, affected.nodes);
     }
+}
+
+/// Returns the kind of a fault for checks. They may assume that calls and replies pass a `partition`, so one that cuts links of
+/// clients is a `loss` to them.
+fn kind_in_events(fault: &Fault, affected: &ResolvedTarget) -> &'static str {
+    if affected.cut_client_links.is_empty() { fault.kind_name() } else { ChaosKind::Loss.field() }
 }
 
 /// Returns the effect of a fault on messages that are sent while it lasts, and the messages that it is limited to.

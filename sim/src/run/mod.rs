@@ -172,8 +172,8 @@ impl<'r, S: System> Run<'r, S> {
         let StagedDeployment { deployment, planned_configs } = staging::stage(system, setup)?;
         let workload = system.workload(setup)?;
         let node_count = scenario.cluster.nodes.saturating_add(deployment.shared_disks);
-        let plan = Plan::draw(system, setup, node_count, seed);
         let client_count = workload.clients();
+        let plan = Plan::draw(system, setup, (node_count, client_count), seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
             planned.unwrap_or_else(|| (0, Clock::new(0, LocalTime(0))))

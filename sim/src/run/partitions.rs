@@ -3,6 +3,7 @@
 use super::Run;
 use super::targets::ResolvedTarget;
 use crate::cluster::rng::SeededRng;
+use crate::run::timeline::LinkEnds;
 use crate::scenario::{Partition, PartitionShape, Target};
 use crate::system::System;
 use interregnum_core::{NodeId, NodeSet};
@@ -10,8 +11,8 @@ use interregnum_core::{NodeId, NodeSet};
 /// Links between nodes: from each node of the first set to each other node of the second.
 type Links = (NodeSet, NodeSet);
 
-/// A function that returns the nodes of a target.
-type ResolveTarget<'r> = &'r mut dyn FnMut(&Target, &mut SeededRng) -> NodeSet;
+/// A function that returns the nodes and clients of a target.
+type ResolveTarget<'r> = &'r mut dyn FnMut(&Target, &mut SeededRng) -> LinkEnds;
 
 /// The nodes between which a partition cuts links.
 #[derive(Clone, Copy)]
@@ -36,9 +37,7 @@ impl<S: System> Run<'_, S> {
             computers: self.computers(),
             leader: partition.shape.and_then(|_| self.first_leader()),
         };
-        let resolve = &mut |target: &Target, rng: &mut SeededRng| self.resolve(target, rng).nodes;
-        let (nodes, cut_links) = nodes.cut(partition, resolve, rng);
-        ResolvedTarget { process_indices: Vec::new(), nodes, cut_links }
+        nodes.cut(partition, &mut |target, rng| self.resolve(target, rng).ends(), rng)
     }
 
     /// Returns the node of a leader, if the system has the role `leader`.
@@ -49,6 +48,19 @@ impl<S: System> Run<'_, S> {
     }
 }
 
+impl ResolvedTarget {
+    fn cut_one_way(&mut self, from: &LinkEnds, to: &LinkEnds) {
+        self.cut_links.push((from.nodes, to.nodes));
+        let clients = |ends: &LinkEnds| LinkEnds { nodes: NodeSet::EMPTY, ..ends.clone() };
+        for (from, to) in [(clients(from), to.nodes.into()), (from.nodes.into(), clients(to))] {
+            if !from.is_empty() && !to.is_empty() {
+                self.clients.extend(from.clients.iter().chain(&to.clients));
+                self.cut_client_links.push((from, to));
+            }
+        }
+    }
+}
+
 impl PartitionedNodes {
     /// Returns the nodes that a partition names, and the links that it cuts.
     fn cut(
@@ -56,42 +68,35 @@ impl PartitionedNodes {
         partition: &Partition,
         resolve: ResolveTarget<'_>,
         rng: &mut SeededRng,
-    ) -> (NodeSet, Vec<Links>) {
-        let (nodes, mut cut_links) = match partition.shape {
-            Some(shape) => (self.computers, self.cut_shape(shape, partition, resolve, rng)),
-            None => self.cut_groups(partition, resolve, rng),
-        };
-        cut_links.retain(|(from, to)| has_links(*from, *to));
-        (if cut_links.is_empty() { NodeSet::EMPTY } else { nodes }, cut_links)
-    }
-
-    /// Returns the nodes and links of a partition that names its nodes.
-    fn cut_groups(
-        self,
-        partition: &Partition,
-        resolve: ResolveTarget<'_>,
-        rng: &mut SeededRng,
-    ) -> (NodeSet, Vec<Links>) {
-        let links_around = |inside: NodeSet| {
-            let outside = self.all.difference(inside);
-            [(inside, outside), (outside, inside)]
-        };
-        if let Some(isolate) = &partition.isolate {
-            let inside = resolve(isolate, rng);
-            return (inside, links_around(inside).to_vec());
+    ) -> ResolvedTarget {
+        let mut cut = ResolvedTarget::default();
+        if let Some(shape) = partition.shape {
+            (cut.nodes, cut.cut_links) =
+                (self.computers, self.cut_shape(shape, partition, resolve, rng));
+        } else if let (Some(from), Some(to)) = (&partition.from, &partition.to) {
+            let (from, to) = (resolve(from, rng), resolve(to, rng));
+            cut.nodes = from.nodes;
+            cut.cut_one_way(&from, &to);
+        } else {
+            let mut groups: Vec<LinkEnds> = Vec::new();
+            for group in partition.isolate.iter().chain(partition.groups.iter().flatten()) {
+                // A node or client that is listed twice belongs to the first of its groups.
+                let LinkEnds { nodes, mut clients } = resolve(group, rng);
+                clients.retain(|client| groups.iter().all(|group| !group.clients.contains(client)));
+                groups.push(LinkEnds { nodes: nodes.difference(cut.nodes), clients });
+                cut.nodes = cut.nodes.union(nodes);
+            }
+            for inside in groups {
+                let outside = LinkEnds::from(self.all.difference(inside.nodes));
+                cut.cut_one_way(&inside, &outside);
+                cut.cut_one_way(&outside, &inside);
+            }
         }
-        if let (Some(from), Some(to)) = (&partition.from, &partition.to) {
-            let from = resolve(from, rng);
-            return (from, vec![(from, resolve(to, rng))]);
+        cut.cut_links.retain(|(from, to)| has_links(*from, *to));
+        if cut.cut_links.is_empty() {
+            cut.nodes = NodeSet::EMPTY;
         }
-        let (mut named, mut cut_links) = (NodeSet::EMPTY, Vec::new());
-        for group in partition.groups.iter().flatten() {
-            // A node that is listed twice belongs to the first of its groups.
-            let group = resolve(group, rng).difference(named);
-            named = named.union(group);
-            cut_links.extend(links_around(group));
-        }
-        (named, cut_links)
+        cut
     }
 
     /// Returns the links between nodes that a partition of this shape cuts. Links to shared disks stay.
@@ -111,7 +116,7 @@ impl PartitionedNodes {
     ) -> Vec<Links> {
         let Self { computers, leader, .. } = self;
         let mut resolve_one = |target: &Target, rng: &mut SeededRng| {
-            let nodes = resolve(target, rng);
+            let nodes = resolve(target, rng).nodes;
             random_node(nodes.intersection(computers), rng)
         };
         let isolated = match (&partition.without, shape) {

@@ -5,6 +5,8 @@
 
 use super::Run;
 use crate::cluster::rng::SeededRng;
+use crate::cluster::seen::Client;
+use crate::run::timeline::LinkEnds;
 use crate::scenario::{Target, split_role_and_part};
 use crate::system::{System, means_processes};
 use interregnum_core::{NodeId, NodeSet, ProcessId};
@@ -17,11 +19,18 @@ pub(super) struct ResolvedTarget {
     pub(super) nodes: NodeSet,
     /// The links to cut, from each node of the first set to each node of the second.
     pub(super) cut_links: Vec<(NodeSet, NodeSet)>,
+    pub(super) clients: Vec<Client>,
+    /// The links of clients to cut, in the same way.
+    pub(super) cut_client_links: Vec<(LinkEnds, LinkEnds)>,
 }
 
 impl ResolvedTarget {
     pub(super) const fn is_empty(&self) -> bool {
-        self.nodes.is_empty()
+        self.nodes.is_empty() && self.clients.is_empty()
+    }
+
+    pub(super) fn ends(&self) -> LinkEnds {
+        LinkEnds { nodes: self.nodes, clients: self.clients.clone() }
     }
 }
 
@@ -39,6 +48,11 @@ impl<S: System> Run<'_, S> {
         excluded: &ResolvedTarget,
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
+        if let Some(number) = target.as_client(self.system.target_words()) {
+            let exists = (number as usize) < self.calls_made.len();
+            let clients = Vec::from_iter(exists.then_some(Client(number)));
+            return ResolvedTarget { clients, ..ResolvedTarget::default() };
+        }
         let all_nodes = self.computers();
         let candidates = all_nodes.difference(excluded.nodes);
         let nodes = match target {
@@ -79,18 +93,23 @@ impl<S: System> Run<'_, S> {
                 return self.expand_to_nodes(role, chosen);
             }
             Target::Together(targets) => {
-                let mut combined = ResolvedTarget::default();
-                for target in targets {
-                    let added = self.resolve_excluding(target, &combined, rng);
-                    combined.nodes = combined.nodes.union(added.nodes);
-                    combined.process_indices.extend(added.process_indices);
-                    combined.process_indices.sort_unstable();
-                    combined.process_indices.dedup();
-                }
-                return combined;
+                return self.resolve_together(targets, rng);
             }
         };
         self.whole_nodes(nodes)
+    }
+
+    fn resolve_together(&self, targets: &[Target], rng: &mut SeededRng) -> ResolvedTarget {
+        let mut combined = ResolvedTarget::default();
+        for target in targets {
+            let added = self.resolve_excluding(target, &combined, rng);
+            combined.nodes = combined.nodes.union(added.nodes);
+            combined.clients.extend(added.clients);
+            combined.process_indices.extend(added.process_indices);
+        }
+        combined.process_indices.sort_unstable();
+        combined.process_indices.dedup();
+        combined
     }
 
     /// Asks the system which processes have a role such as `leader` at this moment. `worker/proxy` has the role
@@ -128,8 +147,16 @@ impl<S: System> Run<'_, S> {
 
     /// Describes nodes, single processes or links for people.
     pub(super) fn describe(&self, affected: &ResolvedTarget) -> String {
-        if !affected.cut_links.is_empty() {
-            return describe_links(&affected.cut_links);
+        if !affected.cut_links.is_empty() || !affected.cut_client_links.is_empty() {
+            let of_clients = affected.cut_client_links.iter().filter_map(|(from, to)| {
+                let is_two_way = affected.cut_client_links.contains(&(to.clone(), from.clone()));
+                match is_two_way {
+                    true => from.nodes.is_empty().then(|| format!("between {from} and {to}")),
+                    false => Some(format!("from {from} to {to}")),
+                }
+            });
+            return Vec::from_iter(describe_links(&affected.cut_links).chain(of_clients))
+                .join("; ");
         }
         let mut names = Vec::new();
         for node in affected.nodes.iter() {
@@ -144,6 +171,7 @@ impl<S: System> Run<'_, S> {
                 names.extend(hit_parts.into_iter().map(|part| format!("{node}/{}", name(part))));
             }
         }
+        names.extend(affected.clients.iter().map(|client| format!("client {}", client.0)));
         names.join(", ")
     }
 
@@ -152,7 +180,7 @@ impl<S: System> Run<'_, S> {
         let nodes = nodes.intersection(self.cluster.all_nodes());
         let process_indices =
             nodes.iter().flat_map(|node| self.cluster.processes_of(node)).collect();
-        ResolvedTarget { process_indices, nodes, cut_links: Vec::new() }
+        ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }
     }
 
     /// Returns the process of a node that has this name.
@@ -161,14 +189,14 @@ impl<S: System> Run<'_, S> {
         let index = part.and_then(|part| self.cluster.processes_of(node).nth(part));
         let nodes = index.map(|_| node).into_iter().collect();
         let process_indices = index.into_iter().collect();
-        ResolvedTarget { process_indices, nodes, cut_links: Vec::new() }
+        ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }
     }
 
     /// Returns only these processes, not the others of their nodes.
     fn single_processes(&self, ids: Vec<ProcessId>) -> ResolvedTarget {
         let nodes = ids.iter().map(|id| id.node).collect();
         let process_indices = ids.iter().filter_map(|id| self.cluster.process_index(*id)).collect();
-        ResolvedTarget { process_indices, nodes, cut_links: Vec::new() }
+        ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }
     }
 }
 
@@ -201,18 +229,16 @@ pub(super) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<MergedLi
 }
 
 /// Describes cut links as the target of a fault: `between n2 and n0, n1`.
-fn describe_links(cut_links: &[(NodeSet, NodeSet)]) -> String {
-    let list =
-        |nodes: NodeSet| nodes.iter().map(|node| node.to_string()).collect::<Vec<_>>().join(", ");
-    let describe = |links: MergedLinks| match links {
+fn describe_links(cut_links: &[(NodeSet, NodeSet)]) -> impl Iterator<Item = String> {
+    let list = LinkEnds::from;
+    let describe = move |links: MergedLinks| match links {
         MergedLinks::Among(nodes) => format!("among {}", list(nodes)),
         MergedLinks::Between(some, others) => {
             format!("between {} and {}", list(some), list(others))
         }
         MergedLinks::OneWay { from, to } => format!("from {} to {}", list(from), list(to)),
     };
-    let descriptions: Vec<_> = merge_directions(cut_links).into_iter().map(describe).collect();
-    descriptions.join("; ")
+    merge_directions(cut_links).into_iter().map(describe)
 }
 
 /// Returns `count` random nodes of `among`. Every choice is equally likely.

@@ -47,6 +47,38 @@ fn only_links_of_clients_are_cut() {
 }
 
 #[test]
+fn the_links_of_one_client_are_cut() {
+    // Client 1 calls only node 1.
+    let (client, node, other) =
+        (json!({ "client": 1 }), json!({ "node": 1 }), json!({ "node": 0 }));
+    for (kind, details, calls_arrive) in [
+        ("loss", json!({ "ratio": "100%", "target": client }), false),
+        ("loss", json!({ "ratio": "100%", "target": "all", "only": { "peer": client } }), false),
+        ("partition", json!({ "isolate": client }), false),
+        ("partition", json!({ "groups": [[client, other], { "node": 2 }] }), false),
+        ("partition", json!({ "from": client, "to": node }), false),
+        ("partition", json!({ "from": node, "to": client }), true),
+    ] {
+        let (_, lines) = run_with(json!([{ "at": "1s", "for": "1s", kind: details }]));
+        let is_answered = |client, ms| {
+            between(&lines, &["answered"], ms)
+                .iter()
+                .any(|line| line.peer.as_deref() == Some(client))
+        };
+        assert!(
+            !is_answered("client-1", [1_100, 2_000]) && is_answered("client-1", [2_000, 4_000])
+        );
+        assert!(
+            is_answered("client-2", [1_100, 2_000]) || details["groups"].is_array(),
+            "{details}"
+        );
+        let calls = between(&lines, &["called"], [1_100, 2_000]);
+        let is_called = calls.iter().any(|line| line.process.as_deref() == Some("n1"));
+        assert_eq!(is_called, calls_arrive, "{details}");
+    }
+}
+
+#[test]
 fn a_clog_delivers_nothing_and_then_everything() {
     let (_, lines) = run_with(json!([
         { "at": "1s", "for": "1s", "clog": { "only": { "links": "nodes" } } },
@@ -175,6 +207,26 @@ fn a_sync_is_interrupted_before_or_after_it_is_durable() {
         1,
         "the disk completes the sync without the process"
     );
+}
+
+#[test]
+fn a_crash_after_a_write_leaves_a_record_that_is_not_durable() {
+    for (side, written) in [("before", 0), ("after", 1)] {
+        let (_, lines) = run_with(json!([{
+            "at": "1s", "for": "500ms", "when": { "seam": "write", "side": side },
+            "crash": { "target": { "node": 1, "part": "worker" } },
+        }]));
+        let crashed_at = between(&lines, &["crashed"], [1_000, 2_000])[0].at_ns;
+        let count = |kind: &str| {
+            let later = lines
+                .iter()
+                .filter(|line| (crashed_at..crashed_at + SECOND / 2).contains(&line.at_ns));
+            later
+                .filter(|line| line.kind == kind && line.process.as_deref() == Some("n1/p1"))
+                .count()
+        };
+        assert_eq!((count("written"), count("durable")), (written, 0), "{side}");
+    }
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn random_faults_must_have_an_effect() {
     let warnings =
         describe(&load("paxos", chaos(json!(["crash", "lost-write"]))).unwrap().warnings);
     assert!(warnings.starts_with("chaos.kinds[1]: `paxos` does not claim"), "{warnings}");
-    let brief = json!({ "duration": "1s", "chaos": { "for": "1us" } });
+    let brief = json!({ "duration": "1s", "chaos": { "for": "1us", "kinds": ["loss", "delay"] } });
     assert_verdict("paxos", brief, Verdict::Inconclusive, "no random fault");
 }
 

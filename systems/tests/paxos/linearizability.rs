@@ -13,7 +13,7 @@ use interregnum_sim::cluster::Deployment;
 use interregnum_sim::registry::register;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{Verdict, judge};
-use interregnum_sim::scenario::Mistake;
+use interregnum_sim::scenario::{ChaosKind, Mistake};
 use interregnum_sim::system::Workload;
 use interregnum_sim::system::{Setup, SufficientSets, System, Tolerance};
 use serde_json::{Value, json};
@@ -124,6 +124,9 @@ fn a_spent_budget_makes_a_run_inconclusive() {
 fn fifty_clients_on_two_keys_are_judged() {
     let load = json!({ "clients": 50, "keys": 2, "pause": "5ms" });
     let crowd = with(&random_faults(3), &["workload"], load);
+    // If messages are held throughout a run, some 30 operations overlap on one key, which can exceed the checker's budget.
+    let kinds = Vec::from_iter(ChaosKind::ALL.iter().filter(|kind| **kind != ChaosKind::Hold));
+    let crowd = with(&crowd, &["chaos", "kinds"], json!(kinds));
     let judged =
         (0..6).map(|seed| run(&crowd, seed, CheckerBudget::default()).properties[0].verdict);
     // If disks hang during all the faults, no client gets an answer before the run ends.

@@ -75,7 +75,19 @@ impl System for ProtocolSystem {
     /// Returns the faults that the protocol tolerates on any number of nodes. Damaged disks are not among them.
     fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
         use ChaosKind::*;
-        Tolerance::of(&[Crash, PowerLoss, Pause, Partition, Loss, Duplication, Delay, Hold, Slow])
+        Tolerance::of(&[
+            Crash,
+            PowerLoss,
+            Pause,
+            Partition,
+            Loss,
+            Duplication,
+            Delay,
+            Hold,
+            Clog,
+            Slow,
+            SlowDisk,
+        ])
     }
 
     /// Returns the nodes that are healed after the faults: any majority. If only a certain node can serve, include it

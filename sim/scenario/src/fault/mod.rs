@@ -32,7 +32,7 @@ pub use network::{
 };
 pub use partition::{Partition, PartitionShape};
 pub use process::{Crash, Pause, PowerLoss};
-pub use seam::{COMMON_SEAMS, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger};
+pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_with};
 
 use super::validation::FaultFields;
 use super::{Duration, Target};
@@ -42,6 +42,22 @@ use serde_json::Value;
 use std::fmt;
 
 impl Fault {
+    /// Returns all targets that say what the fault hits, including those within other targets.
+    #[must_use]
+    pub fn targets(&self) -> Vec<&Target> {
+        let Some(kind) = self.fault_kind() else { return Vec::new() };
+        let of_partition = self.partition.iter().flat_map(|partition| {
+            let Partition { isolate, from, to, without, around, groups, .. } = partition;
+            [isolate, from, to, without, around]
+                .into_iter()
+                .flatten()
+                .chain(groups.iter().flatten())
+        });
+        let peer = kind.message_filter().and_then(|only| only.peer.as_ref());
+        let targets = kind.target().into_iter().chain(peer).chain(of_partition);
+        targets.flat_map(Target::with_inner).collect()
+    }
+
     /// Returns the fault without the fields that depend on the system: `when`, `reached_by` and the class of messages.
     #[must_use]
     pub fn for_any_system(&self) -> Option<Self> {

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 )]
 #[schemars(rename = "Only")] // The name in `scenario fields`.
 pub struct MessageFilter {
-    /// The nodes at the other end. Only messages to or from them are affected.
+    /// The nodes or clients at the other end. Only messages to or from them are affected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer: Option<Target>,
     /// The class of the messages. Each system names its own classes.
@@ -41,11 +41,7 @@ pub enum LinkKind {
 
 impl MessageFilter {
     fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_targets([("only.peer", &self.peer)]);
-        if self.peer.is_some() && self.links == Some(LinkKind::Clients) {
-            let help = "only one end of a client's link is a node";
-            fields.report("only.peer", "a client's link has no second node", Some(help));
-        }
+        fields.check_ends("only.peer", &self.peer);
         if let Some(class) = &self.class {
             fields.check_class("only.class", class);
             if self.links.is_some_and(|links| links != LinkKind::Nodes) {
@@ -67,9 +63,16 @@ fn check_messages(
     only: &Option<MessageFilter>,
     fields: &mut FaultFields<'_, '_>,
 ) {
-    fields.check_targets([("target", target)]);
-    if let Some(only) = only {
-        only.check(fields);
+    fields.check_ends("target", target);
+    let Some(only) = only else { return };
+    only.check(fields);
+    let mut ends = target.iter().chain(&only.peer).flat_map(Target::with_inner);
+    if only.peer.is_some()
+        && only.links == Some(LinkKind::Clients)
+        && !ends.any(|end| fields.is_client(end))
+    {
+        let help = "only one end of a client's link is a node";
+        fields.report("only.peer", "a client's link has no second node", Some(help));
     }
 }
 
@@ -79,7 +82,7 @@ fn check_messages(
 pub struct MessageShare {
     /// The share of messages that are affected.
     pub ratio: Ratio,
-    /// Affect only messages to or from these nodes. By default, all messages.
+    /// Affect only messages to or from these nodes or clients. By default, all messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// A further filter for the messages. By default, there is none.
@@ -108,7 +111,7 @@ impl FaultDetails for MessageShare {
 pub struct SlowMessages {
     /// The additional delay of each message.
     pub extra: Delay,
-    /// Affect only messages to or from these nodes. By default, all messages.
+    /// Affect only messages to or from these nodes or clients. By default, all messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// A further filter for the messages. By default, there is none.
@@ -139,7 +142,7 @@ pub struct HeldMessages {
     pub ratio: Ratio,
     /// The additional delay of these messages.
     pub extra: Delay,
-    /// Affect only messages to or from these nodes. By default, all messages.
+    /// Affect only messages to or from these nodes or clients. By default, all messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// A further filter for the messages. By default, there is none.
@@ -167,7 +170,7 @@ impl FaultDetails for HeldMessages {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CloggedLinks {
-    /// Affect only messages to or from these nodes. By default, all messages.
+    /// Affect only messages to or from these nodes or clients. By default, all messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<Target>,
     /// A further filter for the messages. By default, there is none.

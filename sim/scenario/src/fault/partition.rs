@@ -5,7 +5,8 @@ use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The links to cut. Give exactly one of `groups`, `isolate`, `from` with `to`, and `shape`.
+/// The links to cut. Give exactly one of `groups`, `isolate`, `from` with `to`, and `shape`. A client reaches all
+/// nodes, unless the partition names it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
@@ -137,15 +138,12 @@ impl FaultDetails for Partition {
         self.check_form(fields);
         self.check_shape(fields);
         let Self { isolate, from, to, around, without, .. } = self;
-        fields.check_targets([
-            ("isolate", isolate),
-            ("from", from),
-            ("to", to),
-            ("around", around),
-            ("without", without),
-        ]);
+        for (field, target) in [("isolate", isolate), ("from", from), ("to", to)] {
+            fields.check_ends(field, target);
+        }
+        fields.check_targets([("around", around), ("without", without)]);
         for (index, target) in self.groups.iter().flatten().enumerate() {
-            fields.check_target(&format!("groups[{index}]"), target);
+            fields.check_ends(&format!("groups[{index}]"), target);
         }
     }
 }

@@ -6,8 +6,14 @@ use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A seam in every system: a process writes records. Before this seam, the disk has not received them. After it, they are
+/// in the page cache, and the process has asked for no sync that covers them. So a crash there keeps records that a later
+/// power failure can lose. If a system has a seam of its own with this name, the name means that one.
+pub const WRITE_SEAM: &str = "write";
+
 /// A seam in every system: a sync of a node's own disk completes. Before this seam, the writes that the sync covers are
-/// not durable. After it they are, but the process does not know it yet.
+/// not durable. A power failure there can lose them; a crash or a pause does not stop the disk, so the sync completes.
+/// After the seam they are durable, but the process does not know it yet.
 pub const SYNC_SEAM: &str = "sync";
 
 /// A seam in every system: a process starts. Before this seam, its first step has had no effect. After it, the step has
@@ -17,15 +23,19 @@ pub const SYNC_SEAM: &str = "sync";
 /// step begins with the start itself for `before`, and with the step after it for `after`.
 pub const START_SEAM: &str = "start";
 
-/// The seams in every system.
-pub const COMMON_SEAMS: [&str; 2] = [SYNC_SEAM, START_SEAM];
+/// Returns the seams of a system that defines `own` ones.
+#[must_use]
+pub fn seams_with(own: &[&'static str]) -> Vec<&'static str> {
+    let common = [WRITE_SEAM, SYNC_SEAM, START_SEAM].into_iter().filter(|seam| !own.contains(seam));
+    common.chain(own.iter().copied()).collect()
+}
 
 /// The seam that a fault waits for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a seam such as {\"seam\": \"sync\"}")]
 #[schemars(rename = "When")] // The name in `scenario fields`.
 pub struct SeamTrigger {
-    /// The name of the seam: `sync`, `start`, or one that the system defines.
+    /// The name of the seam: `write`, `sync`, `start`, or one that the system defines.
     pub seam: String,
     /// Decides if the fault begins just before or just after the seam.
     #[serde(default)]

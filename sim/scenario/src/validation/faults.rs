@@ -2,8 +2,8 @@
 
 use super::ScenarioChecker;
 use crate::located_mistake::suggest_name;
-use crate::target::split_role_and_part;
-use crate::{COMMON_SEAMS, Delay, Duration, Fault, Ratio, Target};
+use crate::target::{CLIENT, split_role_and_part};
+use crate::{Delay, Duration, Fault, Ratio, Target, seams_with};
 use interregnum_core::Span;
 
 /// The fields of one fault, with methods that the kinds of faults use to check them.
@@ -22,6 +22,23 @@ impl FaultFields<'_, '_> {
     pub(crate) fn check_target(&mut self, field: &str, target: &Target) {
         let path = self.path_of(field);
         self.checker.check_target(&path, target);
+    }
+
+    /// Checks the ends of links that are given. Unlike other targets, they may be clients.
+    pub(crate) fn check_ends<'t>(&mut self, field: &str, target: impl Into<Option<&'t Target>>) {
+        match target.into() {
+            Some(Target::Together(targets)) if !targets.is_empty() => {
+                for (index, target) in targets.iter().enumerate() {
+                    self.check_ends(&format!("{field}[{index}]"), target);
+                }
+            }
+            Some(target) if !self.is_client(target) => self.check_target(field, target),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn is_client(&self, target: &Target) -> bool {
+        target.as_client(self.checker.roles()).is_some()
     }
 
     /// Checks the targets that are given.
@@ -65,8 +82,7 @@ impl FaultFields<'_, '_> {
     /// Reports an unknown seam. A seam is an event in a process that a fault can wait for.
     pub(crate) fn check_seam(&mut self, field: &str, seam: &str) {
         let Some(names) = self.checker.names else { return };
-        let known: Vec<_> = COMMON_SEAMS.into_iter().chain(names.seams.iter().copied()).collect();
-        self.check_name(field, "seam", seam, &known);
+        self.check_name(field, "seam", seam, &seams_with(names.seams));
     }
 
     fn check_name(&mut self, field: &str, category: &str, name: &str, known: &[&str]) {
@@ -249,11 +265,20 @@ impl<'s> ScenarioChecker<'s> {
                     self.check_target(&format!("{path}[{index}]"), target);
                 }
             }
+            Target::Asked(word, _) if word == CLIENT && !self.roles().contains(&CLIENT) => {
+                let help = "a client such as {\"client\": 0} can be named in a `partition` without `shape`, and in `loss`, \
+                            `delay`, `hold` and `clog`";
+                self.add(path, "expected a node, or the number of a client", Some(help.to_owned()));
+            }
             Target::Asked(word, argument) => {
                 self.check_role(path, word, false);
                 self.asked.push((format!("{path}.{word}"), word.clone(), argument.clone()));
             }
         }
+    }
+
+    fn roles(&self) -> &'static [&'static str] {
+        self.names.map_or(&[], |names| names.target_words)
     }
 
     fn check_group(&mut self, path: &str, name: &str) {

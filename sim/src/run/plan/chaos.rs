@@ -1,20 +1,17 @@
-//! Generates random faults. Each seed chooses which kinds of faults occur, how often, for how long and how strong they
-//! are, and reports these options (swarm testing).
+//! Generates random faults. Two seeds in three get episodes, and few other faults. The others get many independent faults.
+//! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
 
 pub(super) mod disk_faults;
 
-use super::kind_options::{KindOptions, rounded_to_millis, stops_processes};
+use super::kind_options::{KindOptions, is_untolerated, stops_processes};
 use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
-use super::{
-    DamageBudget, SystemInfo, hung_disks, interrupted_starts, paused_leaders,
-    repeated_power_failures, restarts_after_faults,
-};
+use super::{DamageBudget, SystemInfo, episodes, hung_disks};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep, CloggedLinks, Crash, Delay,
-    Duration, Fault, HeldMessages, MessageShare, Partition, PartitionShape, Pause, PowerLoss,
-    Ratio, SYNC_SEAM, Scenario, SeamTrigger, SlowMessages, SlowNodes, Target,
+    Chaos, ChaosKind, ChaosLimits, ClockRate, ClockStep, CloggedLinks, Crash, Delay, Duration,
+    Fault, HeldMessages, MessageShare, Partition, PartitionShape, Pause, PowerLoss, Ratio,
+    START_SEAM, Scenario, SeamTrigger, SlowMessages, SlowNodes, Target, seams_with,
 };
 use crate::system::Tolerance;
 use interregnum_core::{NodeSet, Span};
@@ -23,8 +20,9 @@ use std::collections::BTreeMap;
 /// The highest number of faults that are generated for one kind in a run. The shortest mean time between two faults is
 /// chosen to match.
 pub(super) const MAX_FAULTS: u64 = 500;
-/// The lowest number of kinds of faults in a run, if that many are allowed.
+/// The lowest number of kinds in a run with independent faults, if that many are allowed.
 const MIN_KINDS: usize = 5;
+const THIRD_PPM: u32 = 333_333;
 
 /// The properties of the cluster and the system that limit the choice of faults.
 #[derive(Clone, Debug)]
@@ -33,6 +31,13 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) node_count: u8,
     /// The number of nodes that run processes. The other nodes are shared disks.
     pub(super) computer_count: u8,
+    pub(super) client_count: u32,
+    /// The kinds of faults to choose from.
+    pub(super) kinds: Vec<ChaosKind>,
+    /// The time during which faults begin.
+    pub(super) chaos_length: Span,
+    /// The mean time of a message, a sync and the reply.
+    pub(super) round_trip: Span,
     pub(super) groups: &'s BTreeMap<String, Vec<u8>>,
     /// The roles that a fault can target, such as `leader`.
     pub(super) roles: &'static [&'static str],
@@ -59,18 +64,38 @@ impl<'s> ClusterInfo<'s> {
             ChaosLimits::Beyond => NodeSet::first(system.node_count),
             ChaosLimits::Tolerated => damage_budget.expendable_nodes(),
         };
+        let is_allowed = |kind: &ChaosKind| {
+            chaos.kinds.as_ref().is_none_or(|kinds| kinds.contains(kind))
+                && (chaos.limits == ChaosLimits::Beyond || system.tolerance.kinds.contains(kind))
+        };
+        let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
         Self {
+            client_count: system.client_count,
+            kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
+            chaos_length: chaos.lasts.0,
+            round_trip: round_trip.max(Span::micros(100)),
             node_count: system.node_count,
             computer_count: scenario.cluster.nodes,
             groups: &scenario.cluster.groups,
             roles: system.roles,
             message_classes: system.message_classes,
             parts: system.parts,
-            seams: [SYNC_SEAM].into_iter().chain(system.seams.iter().copied()).collect(),
+            seams: seams_with(system.seams)
+                .into_iter()
+                .filter(|seam| *seam != START_SEAM)
+                .collect(),
             tolerance: system.tolerance,
             expendable_nodes,
             stable_period_length: system.stable_period_length,
         }
+    }
+
+    pub(super) const fn has_shared_disks(&self) -> bool {
+        self.node_count > self.computer_count
+    }
+
+    pub(super) fn allows(&self, kind: ChaosKind) -> bool {
+        self.kinds.contains(&kind)
     }
 }
 
@@ -92,109 +117,112 @@ pub(super) struct RandomFaults {
 
 /// Generates the faults of one seed.
 ///
-/// First, each kind is switched on or off. Each kind that is on has a random generator of its own, which chooses its
-/// options and then its faults. So another option for one kind does not change the faults of the others. Afterwards,
-/// combinations are added, and faults beyond the limits are removed.
+/// The episodes and each kind of independent faults have a random generator of their own, so another option for one does
+/// not change the faults of the others. At the end, faults beyond the limits are removed.
 pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64) -> RandomFaults {
     let mut plan_rng = SeededRng::new(seed, RandomSource::Plan);
-    let is_tolerated = |kind: &ChaosKind| cluster.tolerance.kinds.contains(kind);
-    let is_allowed = |kind: &ChaosKind| {
-        chaos.kinds.as_ref().is_none_or(|kinds| kinds.contains(kind))
-            && (chaos.limits == ChaosLimits::Beyond || is_tolerated(kind))
-    };
-    let kinds: Vec<_> = ChaosKind::ALL.iter().copied().filter(is_allowed).collect();
-    // Each kind is on in half of the seeds, because faults of one kind can hide the bugs that another kind would
-    // reveal. A few random kinds are on in any case.
-    let mut always_on = kinds.clone();
-    plan_rng.shuffle(&mut always_on);
-    always_on.truncate(MIN_KINDS);
     let mut generated = RandomFaults::default();
     if chaos.limits == ChaosLimits::Tolerated
-        && kinds.iter().any(|kind| disk_faults::damages_data(*kind))
+        && cluster.kinds.iter().any(|kind| disk_faults::damages_data(*kind))
     {
         // Lost disks are never replaced. Without a limit, a run could lose a majority of its voters for good.
         let nodes = cluster.expendable_nodes;
         let nodes = if nodes.is_empty() { "none".to_owned() } else { nodes.to_string() };
         generated.options.push(("disks that may be lost for good".to_owned(), nodes));
     }
-    for kind in kinds {
-        if plan_rng.chance(Ratio::ppm(500_000)) || always_on.contains(&kind) {
-            let mut rng = SeededRng::new(seed, RandomSource::Chaos(kind as u8));
-            let options = KindOptions::random(kind, chaos, cluster, &mut rng);
-            let mut generator = FaultGenerator { options, cluster, rng };
-            if kind == ChaosKind::Partition && chaos.settings == ChaosSettings::Drawn {
-                generator.choose_common_shape();
-            }
-            generated.options.push((kind.name().to_owned(), generator.options.to_string()));
-            if generator.options.exceeds(chaos.limits, &cluster.tolerance) {
-                generated.untolerated_kinds.push(kind);
-            }
-            generated.faults.extend(generator.generate(chaos.lasts.0));
-        } else {
+    // Episodes need partitions and restarts, and do not try to exceed the limits.
+    let suits_episodes = chaos.limits == ChaosLimits::Tolerated
+        && cluster.allows(ChaosKind::Partition)
+        && cluster.allows(ChaosKind::Crash);
+    // They also look for the quorums among computers, so they find less where shared disks form them.
+    let dense_share = if cluster.has_shared_disks() { 2 * THIRD_PPM } else { THIRD_PPM };
+    let is_dense = plan_rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
+    let kinds_on = choose_kinds(cluster, is_dense, &mut plan_rng);
+    for &kind in &cluster.kinds {
+        if kinds_on.contains(&kind) {
+            generated.add_kind(kind, chaos, cluster, seed);
+        } else if is_dense {
             generated.options.push((kind.name().to_owned(), "off".to_owned()));
         }
     }
-    if chaos.settings == ChaosSettings::Drawn {
-        generated.add_combinations(chaos, cluster, is_allowed, seed, &mut plan_rng);
+    if (plan_rng.chance(Ratio::ppm(THIRD_PPM)) || !is_dense)
+        && let Some((faults, description)) =
+            episodes::random_faults(cluster, SeededRng::new(seed, RandomSource::Starts))
+    {
+        generated.options.push(("episodes".to_owned(), description));
+        generated.faults.extend(faults);
     }
+    if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
+        generated.add_hung_disks(cluster, seed);
+    }
+    let kinds = generated.faults.iter().filter_map(|fault| fault.chaos_kind());
+    generated
+        .untolerated_kinds
+        .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
     generated
 }
 
+/// Chooses the kinds of independent faults.
+///
+/// In a dense run each kind is on in half of the seeds, because faults of one kind can hide the bugs that another kind would
+/// reveal. A few random kinds are on in any case. Half of the other runs get some of the faults of clocks and disks, which
+/// episodes lack.
+fn choose_kinds(cluster: &ClusterInfo<'_>, is_dense: bool, rng: &mut SeededRng) -> Vec<ChaosKind> {
+    use ChaosKind::*;
+    let mut kinds = cluster.kinds.clone();
+    rng.shuffle(&mut kinds);
+    let (mut always_on, mut ratio) = (MIN_KINDS, Ratio::ppm(500_000));
+    if !is_dense {
+        let left_to_episodes = [
+            Crash,
+            PowerLoss,
+            Pause,
+            Partition,
+            Loss,
+            Duplication,
+            Delay,
+            Hold,
+            Clog,
+            Slow,
+            SlowDisk,
+        ];
+        kinds.retain(|kind| !left_to_episodes.contains(kind));
+        (always_on, ratio) = (0, Ratio::ppm(if rng.chance(ratio) { THIRD_PPM } else { 0 }));
+    }
+    let is_on = |(index, _): &(usize, ChaosKind)| rng.chance(ratio) || *index < always_on;
+    kinds.into_iter().enumerate().filter(is_on).map(|(_, kind)| kind).collect()
+}
+
 impl RandomFaults {
-    /// Adds combinations of several kinds of faults that reveal more than each kind alone.
-    fn add_combinations(
-        &mut self,
-        chaos: &Chaos,
-        cluster: &ClusterInfo<'_>,
-        is_allowed: impl Fn(&ChaosKind) -> bool,
-        seed: u64,
-        plan_rng: &mut SeededRng,
-    ) {
-        let chaos_length = chaos.lasts.0;
-        let may = |kind| is_allowed(&kind);
-        let may_restart = may(ChaosKind::Crash) && may(ChaosKind::PowerLoss);
-        if may_restart && plan_rng.chance(Ratio::ppm(500_000)) {
-            let mut rng = SeededRng::new(seed, RandomSource::Starts);
-            let may_tear = may(ChaosKind::TornWrite);
-            let faults =
-                interrupted_starts::random_faults(cluster, chaos_length, may_tear, &mut rng);
-            self.add_combination("interrupted starts", faults);
+    /// Chooses the options of one kind of independent faults, and then the faults.
+    fn add_kind(&mut self, kind: ChaosKind, chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::Chaos(kind as u8));
+        let options = KindOptions::random(kind, chaos, cluster, &mut rng);
+        let mut generator = FaultGenerator { options, cluster, rng };
+        if kind == ChaosKind::Partition {
+            generator.choose_common_shape();
         }
-        if may_restart && plan_rng.chance(Ratio::ppm(250_000)) {
-            let mut rng = SeededRng::new(seed, RandomSource::RestartsAfterFaults);
-            let faults = restarts_after_faults::random_faults(cluster, chaos_length, may, &mut rng);
-            self.add_combination("restarts just after other faults", faults);
+        self.options.push((kind.name().to_owned(), generator.options.to_string()));
+        if generator.options.exceeds(chaos.limits, &cluster.tolerance) {
+            self.untolerated_kinds.push(kind);
         }
-        let may_separate_leaders = may(ChaosKind::Pause) && may(ChaosKind::Partition);
-        if may_separate_leaders && plan_rng.chance(Ratio::ppm(250_000)) {
-            let mut rng = SeededRng::new(seed, RandomSource::Sleepers);
-            if let Some(faults) = paused_leaders::random_faults(cluster, chaos_length, &mut rng) {
-                self.add_combination("leaders that sleep behind a partition", faults);
-            }
+        self.faults.extend(generator.generate(chaos.lasts.0));
+    }
+
+    fn add_hung_disks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::Lasting);
+        let faults = hung_disks::random_faults(cluster, &mut rng);
+        let is_long = cluster.chaos_length >= hung_disks::LONGEST.times(2);
+        if rng.chance(Ratio::ppm(500_000)) && is_long {
+            // The effect of these faults often ends with the next fault.
+            self.end_before(cluster.chaos_length - hung_disks::LONGEST);
         }
-        let ends_with_hung_disks = may(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000));
-        if may(ChaosKind::TornWrite) && plan_rng.chance(Ratio::ppm(250_000)) {
-            let mut rng = SeededRng::new(seed, RandomSource::RepeatedPowerFailures);
-            let faults = repeated_power_failures::random_faults(cluster, chaos_length, &mut rng);
-            self.add_combination("power failures in a row", faults);
-        }
-        if ends_with_hung_disks {
-            let mut rng = SeededRng::new(seed, RandomSource::Lasting);
-            let may_fail_and_crash = (may(ChaosKind::DiskError), may(ChaosKind::Crash));
-            let faults =
-                hung_disks::random_faults(cluster, chaos_length, may_fail_and_crash, &mut rng);
-            let is_long = chaos_length >= hung_disks::LONGEST.times(2);
-            if rng.chance(Ratio::ppm(500_000)) && is_long {
-                // The effect of these faults often ends with the next fault.
-                self.end_before(chaos_length - hung_disks::LONGEST);
-            }
-            let extent = format!("{} faults", faults.len());
-            self.options.push(("disks that hang or fail at the end".to_owned(), extent));
-            self.faults.extend(faults.into_iter().map(Box::new));
-        }
+        let extent = format!("{} faults", faults.len());
+        self.options.push(("disks that hang or fail at the end".to_owned(), extent));
+        self.faults.extend(faults.into_iter().map(Box::new));
     }
 
     /// Removes the faults that begin after this time, and shortens those that could last longer.
@@ -209,13 +237,6 @@ impl RandomFaults {
             }
             longest > Span::ZERO
         });
-    }
-
-    /// Adds faults with the mean time between them.
-    fn add_combination(&mut self, name: &str, (mean_gap, faults): (Span, Vec<Fault>)) {
-        let frequency = format!("every {}", rounded_to_millis(mean_gap));
-        self.options.push((name.to_owned(), frequency));
-        self.faults.extend(faults.into_iter().map(Box::new));
     }
 
     /// In some runs, inserts a period in which no fault begins or ends, so that liveness can be judged during faults.
@@ -419,10 +440,11 @@ impl FaultGenerator<'_> {
     /// In a third of the runs, gives all partitions the same shape and a long duration. Then leaders that do not hear
     /// each other work side by side until one is replaced.
     fn choose_common_shape(&mut self) {
-        if self.rng.chance(Ratio::ppm(333_333)) {
+        if self.rng.chance(Ratio::ppm(THIRD_PPM)) {
             self.options.shape = self.random_shape();
-            self.options.mean_gap = self.rng.between(Span::secs(1), Span::secs(6));
-            self.options.mean_length = self.rng.between(Span::secs(1), Span::secs(6));
+            let longest = Span::secs(6).min(self.cluster.chaos_length.mul_div_floor(1, 4));
+            self.options.mean_gap = self.rng.between(longest.mul_div_floor(1, 6), longest);
+            self.options.mean_length = self.rng.between(longest.mul_div_floor(1, 6), longest);
         }
     }
 

@@ -4,25 +4,20 @@
 use super::chaos::ClusterInfo;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{
-    Crash, DiskErrors, DiskOperation, Duration, Fault, Ratio, Target, UnavailableDisks,
+    ChaosKind, Crash, DiskErrors, DiskOperation, Duration, Fault, Ratio, Target, UnavailableDisks,
 };
 use interregnum_core::Span;
 
 /// The longest time between the beginning of these faults and the calm phase.
 pub(super) const LONGEST: Span = Span::secs(4);
 
-/// Generates one fault for each node of a random minority. The faults begin at different times. In half of the runs with
-/// `may_fail`, reads fail and the disks do not hang.
+/// Generates one fault for each node of a random minority. The faults begin at different times. In half of the runs, reads
+/// fail and the disks do not hang.
 ///
-/// Then another node also crashes, if `may_crash` is true. What only these nodes know must be read from the disks as soon
-/// as this is possible again.
-pub(super) fn random_faults(
-    cluster: &ClusterInfo<'_>,
-    chaos_length: Span,
-    (may_fail, may_crash): (bool, bool),
-    rng: &mut SeededRng,
-) -> Vec<Fault> {
-    let reads_fail = may_fail && rng.chance(Ratio::ppm(500_000));
+/// Then another node also crashes. What only these nodes know must be read from the disks as soon as this is possible again.
+pub(super) fn random_faults(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Vec<Fault> {
+    let chaos_length = cluster.chaos_length;
+    let reads_fail = cluster.allows(ChaosKind::DiskError) && rng.chance(Ratio::ppm(500_000));
     let mut nodes: Vec<_> = (0..cluster.computer_count).collect();
     rng.shuffle(&mut nodes);
     let healthy_nodes = nodes.split_off(usize::from(cluster.computer_count.saturating_sub(1) / 2));
@@ -50,7 +45,7 @@ pub(super) fn random_faults(
     };
     let mut faults: Vec<_> = nodes.into_iter().map(hang).collect();
     if reads_fail
-        && may_crash
+        && cluster.allows(ChaosKind::Crash)
         && let Some(&node) = healthy_nodes.first()
     {
         let time_before_end = rng.between(Span::millis(1), longest).min(chaos_length);

@@ -1,13 +1,13 @@
 //! Chooses the options for one kind of fault, such as frequency and strength. They are chosen once per run and printed.
 //!
 //! Bugs need very different faults: some need many short ones, and others a single long one. So times are chosen with
-//! [`log_uniform`], which makes short times as likely as long ones.
+//! [`SeededRng::log_uniform`], which makes short times as likely as long ones.
 
 use super::chaos::{ClusterInfo, MAX_FAULTS, disk_faults};
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, Delay, Duration, LinkKind, MessageFilter, PartitionShape, Ratio,
-    SeamSide,
+    SeamSide, Target,
 };
 use crate::system::Tolerance;
 use interregnum_core::Span;
@@ -54,17 +54,17 @@ impl KindOptions {
         let chaos_length = chaos.lasts.0.as_nanos();
         let min_gap = Span::millis(100).max(Span::nanos(chaos_length / MAX_FAULTS));
         let max_gap = Span::secs(8).min(Span::nanos(chaos_length / 4)).max(min_gap.times(4));
-        let mean_gap = log_uniform(rng, min_gap, max_gap);
-        let mean_length = log_uniform(rng, Span::millis(5), Span::secs(4).max(min_gap));
+        let mean_gap = rng.log_uniform(min_gap, max_gap);
+        let mean_length = rng.log_uniform(Span::millis(5), Span::secs(4).max(min_gap));
         let filter = random_filter(kind, cluster, rng);
         // The probability of loss may reach 100 % on some links only, such as those of clients, which can lose their
         // connection.
         let max_thousandths = if filter.is_some() { 1000 } else { 600 };
         let affected_ratio = Ratio::ppm(random_between(rng, 10, max_thousandths) * 1000);
-        let mean = Duration(log_uniform(rng, Span::millis(1), Span::millis(400)));
+        let mean = Duration(rng.log_uniform(Span::millis(1), Span::millis(400)));
         let extra_delay = Delay { min: Duration(Span::ZERO), mean, max: None };
         // `log_uniform` works with spans, so this one stands for a plain number.
-        let slowdown = log_uniform(rng, Span::nanos(2), Span::nanos(100)).as_nanos();
+        let slowdown = rng.log_uniform(Span::nanos(2), Span::nanos(100)).as_nanos();
         let tolerated_ppm = cluster.tolerance.clock_rate_ppm;
         let is_untolerated = chaos.limits == ChaosLimits::Beyond && rng.chance(Ratio::ppm(500_000));
         Self {
@@ -74,7 +74,7 @@ impl KindOptions {
             affected_ratio,
             extra_delay,
             slowdown: u16::try_from(slowdown).unwrap_or(2),
-            mean_clock_step: log_uniform(rng, Span::millis(1), Span::secs(600)),
+            mean_clock_step: rng.log_uniform(Span::millis(1), Span::secs(600)),
             max_ppm: match kind {
                 ChaosKind::ClockRate if is_untolerated => tolerated_ppm.max(UNTOLERATED_PPM),
                 ChaosKind::ClockRate => tolerated_ppm,
@@ -87,13 +87,17 @@ impl KindOptions {
         }
     }
 
-    /// Returns true if these faults may exceed what the system claims to survive. Damage to disks respects the
-    /// `DamageBudget` only if the scenario limits faults to what is tolerated.
+    /// Returns true if these faults may exceed what the system claims to survive.
     pub(super) fn exceeds(&self, limits: ChaosLimits, tolerance: &Tolerance) -> bool {
-        !tolerance.kinds.contains(&self.kind)
-            || self.max_ppm > tolerance.clock_rate_ppm
-            || (limits == ChaosLimits::Beyond && disk_faults::damages_data(self.kind))
+        self.max_ppm > tolerance.clock_rate_ppm || is_untolerated(self.kind, limits, tolerance)
     }
+}
+
+/// Returns true if any fault of this kind may exceed what the system claims to survive. Damage to disks respects the
+/// `DamageBudget` only if the scenario limits faults to what is tolerated.
+pub(super) fn is_untolerated(kind: ChaosKind, limits: ChaosLimits, tolerance: &Tolerance) -> bool {
+    !tolerance.kinds.contains(&kind)
+        || (limits == ChaosLimits::Beyond && disk_faults::damages_data(kind))
 }
 
 /// In many runs, limits the faults to some kind of link or to one class of messages. Returns `None` if the faults
@@ -111,8 +115,18 @@ fn random_filter(
         _ => return None,
     }
     let filter = match random_bits % 8 {
-        0 => MessageFilter { links: Some(LinkKind::Clients), ..MessageFilter::default() },
-        1 if cluster.node_count > cluster.computer_count => {
+        0 => {
+            // In half of the cases, only one client is affected.
+            let client =
+                (random_bits >> 32) % u64::from(cluster.client_count.max(1)).saturating_mul(2);
+            let peer = u32::try_from(client).ok().filter(|client| *client < cluster.client_count);
+            MessageFilter {
+                links: Some(LinkKind::Clients),
+                peer: peer.map(Target::client),
+                class: None,
+            }
+        }
+        1 if cluster.has_shared_disks() => {
             MessageFilter { links: Some(LinkKind::Disks), ..MessageFilter::default() }
         }
         2 if !cluster.parts.is_empty() => {
@@ -195,6 +209,7 @@ impl fmt::Display for KindOptions {
         if let Some(filter) = &self.filter {
             match (&filter.class, filter.links) {
                 (Some(class), _) => write!(f, ", only `{class}` messages")?,
+                _ if filter.peer.is_some() => f.write_str(", only on the links of one client")?,
                 (_, Some(LinkKind::Clients)) => f.write_str(", only on links to clients")?,
                 (_, Some(LinkKind::Disks)) => f.write_str(", only on links to shared disks")?,
                 (_, Some(LinkKind::Parts)) => {
@@ -212,22 +227,6 @@ impl fmt::Display for KindOptions {
         }
         Ok(())
     }
-}
-
-/// Returns a random time between `min` and `max`. Every order of magnitude is equally likely.
-///
-/// The range is divided into intervals, of which each is twice as long as the previous one. All of them are equally
-/// likely, and so are all times within one. There are no logarithms, because runs must not depend on floats.
-pub(super) fn log_uniform(rng: &mut SeededRng, min: Span, max: Span) -> Span {
-    let mut end = min;
-    let mut interval_count = 0;
-    while end < max && interval_count < 63 {
-        end = end.times(2);
-        interval_count += 1;
-    }
-    let interval = rng.index(interval_count.max(1)).unwrap_or(0);
-    let start = min.times(1 << interval);
-    rng.between(start, start.times(2).min(max).max(start))
 }
 
 /// Returns a random number from `min` to `max`.

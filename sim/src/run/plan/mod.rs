@@ -3,9 +3,10 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `chaos` | chooses the kinds of random faults, and generates the faults of each kind |
+//! | `chaos` | chooses between episodes and independent faults, and generates the independent ones |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
-//! | `interrupted_starts`, `restarts_after_faults`, `repeated_power_failures`, `paused_leaders`, `hung_disks` | combinations that single kinds rarely produce |
+//! | `episodes` | a few faults that belong together |
+//! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
 //!
@@ -14,12 +15,9 @@
 
 mod chaos;
 mod damage_budget;
+mod episodes;
 mod hung_disks;
-mod interrupted_starts;
 mod kind_options;
-mod paused_leaders;
-mod repeated_power_failures;
-mod restarts_after_faults;
 mod stable_period;
 mod stopped_nodes;
 
@@ -83,6 +81,8 @@ pub(crate) struct PlannedFault {
 struct SystemInfo {
     /// The number of nodes, including shared disks.
     node_count: u8,
+    /// The number of clients that faults can name.
+    client_count: u32,
     tolerance: Tolerance,
     /// The roles that a fault can target, such as `leader`.
     roles: &'static [&'static str],
@@ -96,17 +96,20 @@ struct SystemInfo {
 }
 
 impl Plan {
-    /// Plans the run of `seed` for a cluster with this number of nodes, including shared disks.
+    /// Plans the run of `seed` for these numbers of nodes, including shared disks, and of clients.
     pub(crate) fn draw<S: System>(
         system: &S,
         setup: &Setup<'_, S>,
-        node_count: u8,
+        (node_count, client_count): (u8, u32),
         seed: u64,
     ) -> Self {
         let chaos = setup.scenario.chaos.as_ref();
         let has_random_options = chaos.is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn);
         let info = SystemInfo {
             node_count,
+            client_count: Target::client(0)
+                .as_client(system.target_words())
+                .map_or(0, |_| client_count),
             tolerance: tolerance(system, setup),
             roles: system.target_words(),
             message_classes: S::MESSAGE_CLASSES,

@@ -41,7 +41,7 @@ pub(super) fn tolerated_stops(
 
 /// Returns the nodes that a fault stops and the latest time at which it ends, or `None` if it stops no process.
 ///
-/// Only the number of nodes is known if the fault waits for a seam, or if its target is random, such as
+/// Only the number of nodes is known if the fault hits one of several at a seam, or if its target is random, such as
 /// `{"any": "leader"}` or `{"random": 2}`. Any other target, such as `"leader"`, counts as all nodes.
 fn nodes_stopped_by(fault: &Fault, groups: &BTreeMap<String, Vec<u8>>) -> Option<StoppedNodes> {
     let target = match fault.fault_kind()? {
@@ -57,9 +57,9 @@ fn nodes_stopped_by(fault: &Fault, groups: &BTreeMap<String, Vec<u8>>) -> Option
     let longest_wait = fault.when.as_ref().map_or(Span::ZERO, |when| when.longest_wait());
     let stops_one = fault.when.is_some() && fault.reached_by.is_none();
     let (known, unknown_count) = match target {
+        Target::Node { node, .. } => (node_set(&[*node]), 0),
         // Only the process that reaches the seam is stopped, even if the target is `all`.
         _ if stops_one => (NodeSet::EMPTY, 1),
-        Target::Node { node, .. } => (node_set(&[*node]), 0),
         Target::Nodes(nodes) => (node_set(nodes), 0),
         Target::Group(name) => {
             (groups.get(name).map_or(NodeSet::EMPTY, |nodes| node_set(nodes)), 0)

@@ -48,6 +48,7 @@ impl FaultTargets {
                 .collect(),
             nodes: to_set(&self.nodes),
             cut_links: cut_links.collect(),
+            ..ResolvedTarget::default()
         }
     }
 }

@@ -2,10 +2,11 @@
 
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
-use crate::cluster::seen::DropCause;
-use crate::cluster::{Endpoint, Miss, Payload, SendOutcome};
+use crate::cluster::seen::{Client, DropCause};
+use crate::cluster::{Cluster, Endpoint, Miss, Payload, SendOutcome};
 use crate::scenario::{LinkKind, Ratio};
 use interregnum_core::{Machine, NodeId, NodeSet, Span};
+use std::fmt;
 
 /// A current fault of some links.
 #[derive(Debug)]
@@ -16,13 +17,42 @@ pub(crate) struct LinkFault {
     pub(crate) rng: SeededRng,
 }
 
-/// Selects the messages that a fault affects. A message must match all fields.
-#[derive(Clone, Debug)]
-pub(crate) struct ResolvedFilter {
-    /// The nodes that send or receive the message.
+/// Nodes and clients.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LinkEnds {
     pub(crate) nodes: NodeSet,
-    /// The nodes at the other end of the link. `None` means all.
-    pub(crate) peers: Option<NodeSet>,
+    pub(crate) clients: Vec<Client>,
+}
+
+impl LinkEnds {
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.nodes.is_empty() && self.clients.is_empty()
+    }
+}
+
+impl From<NodeSet> for LinkEnds {
+    fn from(nodes: NodeSet) -> Self {
+        Self { nodes, clients: Vec::new() }
+    }
+}
+
+impl fmt::Display for LinkEnds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let nodes = self.nodes.iter().map(|node| node.to_string());
+        let clients = self.clients.iter().map(|client| format!("client {}", client.0));
+        f.write_str(&Vec::from_iter(nodes.chain(clients)).join(", "))
+    }
+}
+
+/// Selects the messages that a fault affects. A message must match all fields.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ResolvedFilter {
+    /// The senders or receivers of the message.
+    pub(crate) ends: LinkEnds,
+    /// The other end of the link. `None` means all.
+    pub(crate) peers: Option<LinkEnds>,
+    /// True if only messages from `ends` to `peers` match.
+    pub(crate) is_one_way: bool,
     /// `None` means all.
     pub(crate) message_class: Option<String>,
     /// `None` means all, except for links between the processes of one node.
@@ -51,19 +81,18 @@ impl ResolvedFilter {
     /// Returns true if the fault affects this message, call, answer or notice.
     pub(super) fn matches<M: Machine>(
         &self,
-        from: Endpoint,
-        to: Endpoint,
-        payload: Payload<'_, M>,
+        cluster: &Cluster<M>,
+        (from, to, payload): (Endpoint, Endpoint, Payload<'_, M>),
         class_of: fn(&M::Message) -> &'static str,
     ) -> bool {
-        let is_in = |end: Endpoint, set: NodeSet| end.node.is_some_and(|node| set.contains(node));
-        let ends_match = match self.peers {
-            None => is_in(from, self.nodes) || is_in(to, self.nodes),
-            Some(peers) => {
-                (is_in(from, self.nodes) && is_in(to, peers))
-                    || (is_in(to, self.nodes) && is_in(from, peers))
-            }
+        let is_in = |end: Endpoint, ends: &LinkEnds| match end.node {
+            Some(node) => ends.nodes.contains(node),
+            None => ends.clients.iter().any(|client| cluster.client_endpoint(*client) == end),
         };
+        let leads = |from, to| {
+            is_in(from, &self.ends) && self.peers.as_ref().is_none_or(|peers| is_in(to, peers))
+        };
+        let ends_match = leads(from, to) || !self.is_one_way && leads(to, from);
         let link_kind = match payload {
             Payload::Message(_) => LinkKind::Nodes,
             Payload::Call | Payload::Reply => LinkKind::Clients,
@@ -143,7 +172,7 @@ impl LinkFault {
     /// Returns the time that a disk operation of this node takes under the fault.
     pub(super) fn disk_time(&self, node: NodeId, normal_time: Span, now: TrueTime) -> Span {
         match self.effect {
-            LinkEffect::Slow(times, until) if self.filter.nodes.contains(node) => {
+            LinkEffect::Slow(times, until) if self.filter.ends.nodes.contains(node) => {
                 slowed_down(normal_time, times, until.since(now))
             }
             _ => normal_time,
@@ -173,9 +202,7 @@ mod tests {
         let mut outcome = SendOutcome::Arrives { after: Span::millis(1), duplicate_after: None };
         let mut slow_end_delay = Span::ZERO;
         for effect in link_effects {
-            let nodes = NodeSet::first(2);
-            let filter =
-                ResolvedFilter { nodes, peers: None, message_class: None, link_kind: None };
+            let filter = ResolvedFilter::default();
             let rng = SeededRng::new(1, RandomSource::Plan);
             let mut link_fault = LinkFault { fault_index: 0, filter, effect: *effect, rng };
             let delays = (Span::millis(1), &mut slow_end_delay);

@@ -29,7 +29,7 @@ use std::collections::VecDeque;
 use std::num::{NonZeroU32, NonZeroU64};
 
 pub(crate) use disk_faults::{DiskEffect, DiskFault};
-pub(crate) use link_faults::{LinkEffect, LinkFault, ResolvedFilter};
+pub(crate) use link_faults::{LinkEffect, LinkEnds, LinkFault, ResolvedFilter};
 pub(crate) use queue::ScheduledEvent;
 use queue::{PackedPair, Queue};
 use rerun::RerunState;
@@ -191,10 +191,10 @@ impl<'r, M: Machine> Timeline<'r, M> {
     ) -> SendOutcome {
         let copy_delay = matches!(payload, Payload::Message(_)).then_some(&self.message_delay);
         let (without_faults, mut slow_end_delay) = (outcome, Span::ZERO);
-        let link_faults = self.link_faults.iter_mut();
-        for fault in
-            link_faults.filter(|fault| fault.filter.matches(from, to, payload, self.class_of))
-        {
+        for fault in &mut self.link_faults {
+            if !fault.filter.matches(cluster, (from, to, payload), self.class_of) {
+                continue;
+            }
             let miss = match without_faults {
                 SendOutcome::Arrives { after, .. } => {
                     fault.apply(&mut outcome, (after, &mut slow_end_delay), self.now, copy_delay)

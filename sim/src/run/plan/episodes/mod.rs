@@ -1,0 +1,197 @@
+//! Generates episodes: a few faults that belong together, one episode after another.
+//!
+//! Most classic bugs need two to four faults at the right nodes and moments, and a cluster that works in between.
+//! Independent faults rarely meet like that, and many of them stop the cluster. An episode knows nothing of the protocol. Its
+//! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
+
+mod kinds;
+mod script;
+
+use super::chaos::{ClusterInfo, FaultList};
+use crate::cluster::rng::SeededRng;
+use crate::scenario::{ChaosKind, Fault, LinkKind, Ratio, Target};
+use interregnum_core::Span;
+use script::{Script, only, random_delay};
+use std::collections::BTreeSet;
+
+/// About the highest number of episodes in a run. A long run has breaks between them.
+const MAX_EPISODES: u64 = 50;
+
+/// The number of episodes after which the kinds of episodes and their pace are chosen again.
+const EPISODES_PER_ACT: u64 = 12;
+/// A run with at least this time of faults has at least this many that wait for no seam. Scenarios require a number of
+/// faults with `expect.at_least`, and slow episodes give few.
+const MIN_FAULTS: (Span, usize) = (Span::secs(10), 36);
+
+/// A name for reports, a weight, the kind of fault without which the episode is useless, and the episode.
+type Episode = (&'static str, usize, ChaosKind, fn(&mut Script<'_>));
+
+const EPISODES: [Episode; 10] = [
+    ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
+    ("restarts during operations", 2, ChaosKind::Crash, kinds::restarts),
+    ("interrupted starts", 1, ChaosKind::Crash, kinds::interrupted_starts),
+    ("stops at seams", 2, ChaosKind::Crash, kinds::stop_at_seam),
+    ("power failures of a majority", 2, ChaosKind::PowerLoss, kinds::blackout),
+    ("torn writes in a row", 2, ChaosKind::TornWrite, kinds::torn_writes),
+    ("deposed leaders", 3, ChaosKind::Pause, kinds::deposed_leader),
+    ("returning leaders", 1, ChaosKind::Partition, kinds::returning_leader),
+    ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
+    (CUT_NOTICES, 2, ChaosKind::Loss, kinds::cut_notices),
+];
+const CUT_NOTICES: &str = "notices cut during a change";
+
+/// Returns the faults of one run and the names of its episodes, or `None` if the allowed kinds fit no episode.
+pub(super) fn random_faults(
+    cluster: &ClusterInfo<'_>,
+    rng: SeededRng,
+) -> Option<(FaultList, String)> {
+    let fits = |(name, _, kind, _): &&Episode| {
+        cluster.allows(*kind) && (*name != CUT_NOTICES || !cluster.parts.is_empty())
+    };
+    let weighted =
+        EPISODES.iter().filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
+    let weighted = Vec::from_iter(weighted);
+    let mut script =
+        Script { cluster, rng, longest: Span::ZERO, now: Span::ZERO, faults: Vec::new() };
+    let (mut count, mut chosen, mut names) = (0, Vec::new(), BTreeSet::new());
+    while script.now < cluster.chaos_length {
+        if count % EPISODES_PER_ACT == 0 {
+            chosen = vec![*script.rng.choose(&weighted)?, *script.rng.choose(&weighted)?];
+            script.longest = random_longest_time(cluster, &mut script.rng);
+        }
+        if count == 0 {
+            add_background(&mut script);
+        }
+        let (name, .., episode) = script.rng.choose(&chosen)?;
+        episode(&mut script);
+        names.insert(*name);
+        count += 1;
+        // Episodes come in series, because some bugs need one to begin where another has ended.
+        if script.percent(25) {
+            script.now = script.now.max(cluster.chaos_length.mul_div_floor(count, MAX_EPISODES));
+        }
+    }
+    (script.now, script.longest) =
+        (cluster.chaos_length.mul_div_floor(1, 4), cluster.round_trip.times(16));
+    for _ in (0..MAX_EPISODES).filter(|_| cluster.chaos_length >= MIN_FAULTS.0) {
+        if script.faults.iter().filter(|fault| fault.when.is_none()).count() < MIN_FAULTS.1 {
+            kinds::handover(&mut script);
+            names.insert(EPISODES[0].0);
+        }
+    }
+    Some((script.faults, Vec::from_iter(names).join("; ")))
+}
+
+/// Chooses the pace of episodes. Protocols without a leader need many fast changes. Others need time for their timeouts,
+/// which are unknown; a long time of faults suggests long ones.
+fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
+    let unit = cluster.round_trip.max(cluster.chaos_length.mul_div_floor(1, 4096));
+    let slowest = rng.log_uniform(unit.times(128), cluster.chaos_length.mul_div_floor(1, 8));
+    let times =
+        [cluster.round_trip.times(16), unit.times(64), unit.times(64), unit.times(128), slowest];
+    let time = rng.choose(&times).copied().unwrap_or(slowest);
+    time.min(cluster.chaos_length.mul_div_floor(1, 4)).max(cluster.round_trip)
+}
+
+/// Adds faults that last for the whole run. Episodes alone miss bugs that need stale or repeated messages.
+fn add_background(script: &mut Script<'_>) {
+    let ClusterInfo { chaos_length, round_trip, client_count, .. } = *script.cluster;
+    if script.percent(40) {
+        let percent = 10 * script.up_to(10);
+        script.add(Fault::duplication(Target::All, percent), chaos_length);
+    }
+    if script.percent(12) {
+        let loss = Fault::loss(Target::All, 10 * script.up_to(5));
+        script.add(only(loss, Some(LinkKind::Nodes), None), chaos_length);
+    }
+    if script.percent(33) {
+        let spread = script.rng.log_uniform(round_trip.times(2), round_trip.times(64));
+        let mut hold =
+            only(script.hold(Target::All, Span::ZERO, spread), Some(LinkKind::Nodes), None);
+        hold.hold.iter_mut().for_each(|hold| hold.ratio = Ratio::ppm(100_000 * script.up_to(6)));
+        script.add(hold, chaos_length);
+    }
+    if script.percent(25) {
+        // Much more can happen between a write and its sync.
+        let (mut slow, extra) =
+            (Fault::slow_disk(Target::All, Span::ZERO), random_delay(Span::ZERO, script.short()));
+        slow.slow_disk.iter_mut().for_each(|slow| slow.extra = extra);
+        script.add(slow, chaos_length);
+    }
+    if script.percent(25) && (2..=16).contains(&client_count) {
+        // With a single client, a wrong state lasts longer before it is overwritten.
+        let others = (1..client_count).map(Target::client).collect();
+        script.add(Fault::loss(Target::Together(others), 100), chaos_length);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::rng::RandomSource;
+    use crate::system::Tolerance;
+    use interregnum_core::NodeSet;
+    use std::collections::BTreeMap;
+
+    static NO_GROUPS: BTreeMap<String, Vec<u8>> = BTreeMap::new();
+
+    fn cluster(kinds: &[ChaosKind], round_trip: Span, chaos_length: Span) -> ClusterInfo<'static> {
+        ClusterInfo {
+            node_count: 3,
+            computer_count: 3,
+            client_count: 2,
+            kinds: kinds.to_vec(),
+            chaos_length,
+            round_trip,
+            groups: &NO_GROUPS,
+            roles: &[],
+            message_classes: &[],
+            parts: &["main", "proxy"],
+            seams: Vec::new(),
+            tolerance: Tolerance::of(ChaosKind::ALL),
+            expendable_nodes: NodeSet::EMPTY,
+            stable_period_length: None,
+        }
+    }
+
+    fn draw(cluster: &ClusterInfo<'_>, seed: u64) -> (FaultList, String) {
+        random_faults(cluster, SeededRng::new(seed, RandomSource::Starts)).unwrap()
+    }
+
+    #[test]
+    fn every_episode_is_drawn_and_faults_stay_few_in_a_run_of_any_length() {
+        for length in [Span::nanos(1), Span::secs(5), Span::secs(10), Span::secs(86_400)] {
+            let cluster = cluster(ChaosKind::ALL, Span::millis(9), length);
+            let runs = Vec::from_iter((0..100).map(|seed| draw(&cluster, seed)));
+            for (name, ..) in EPISODES.iter().filter(|_| length > Span::nanos(1)) {
+                assert!(runs.iter().any(|(_, description)| description.contains(name)), "{name}");
+            }
+            let min = if length >= MIN_FAULTS.0 { MIN_FAULTS.1 } else { 0 };
+            assert!(runs.iter().all(|(faults, _)| (min..500).contains(&faults.len())));
+            assert!(runs.iter().flat_map(|(faults, _)| faults).all(|fault| fault.at.0 < length));
+        }
+    }
+
+    #[test]
+    fn only_allowed_kinds_are_drawn() {
+        let kinds = [ChaosKind::Crash, ChaosKind::Partition];
+        let cluster = cluster(&kinds, Span::millis(9), Span::secs(5));
+        let faults = (0..50).flat_map(|seed| draw(&cluster, seed).0);
+        let drawn = BTreeSet::from_iter(faults.filter_map(|fault| fault.chaos_kind()));
+        assert_eq!(drawn, kinds.into());
+    }
+
+    #[test]
+    fn times_scale_with_the_round_trip() {
+        let median_length = |factor: u64| {
+            let cluster = cluster(ChaosKind::ALL, Span::millis(9 * factor), Span::secs(5 * factor));
+            let faults = (0..50).flat_map(|seed| draw(&cluster, seed).0);
+            let mut lengths = Vec::from_iter(faults.filter_map(|fault| fault.lasts));
+            lengths.sort();
+            lengths[lengths.len() / 2].0
+        };
+        assert!(
+            (median_length(1).times(50)..median_length(1).times(200)).contains(&median_length(100))
+        );
+    }
+}

@@ -1,0 +1,175 @@
+//! Helpers for writing episodes: random nodes, random times, and faults that wait for a seam.
+
+use crate::cluster::rng::SeededRng;
+use crate::run::plan::chaos::{ClusterInfo, FaultList};
+use crate::scenario::{
+    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, Ratio, SeamSide,
+    SeamTrigger, Target, WRITE_SEAM,
+};
+use interregnum_core::Span;
+
+/// A side of a seam.
+pub(super) type Moment = (SeamSide, &'static str);
+
+/// The faults of the episodes so far.
+pub(super) struct Script<'s> {
+    pub(super) cluster: &'s ClusterInfo<'s>,
+    pub(super) rng: SeededRng,
+    /// The upper limit of [`Self::long`].
+    pub(super) longest: Span,
+    /// The time at which the next fault begins.
+    pub(super) now: Span,
+    pub(super) faults: FaultList,
+}
+
+impl Script<'_> {
+    pub(super) fn percent(&mut self, percent: u32) -> bool {
+        self.up_to(100) <= percent
+    }
+
+    /// Returns a random number from 1 to `max`.
+    pub(super) fn up_to(&mut self, max: u32) -> u32 {
+        u32::try_from(1 + self.rng.word() % u64::from(max.max(1))).unwrap_or(1)
+    }
+
+    pub(super) fn one_of<T: Copy, const N: usize>(&mut self, items: [T; N]) -> T {
+        items[self.rng.index(N).unwrap_or(0)]
+    }
+
+    /// Returns a time so short that the other nodes hardly notice a stop: about 1 to 15 ms with the default delays.
+    pub(super) fn brief(&mut self) -> Span {
+        let tenth = self.cluster.round_trip.mul_div_floor(1, 10);
+        self.rng.log_uniform(tenth, tenth.times(16))
+    }
+
+    /// Returns the time of a few operations.
+    pub(super) fn short(&mut self) -> Span {
+        let round_trip = self.cluster.round_trip;
+        self.rng.log_uniform(round_trip, round_trip.times(8).max(self.longest.mul_div_floor(1, 4)))
+    }
+
+    /// Returns a time that may be enough for a timeout and an election.
+    pub(super) fn long(&mut self) -> Span {
+        self.rng.log_uniform(self.longest.mul_div_floor(1, 8), self.longest)
+    }
+
+    pub(super) fn any_time(&mut self) -> Span {
+        self.rng.log_uniform(self.cluster.round_trip, self.longest)
+    }
+
+    pub(super) fn wait(&mut self, time: Span) {
+        self.now = self.now + time;
+    }
+
+    /// Waits for a random part of `time`, and returns the rest.
+    pub(super) fn wait_within(&mut self, time: Span) -> Span {
+        let rest = self.rng.between(Span::micros(1), time);
+        self.wait(time - rest);
+        rest
+    }
+
+    pub(super) fn node(&mut self) -> u8 {
+        u8::try_from(self.up_to(self.cluster.computer_count.into()) - 1).unwrap_or(0)
+    }
+
+    pub(super) fn others(&self, node: u8) -> Target {
+        Target::Nodes((0..self.cluster.computer_count).filter(|own| *own != node).collect())
+    }
+
+    /// Returns this moment of a sync, or the moment after a write if the disks are shared. Their syncs are no seam.
+    pub(super) const fn at_disk(&self, moment: Moment) -> Moment {
+        if self.cluster.has_shared_disks() { (SeamSide::After, WRITE_SEAM) } else { moment }
+    }
+
+    /// Returns two random halves of the other nodes. With an odd number of nodes, each forms a majority with `node`.
+    pub(super) fn halves(&mut self, node: u8) -> [Target; 2] {
+        let mut nodes = Vec::from_iter((0..self.cluster.computer_count).filter(|own| *own != node));
+        self.rng.shuffle(&mut nodes);
+        let first_count = (nodes.len() + usize::from(self.percent(50))) / 2;
+        [nodes.split_off(first_count), nodes].map(|mut half| {
+            half.sort_unstable();
+            Target::Nodes(half)
+        })
+    }
+
+    /// Adds a fault that begins now, unless its kind is not allowed or the cluster is too small for its targets.
+    pub(super) fn add(&mut self, fault: Fault, length: Span) {
+        let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
+        if fault.chaos_kind().is_some_and(|kind| self.cluster.allows(kind))
+            && self.now < self.cluster.chaos_length
+            && !fault.targets().into_iter().chain(&fault.reached_by).any(is_empty)
+        {
+            self.faults.push(Box::new(fault.at(self.now).lasting(length)));
+        }
+    }
+
+    /// Adds a fault that is over in a moment, and returns its length.
+    pub(super) fn add_brief(&mut self, fault: Fault) -> Span {
+        let length = self.brief();
+        self.add(fault, length);
+        length
+    }
+
+    /// Returns a power failure, which may tear a write. If neither is allowed, returns a crash.
+    pub(super) fn power_loss(&mut self, target: Target) -> Fault {
+        if self.percent(25) && self.cluster.allows(ChaosKind::TornWrite) {
+            Fault::torn_write(target)
+        } else if self.cluster.allows(ChaosKind::PowerLoss) {
+            Fault::power_loss(target)
+        } else {
+            Fault::crash(target)
+        }
+    }
+
+    /// Returns a crash or a power failure.
+    pub(super) fn stop(&mut self, target: Target) -> Fault {
+        if self.percent(50) { Fault::crash(target) } else { self.power_loss(target) }
+    }
+
+    /// In half of the cases, lets a fault that stops or pauses processes begin after 0 to 3 effects of a step.
+    pub(super) fn within_step(&mut self, mut fault: Fault) -> Fault {
+        let count = self.percent(50).then(|| self.up_to(4) - 1);
+        fault.crash.iter_mut().for_each(|crash| crash.after_effects = count);
+        fault.pause.iter_mut().for_each(|pause| pause.after_effects = count);
+        fault.power_loss.iter_mut().for_each(|loss| loss.after_effects = count);
+        fault.torn_write.iter_mut().for_each(|torn| torn.after_effects = count);
+        fault
+    }
+
+    /// Returns a fault that holds a part of the messages for at least `min`, and on average for `spread` more.
+    pub(super) fn hold(&mut self, target: Target, min: Span, spread: Span) -> Fault {
+        let (ratio, extra) = (Ratio::ppm(250_000 * self.up_to(4)), random_delay(min, spread));
+        let hold = Some(HeldMessages { ratio, extra, target: Some(target), only: None });
+        Fault { hold, ..Fault::default() }
+    }
+
+    /// Returns a random client, if there is one.
+    pub(super) fn client(&mut self) -> Option<Target> {
+        let number = self.up_to(self.cluster.client_count) - 1;
+        (self.cluster.client_count > 0).then(|| Target::client(number))
+    }
+}
+
+pub(super) fn random_delay(min: Span, spread: Span) -> Delay {
+    Delay { min: Duration(min), mean: Duration(min + spread), max: None }
+}
+
+/// Lets a fault wait for a seam.
+pub(super) fn when(fault: Fault, (side, seam): Moment, nth: u32, within: Span) -> Fault {
+    let when = SeamTrigger { seam: seam.to_owned(), side, nth, within: Some(Duration(within)) };
+    Fault { when: Some(when), ..fault }
+}
+
+/// Lets a fault wait until `node` reaches a seam, and then hit its own targets.
+pub(super) fn when_at(node: u8, fault: Fault, moment: Moment, nth: u32, within: Span) -> Fault {
+    Fault { reached_by: Some(node.into()), ..when(fault, moment, nth, within) }
+}
+
+/// Limits a fault of messages to one kind of links, or to those with some peers.
+pub(super) fn only(mut fault: Fault, links: Option<LinkKind>, peer: Option<Target>) -> Fault {
+    let only = Some(MessageFilter { peer, class: None, links });
+    fault.loss.iter_mut().for_each(|loss| loss.only.clone_from(&only));
+    fault.hold.iter_mut().for_each(|hold| hold.only.clone_from(&only));
+    fault.clog.iter_mut().for_each(|clog| clog.only.clone_from(&only));
+    fault
+}
