@@ -324,10 +324,8 @@ impl<M: Machine> Cluster<M> {
                     Volume::Shared(disk) => disk,
                 };
                 let is_shared = disk.0 >= computer_count && disk.0 < node_count;
-                assert!(
-                    is_shared || disk == process.id.node,
-                    "a record for {disk}, which is not a shared disk"
-                );
+                let is_own = disk == process.id.node;
+                assert!(is_shared || is_own, "a record for {disk}, which is not a shared disk");
                 nodes[disk.index()].preload(process.id, place, record);
             }
             processes.push(Process::new(process.id, process.config, process.running));

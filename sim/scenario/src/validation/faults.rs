@@ -265,10 +265,16 @@ impl<'s> ScenarioChecker<'s> {
                     self.check_target(&format!("{path}[{index}]"), target);
                 }
             }
-            Target::Asked(word, _) if word == CLIENT && !self.roles().contains(&CLIENT) => {
-                let help = "a client such as {\"client\": 0} can be named in a `partition` without `shape`, and in `loss`, \
-                            `delay`, `hold` and `clog`";
-                self.add(path, "expected a node, or the number of a client", Some(help.to_owned()));
+            Target::Asked(word, _)
+                if [CLIENT, "clients"].contains(&&**word) && !self.roles().contains(&&**word) =>
+            {
+                let help = "clients such as [{\"client\": 0}, {\"client\": 1}] can be named in a `partition` without `shape`, \
+                            and in `loss`, `delay`, `hold` and `clog`";
+                self.add(
+                    path,
+                    format!("`{word}` is not possible here in this form"),
+                    Some(help.to_owned()),
+                );
             }
             Target::Asked(word, argument) => {
                 self.check_role(path, word, false);

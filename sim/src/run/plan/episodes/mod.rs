@@ -79,7 +79,7 @@ pub(super) fn random_faults(
             names.insert(EPISODES[0].0);
         }
     }
-    Some((script.faults, Vec::from_iter(names).join("; ")))
+    Some((script.faults, format!("({})", Vec::from_iter(names).join("; "))))
 }
 
 /// Chooses the pace of episodes. Protocols without a leader need many fast changes. Others need time for their timeouts,
