@@ -265,22 +265,19 @@ impl<'s> ScenarioChecker<'s> {
                     self.check_target(&format!("{path}[{index}]"), target);
                 }
             }
-            Target::Asked(word, _)
-                if [CLIENT, "clients"].contains(&&**word) && !self.roles().contains(&&**word) =>
-            {
-                let help = "clients such as [{\"client\": 0}, {\"client\": 1}] can be named in a `partition` without `shape`, \
-                            and in `loss`, `delay`, `hold` and `clog`";
-                self.add(
-                    path,
-                    format!("`{word}` is not possible here in this form"),
-                    Some(help.to_owned()),
-                );
-            }
-            Target::Asked(word, argument) => {
-                self.check_role(path, word, false);
-                self.asked.push((format!("{path}.{word}"), word.clone(), argument.clone()));
-            }
+            Target::Asked(word, argument) => self.check_asked(path, word, argument),
         }
+    }
+
+    fn check_asked(&mut self, path: &str, word: &str, argument: &serde_json::Value) {
+        if [CLIENT, "clients"].contains(&word) && !self.roles().contains(&word) {
+            let help = "clients such as [{\"client\": 0}, {\"client\": 1}] can be named in a `partition` without `shape`, \
+                        and in `loss`, `delay`, `hold` and `clog`";
+            let message = format!("`{word}` is not possible here in this form");
+            return self.add(path, message, Some(help.to_owned()));
+        }
+        self.check_role(path, word, false);
+        self.asked.push((format!("{path}.{word}"), word.to_owned(), argument.clone()));
     }
 
     fn roles(&self) -> &'static [&'static str] {
