@@ -132,6 +132,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     }
     // Episodes need partitions and restarts, and do not try to exceed the limits.
     let suits_episodes = chaos.limits == ChaosLimits::Tolerated
+        && cluster.node_count > 1
         && cluster.allows(ChaosKind::Partition)
         && cluster.allows(ChaosKind::Crash);
     // They also look for the quorums among computers, so they find less where shared disks form them.
