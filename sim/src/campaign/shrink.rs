@@ -22,6 +22,8 @@ use crate::scenario::{self, CalmPhase, ChaosSettings, Duration, Expectation, Sce
 use interregnum_core::{NodeId, Span};
 use rayon::ThreadPool;
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fmt;
 
@@ -149,6 +151,37 @@ pub fn shrink_run(
     smallest.expect = expectation(&smallest, failed);
     let gave_up = shrinker.is_limit_reached() || monitor.is_cancelled();
     Ok(ShrunkRun { scenario: smallest, outcome, planned, runs: shrinker.run_count, gave_up })
+}
+
+/// The share of other seeds with which a shrunk scenario fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct FailingSeeds {
+    /// The number of seeds with which the same property failed.
+    pub failing: u32,
+    /// The number of seeds that were tried. The scenario's own seed is not one of them.
+    pub tried: u32,
+}
+
+/// Runs a shrunk scenario with 20 other seeds, and counts those with which the same property fails. Fewer seeds are
+/// tried if the runs are long, or if `monitor` cancels them.
+pub fn count_failing_seeds(
+    system: &dyn AnySystem,
+    shrunk: &ShrunkRun,
+    monitor: &dyn Monitor,
+) -> FailingSeeds {
+    let mut seeds = FailingSeeds { failing: 0, tried: 0 };
+    let Ok(prepared) = system.prepare(&shrunk.scenario) else { return seeds };
+    let property = |outcome: &Outcome| Some(outcome.violation.as_ref()?.invariant.clone());
+    let mut events = 0;
+    while seeds.tried < 20 && events < 200_000 {
+        let seed = shrunk.outcome.seed.wrapping_add(u64::from(seeds.tried) + 1);
+        let Ok(Some(outcome)) = run_once(&*prepared, seed, monitor) else { break };
+        events += outcome.events;
+        seeds.tried += 1;
+        seeds.failing += u32::from(property(&outcome) == property(&shrunk.outcome));
+    }
+    seeds
 }
 
 /// Returns the number of faults and nodes of a scenario.
