@@ -3,15 +3,16 @@
 
 use super::runs::random_faults;
 use interregnum_paxos::register;
-use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun, shrink_run};
+use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun, count_failing_seeds, shrink_run};
 use interregnum_sim::check::Finding;
 use interregnum_sim::registry::Registry;
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
-use interregnum_sim::run::monitor::NoMonitor;
+use interregnum_sim::run::monitor::{Monitor, NoMonitor};
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::{self, Scenario};
 use serde_json::{Value, json};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 fn registry() -> Registry {
     Registry::new().with(register())
@@ -35,9 +36,8 @@ fn scenario_with_bug() -> Value {
     scenario
 }
 
-/// Skips seed 6, whose failure needs twice as many faults as others.
 fn find_failure(scenario: &LoadedScenario) -> Outcome {
-    let mut runs = (7..200).map(|seed| scenario.prepared.run(seed));
+    let mut runs = (0..200).map(|seed| scenario.prepared.run(seed));
     runs.find(|outcome| outcome.observed == Observed::Violated).expect("the bug is found")
 }
 
@@ -87,12 +87,16 @@ fn a_plan_written_out_excuses_the_same_properties() {
 
 #[test]
 fn a_failing_run_is_shrunk_to_a_file_that_still_fails() {
-    let scenario = load(&scenario_with_bug().to_string());
+    let mut scenario = scenario_with_bug();
+    scenario["cluster"]["nodes"] = json!(5);
+    let scenario = load(&scenario.to_string());
     let failed = find_failure(&scenario);
     let shrunk = shrink(&scenario, &failed).expect("it can be shrunk");
     let (left, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
-    assert!(left < planned && left <= 6, "{left} of {planned} faults");
-    assert!(shrunk.runs <= 400 && !shrunk.gave_up, "{}", shrunk.runs);
+    assert!(left < planned && left <= 2, "{left} of {planned} faults");
+    let events = shrunk.outcome.events;
+    assert!(events <= 300 && events < failed.events, "{events} of {} events", failed.events);
+    assert!(shrunk.runs <= 2000 && !shrunk.gave_up, "{}", shrunk.runs);
     assert_eq!(shrunk.scenario.cluster.nodes, 3);
     assert!(shrunk.scenario.faults.iter().all(|fault| fault.dice.is_some()));
 
@@ -102,6 +106,64 @@ fn a_failing_run_is_shrunk_to_a_file_that_still_fails() {
     assert!(name(&outcome).is_some() && name(&outcome) == name(&failed));
     assert_eq!(outcome.fingerprint, shrunk.outcome.fingerprint);
     assert_eq!(judge(&reloaded.scenario, &outcome).verdict, Verdict::Passed, "it is expected to");
+}
+
+/// The bug needs no fault at all, and shows with every seed.
+#[test]
+fn listed_faults_and_settings_that_are_not_needed_go_and_the_result_is_repeatable() {
+    let scenario = json!({
+        "version": 1, "title": "t", "system": "paxos", "mutant": "paxos/promise-not-durable",
+        "network": { "loss": "1%" }, "clocks": { "rate_ppm": 100 },
+        "faults": [
+            { "at": "0s", "for": "1s", "crash": { "target": "all" } },
+            { "at": "1ms", "for": "2s", "partition": { "isolate": { "node": 4 } } },
+            { "at": "2ms", "for": "2s", "pause": { "target": { "fault": 1 } } },
+        ],
+    });
+    let scenario = load(&scenario.to_string());
+    let failed = find_failure(&scenario);
+    let shrunk = shrink(&scenario, &failed).expect("it can be shrunk");
+    let Scenario { faults, cluster, network, clocks, .. } = &shrunk.scenario;
+    assert_eq!((faults.len(), cluster.nodes, network.loss.as_ppm(), clocks.rate_ppm), (0, 3, 0, 0));
+    let again = shrink(&scenario, &failed).expect("it can be shrunk");
+    assert_eq!(to_json(&again.scenario), to_json(&shrunk.scenario));
+
+    let count = |shrunk: &ShrunkRun| {
+        let seeds = count_failing_seeds(&*register(), shrunk, &NoMonitor);
+        (seeds.failing, seeds.tried)
+    };
+    assert_eq!(count(&shrunk), (20, 20));
+    let fixed = Scenario { mutant: None, ..shrunk.scenario };
+    assert_eq!(count(&ShrunkRun { scenario: fixed, ..shrunk }), (0, 20));
+}
+
+/// Cancels once it has been asked this number of times.
+struct CancelsAfter(AtomicU32);
+
+impl Monitor for CancelsAfter {
+    fn is_cancelled(&self) -> bool {
+        self.0
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
+            .is_err()
+    }
+
+    fn finished(&self, _: &Outcome) {}
+}
+
+#[test]
+fn a_cancelled_reduction_says_so_and_has_no_fault_after_the_failure() {
+    let scenario = load(&scenario_with_bug().to_string());
+    let failed = find_failure(&scenario);
+    let cancelled = |after| {
+        shrink_run(&*register(), &scenario.scenario, &failed, &CancelsAfter(AtomicU32::new(after)))
+    };
+    assert_eq!(cancelled(0).err(), Some(ShrinkError::Cancelled));
+    let shrunk = (1..1000).find_map(|after| cancelled(after).ok()).expect("the first run ends");
+    assert!(shrunk.gave_up && shrunk.scenario.why.contains("stopped early"), "{shrunk:?}");
+    assert_eq!((shrunk.runs, &shrunk.outcome.fingerprint), (1, &failed.fingerprint));
+    let failed_at = failed.violation.expect("it failed").at_ns;
+    assert!(shrunk.scenario.faults.iter().all(|fault| fault.at.0.as_nanos() <= failed_at));
+    assert!(shrunk.scenario.faults.len() < shrunk.planned);
 }
 
 #[test]
@@ -115,9 +177,10 @@ fn a_stall_is_shortened() {
     let failed = scenario.prepared.run(1);
     assert_eq!(failed.observed, Observed::Stalled);
     let shrunk = shrink(&scenario, &failed).expect("it can be shrunk");
-    let duration = shrunk.scenario.duration.expect("it is written out");
     // The stall is detected once no fault has begun or ended for as long as the bound.
-    assert!(duration.0 < interregnum_core::Span::secs(8), "{duration}");
+    let length = interregnum_core::Span::nanos(shrunk.outcome.virtual_ns);
+    assert!(length < interregnum_core::Span::secs(8), "{length}");
+    assert!(shrunk.outcome.events < failed.events, "{} events", shrunk.outcome.events);
     assert_eq!(shrunk.scenario.expect.observed, scenario::ExpectedResult::Stalled);
 }
 

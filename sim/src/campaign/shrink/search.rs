@@ -1,0 +1,269 @@
+//! The search for a smaller failing run.
+//!
+//! Almost every change of a scenario changes all that follows in its run. So a candidate gets several seeds, and a run
+//! ends as soon as it cannot be small enough. The search may move to a slightly larger run. It then stays mostly among
+//! scenarios that fail with many seeds, from which the next step is easy.
+
+use super::steps::{self, Steps};
+use super::{FailingRun, Size};
+use crate::campaign::run_once;
+use crate::campaign::signature::without_values;
+use crate::registry::{AnySystem, is_valid};
+use crate::run::monitor::Monitor;
+use crate::run::outcome::{Observed, Outcome};
+use crate::scenario::{Scenario, Seed};
+
+/// The budget in events for new random faults, for the random steps, and for the rest.
+const SEARCH_EVENTS: u64 = 1_500_000;
+const STEP_EVENTS: u64 = 30_000_000;
+const FINAL_EVENTS: u64 = 4_000_000;
+/// The search counts as still gaining for this number of runs after a gain.
+const GAINING_RUNS: u32 = 500;
+/// The time that it takes to prepare a scenario or to start a run, in events.
+const START_EVENTS: u64 = 150;
+
+/// Returns the highest cost that is about as good as that of `run`.
+fn similar_cost(run: &FailingRun) -> u64 {
+    run.cost().saturating_add(run.cost() / 4)
+}
+
+/// Returns what identifies a failure, like its signature: the property, the wording, and if claims contradict the
+/// evidence. Two bugs may violate the same property in different ways. A run that breaks an assumption of the property
+/// shows another failure, too.
+fn failure_identity(outcome: &Outcome) -> Option<(&str, String, [bool; 2])> {
+    let violation = outcome.violation.as_ref()?;
+    let circumstances = [outcome.is_inconsistent(), violation.broken.is_some()];
+    Some((&violation.invariant, without_values(&violation.what), circumstances))
+}
+
+/// Runs candidates, and counts the effort.
+pub(super) struct Search<'s> {
+    system: &'s dyn AnySystem,
+    failed: &'s Outcome,
+    monitor: &'s dyn Monitor,
+    steps: Steps<'s>,
+    original_size: Size,
+    events_left: u64,
+    /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
+    limit_percent: u64,
+    pub(super) run_count: u32,
+    /// True if the random steps spent their budget while they still gained.
+    pub(super) is_cut_short: bool,
+}
+
+impl<'s> Search<'s> {
+    pub(super) fn new(
+        system: &'s dyn AnySystem,
+        original: &'s Scenario,
+        failed: &'s Outcome,
+        monitor: &'s dyn Monitor,
+    ) -> Self {
+        let (steps, original_size) = (Steps::new(system, original, failed.seed), Size::default());
+        let (events_left, limit_percent, run_count, is_cut_short) = (0, 200, 0, false);
+        Self {
+            system,
+            failed,
+            monitor,
+            steps,
+            original_size,
+            events_left,
+            limit_percent,
+            run_count,
+            is_cut_short,
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        self.events_left == 0 || self.monitor.is_cancelled()
+    }
+
+    /// Returns the smallest run that the search finds, or `None` if the `listed` faults do not cause the failure.
+    pub(super) fn shrink(&mut self, listed: Scenario) -> Option<FailingRun> {
+        // A check may hold its failure back, and without the later faults another one may then come first.
+        let first = self.confirm(listed.clone(), self.failed).or_else(|| {
+            let outcome = self.find_failure(&listed, u64::MAX, &[self.failed.seed], |_| true)?;
+            Some(FailingRun { scenario: listed, outcome })
+        })?;
+        self.original_size = first.size();
+        let start = self.search_again(first);
+        let (best, similar) = self.take_steps(start);
+        self.events_left = FINAL_EVENTS;
+        let max_cost = similar_cost(&best);
+        let best = self.most_often_failing(best, similar);
+        Some(self.simplify(best, max_cost))
+    }
+
+    /// Looks for a smaller run with new random faults, for as long as 200 runs like the smallest one take.
+    fn search_again(&mut self, mut best: FailingRun) -> FailingRun {
+        self.events_left = SEARCH_EVENTS;
+        while SEARCH_EVENTS - self.events_left < best.size().events.saturating_mul(200)
+            && !self.is_over()
+            && let Some(scenario) = self.steps.new_chaos(&best.scenario)
+        {
+            let seeds = self.steps.seeds(4);
+            // Drawing the faults takes time, too.
+            self.events_left = self.events_left.saturating_sub(8 * START_EVENTS);
+            if let Some(outcome) =
+                self.find_failure(&scenario, best.size().events, &seeds, |_| true)
+                && let Some(listed) =
+                    steps::with_listed_faults(self.system, &scenario, outcome.seed)
+                && Size::of(&listed, &outcome).is_within(best.cost(), self.original_size)
+                && let Some(found) = self.confirm(listed, &outcome)
+            {
+                best = found;
+            }
+        }
+        best
+    }
+
+    /// Takes random steps until they no longer gain. The larger the run, the more steps may fail in a row. Returns the
+    /// smallest run, and the last ones of similar size.
+    fn take_steps(&mut self, start: FailingRun) -> (FailingRun, Vec<FailingRun>) {
+        self.events_left = STEP_EVENTS;
+        let (mut best, mut current, mut similar) = (start.clone(), start, Vec::new());
+        let (mut cost_at_gain, mut runs_at_gain, mut idle_steps) = (best.cost(), self.run_count, 0);
+        while idle_steps < (best.cost() / 4).min(400) {
+            if self.is_over() {
+                self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS;
+                break;
+            }
+            let Some(candidate) = self.steps.random_step(&current) else { continue };
+            idle_steps += 1;
+            let Some(found) = self.try_seeds(candidate, &current, similar_cost(&best), 3) else {
+                continue;
+            };
+            if found.cost() < best.cost() {
+                best = found.clone();
+            }
+            if best.cost() < cost_at_gain - cost_at_gain / 16 {
+                (cost_at_gain, runs_at_gain, idle_steps) = (best.cost(), self.run_count, 0);
+            }
+            if found.outcome.seed != current.outcome.seed {
+                similar.insert(0, found.clone());
+                similar.truncate(5);
+            }
+            current = found;
+        }
+        similar.retain(|run| {
+            run.cost() <= similar_cost(&best) && run.size().faults <= best.size().faults
+        });
+        (best, similar)
+    }
+
+    /// Returns the run whose scenario fails with most of 12 seeds; of several, the first.
+    fn most_often_failing(&mut self, best: FailingRun, similar: Vec<FailingRun>) -> FailingRun {
+        let (seeds, max_events) = (self.steps.seeds(12), 4 * best.size().events + 400);
+        // Long runs need the remaining budget to become simpler.
+        if similar.is_empty() || max_events > FINAL_EVENTS / 200 {
+            return best;
+        }
+        let (mut chosen, mut highest) = (best.clone(), 0);
+        for run in [best].into_iter().chain(similar) {
+            let mut count = 0;
+            self.find_failure(&run.scenario, max_events, &seeds, |_| {
+                count += 1;
+                false
+            });
+            if count > highest {
+                (chosen, highest) = (run, count);
+            }
+            if highest == seeds.len() {
+                break;
+            }
+        }
+        chosen
+    }
+
+    /// Removes each fault and each detail that the failure does not need. One removal can allow another.
+    fn simplify(&mut self, mut best: FailingRun, max_cost: u64) -> FailingRun {
+        for _ in 0..3 {
+            let mut has_changed = false;
+            // In this order, a removal does not move the parts that further edits name.
+            for edit in self.steps.simplifications(&best).iter().rev() {
+                if !self.is_over()
+                    && let Some(simpler) = steps::edited(&best.scenario, edit)
+                    && let Some(found) = self.try_seeds(simpler, &best, max_cost, 8)
+                {
+                    (best, has_changed) = (found, true);
+                }
+            }
+            if !has_changed {
+                break;
+            }
+        }
+        best
+    }
+
+    /// Runs `candidate` with the seed of `from` and then with up to `count` new ones, until it fails with at most
+    /// `max_cost`. Long runs get fewer seeds.
+    fn try_seeds(
+        &mut self,
+        candidate: Scenario,
+        from: &FailingRun,
+        max_cost: u64,
+        count: u64,
+    ) -> Option<FailingRun> {
+        let (mut seeds, events) = (vec![from.outcome.seed], from.size().events + Size::BASE_EVENTS);
+        if !steps::needs_its_seed(&candidate) {
+            seeds.extend(self.steps.seeds((3000 * count / events).clamp(1, count)));
+        }
+        let affordable = max_cost / (candidate.faults.len() as u64 + 1);
+        let max_events = affordable.min(2 * events).saturating_sub(Size::BASE_EVENTS);
+        let original = self.original_size;
+        let is_small =
+            |outcome: &Outcome| Size::of(&candidate, outcome).is_within(max_cost, original);
+        let outcome = self.find_failure(&candidate, max_events, &seeds, is_small)?;
+        self.confirm(candidate, &outcome)
+    }
+
+    /// Removes all from `scenario` that comes after the failure in `outcome`, and runs it again without a limit.
+    fn confirm(&mut self, mut scenario: Scenario, outcome: &Outcome) -> Option<FailingRun> {
+        let cost = Size::of(&scenario, outcome).cost();
+        scenario.seed = Some(Seed(outcome.seed));
+        self.steps.end_at_failure(&mut scenario, outcome);
+        let is_as_small = |again: &Outcome| Size::of(&scenario, again).cost() <= cost;
+        let outcome = self.find_failure(&scenario, u64::MAX, &[outcome.seed], is_as_small)?;
+        Some(FailingRun { scenario, outcome })
+    }
+
+    /// Runs these seeds, each for a little more than `max_events`. Returns the first outcome that fails like the original
+    /// and `is_wanted`. The first seed runs whatever the budget.
+    fn find_failure(
+        &mut self,
+        scenario: &Scenario,
+        max_events: u64,
+        seeds: &[u64],
+        mut is_wanted: impl FnMut(&Outcome) -> bool,
+    ) -> Option<Outcome> {
+        let fault_count = scenario.faults.len() as u64;
+        let limit = max_events.saturating_mul(self.limit_percent) / 100 + 2 * fault_count + 10;
+        let limited = Scenario { max_events: limit.min(scenario.max_events), ..scenario.clone() };
+        self.events_left = self.events_left.saturating_sub(START_EVENTS);
+        let prepared =
+            self.system.prepare(&limited).ok().filter(|_| is_valid(&limited, self.system))?;
+        for &seed in seeds.iter().take_while(|_| !self.monitor.is_cancelled()) {
+            self.run_count += 1;
+            let outcome = run_once(&*prepared, seed, self.monitor);
+            // A check or the workload may panic at any time before the limit.
+            let events = outcome
+                .as_ref()
+                .ok()
+                .and_then(Option::as_ref)
+                .map_or(limited.max_events, |outcome| outcome.events);
+            self.events_left =
+                self.events_left.saturating_sub(events + START_EVENTS + 10 * fault_count);
+            let outcome = outcome.ok()??;
+            if matches!(outcome.observed, Observed::Inconclusive(_)) {
+                let needed = limited.max_events.saturating_mul(120) / events.max(1);
+                self.limit_percent = (7 * self.limit_percent + needed.min(1000)) / 8;
+            }
+            if failure_identity(&outcome) == failure_identity(self.failed) && is_wanted(&outcome) {
+                return Some(outcome);
+            }
+            if self.events_left == 0 {
+                break;
+            }
+        }
+        None
+    }
+}

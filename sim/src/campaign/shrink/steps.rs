@@ -1,0 +1,424 @@
+//! Changes a failing scenario into candidates that may be smaller. Candidates need not be valid.
+
+use super::FailingRun;
+use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::registry::AnySystem;
+use crate::run::outcome::{Observed, Outcome};
+use crate::run::time_until_calm;
+use crate::scenario::{
+    CalmPhase, Chaos, ChaosKind, ChaosSettings, Duration, Expectation, Fault, Ratio, Scenario, Seed,
+};
+use interregnum_core::Span;
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+/// The smallest cluster to try. With fewer nodes, no majority survives the loss of a node.
+const MIN_NODES: u8 = 3;
+
+const MILLI: Span = Span::millis(1);
+
+/// Makes candidates.
+pub(super) struct Steps<'s> {
+    original: &'s Scenario,
+    rng: SeededRng,
+    /// The fields of the workload with their defaults.
+    default_workload: Map<String, Value>,
+}
+
+impl<'s> Steps<'s> {
+    pub(super) fn new(system: &dyn AnySystem, original: &'s Scenario, seed: u64) -> Self {
+        let schema = system.workload_schema();
+        let fields = schema.get("properties").and_then(Value::as_object).into_iter().flatten();
+        Self {
+            rng: SeededRng::new(seed, RandomSource::Plan),
+            default_workload: fields
+                .map(|(name, field)| (name.clone(), field["default"].clone()))
+                .collect(),
+            original,
+        }
+    }
+
+    /// Returns random seeds that are short enough to type.
+    pub(super) fn seeds(&mut self, count: u64) -> Vec<u64> {
+        (0..count).map(|_| self.rng.word() >> 40).collect()
+    }
+
+    /// Returns a time from a 32nd of `time` to all of it.
+    fn part_of(&mut self, time: Span) -> Span {
+        self.rng.log_uniform(time.mul_div_floor(1, 32), time)
+    }
+
+    fn below(&mut self, bound: usize) -> usize {
+        self.rng.index(bound).unwrap_or(0)
+    }
+
+    /// Returns a scenario with new random faults: for a shorter time, and often of fewer kinds and on three nodes.
+    pub(super) fn new_chaos(&mut self, like: &Scenario) -> Option<Scenario> {
+        let chaos = self.original.chaos.as_ref()?;
+        let lasts = self.part_of(chaos.lasts.0);
+        let mut kinds = Vec::from_iter(like.faults.iter().filter_map(Fault::chaos_kind));
+        kinds.sort_unstable();
+        kinds.dedup();
+        // Episodes need these two.
+        kinds.retain(|kind| {
+            matches!(kind, ChaosKind::Crash | ChaosKind::Partition) || self.below(3) > 0
+        });
+        let mut chaos = Chaos { lasts: Duration(rounded(lasts)), ..chaos.clone() };
+        if !kinds.is_empty() && self.below(3) > 0 {
+            chaos.kinds = Some(kinds);
+        }
+        let mut scenario = self.original.clone();
+        if self.below(3) > 0 {
+            chaos.settings = ChaosSettings::Fixed;
+            let Scenario { faults, beyond, calm, .. } = scenario;
+            scenario = Scenario { faults, beyond, calm, ..like.clone() };
+        }
+        scenario.faults.retain(|fault| fault.at < chaos.lasts);
+        (scenario.duration, scenario.chaos, scenario.expect) =
+            (Some(chaos.lasts), Some(chaos), Expectation::default());
+        if self.below(2) > 0 {
+            self.change_workload(&mut scenario);
+        }
+        Some(self.with_fewer_nodes(&scenario).filter(|_| self.below(8) > 0).unwrap_or(scenario))
+    }
+
+    /// Returns the scenario after a random change, or `None` if that change does not apply.
+    /// The odds of each follow its measured gain.
+    pub(super) fn random_step(&mut self, run: &FailingRun) -> Option<Scenario> {
+        let mut scenario = run.scenario.clone();
+        let count = scenario.faults.len();
+        let end = failure_time(&run.outcome).min(time_until_calm(&scenario));
+        match self.below(25) {
+            // Drop some faults in a row.
+            0..8 => {
+                let halvings = self.below(count.checked_ilog2()? as usize + 1);
+                let length = 1 + self.below(count >> halvings);
+                let start = self.below(count - length + 1);
+                scenario.faults.drain(start..start + length);
+            }
+            // Drop the beginning.
+            8..11 => {
+                let starts = [end - self.part_of(end), self.rng.between(Span::ZERO, end)];
+                let start = rounded(starts[self.below(2)]);
+                change_times(&mut scenario, |time| time - start);
+            }
+            // Shorten a gap in which no fault begins or ends.
+            11..14 => {
+                let times = scenario.faults.iter().flat_map(|fault| [fault.at.0, end_of(fault)]);
+                let moment = self.rng.between(Span::ZERO, end);
+                let from = times.clone().filter(|time| *time < moment).fold(Span::ZERO, Span::max);
+                let to = times.filter(|time| *time >= moment).fold(end, Span::min);
+                let saved = to - from - self.part_of(to - from);
+                change_times(&mut scenario, |time| if time < to { time } else { time - saved });
+            }
+            // Let all faults come sooner.
+            14..16 => {
+                let percent = 30 + self.below(60) as u64;
+                change_times(&mut scenario, |time| time.mul_div_floor(percent, 100));
+            }
+            // Let the calm phase begin sooner.
+            16 => {
+                let last = last_start(&scenario);
+                scenario.duration =
+                    Some(Duration(rounded(last + self.part_of(end - last)) + MILLI));
+            }
+            17..19 => self.merge_faults(&mut scenario.faults, end)?,
+            19..22 => self.change_workload(&mut scenario)?,
+            22 => return self.with_fewer_nodes(&scenario),
+            _ => {
+                let edits = self.simplifications(run);
+                return edited(&scenario, self.rng.choose(&edits[count..])?);
+            }
+        }
+        Some(scenario)
+    }
+
+    /// Drops a fault, and lets another one last through the time of both.
+    fn merge_faults(&mut self, faults: &mut Vec<Fault>, end: Span) -> Option<()> {
+        use ChaosKind::{BlankDisk, Crash, Pause, PowerLoss, TornWrite};
+        let dropped = faults.remove(self.rng.index(faults.len())?);
+        let index = self.rng.index(faults.len())?;
+        let other = &mut faults[index];
+        // A system may tolerate only some stopped nodes at once.
+        if matches!(other.chaos_kind()?, Crash | PowerLoss | Pause | TornWrite | BlankDisk) {
+            return None;
+        }
+        let until = end_of(other).max(end_of(&dropped)).min(end.times(2));
+        other.at = other.at.min(dropped.at);
+        other.lasts = Some(Duration(rounded(until - other.at.0)));
+        faults.sort_by_key(|fault| fault.at);
+        Some(())
+    }
+
+    /// Removes the faults that begin after the failure. If the failure is in the calm phase, lists the healed nodes,
+    /// which the seed chose. Otherwise that phase leaves other seeds ten times as long to fail. The run stays the same.
+    pub(super) fn end_at_failure(&self, scenario: &mut Scenario, outcome: &Outcome) {
+        let (failed_at, calm_at) = (failure_time(outcome), time_until_calm(scenario));
+        scenario.faults.retain(|fault| fault.at.0 <= failed_at);
+        let unchosen = CalmPhase { within: scenario.calm.within, ..CalmPhase::default() };
+        scenario.calm = outcome.calm.clone().filter(|_| calm_at <= failed_at).unwrap_or(unchosen);
+        if failed_at < calm_at {
+            let latest = calm_at.max(time_until_calm(self.original));
+            scenario.duration = Some(Duration((rounded(failed_at) + MILLI).times(10).min(latest)));
+        }
+    }
+
+    /// Lowers a whole number of the workload, such as that of the clients, or changes a time, such as their pause.
+    fn change_workload(&mut self, scenario: &mut Scenario) -> Option<()> {
+        let mut changes = Vec::new();
+        for (name, default) in &self.default_workload {
+            let value = scenario.workload.get(name).unwrap_or(default);
+            let changed = if let Some(number) = value.as_u64().filter(|number| *number > 1) {
+                Value::from(1 + self.rng.word() % (number / 2))
+            } else if let Some(Duration(time)) = value.as_str().and_then(|text| text.parse().ok()) {
+                let factor = *self.rng.choose(&[1, 8, 16, 40])?;
+                let time = time.max(MILLI).mul_div_floor(factor, 4);
+                json!(Duration(rounded(time.min(time_until_calm(self.original)))))
+            } else {
+                continue;
+            };
+            changes.push((name.clone(), changed));
+        }
+        scenario.workload.extend([self.rng.choose(&changes)?.clone()]);
+        Some(())
+    }
+
+    /// Returns the scenario without some random nodes, mostly with the smallest number.
+    fn with_fewer_nodes(&mut self, scenario: &Scenario) -> Option<Scenario> {
+        let surplus = scenario.cluster.nodes.checked_sub(MIN_NODES + 1)?;
+        // A smaller cluster may not survive the loss of as many disks.
+        if scenario.faults.iter().any(|fault| fault.blank_disk.is_some()) {
+            return None;
+        }
+        let spared = if self.below(3) > 0 { 0 } else { self.rng.word() % (u64::from(surplus) + 1) };
+        (spared..=surplus.into()).try_fold(scenario.clone(), |larger, _| {
+            without_node(&larger, self.rng.word() % u64::from(larger.cluster.nodes))
+        })
+    }
+
+    /// Returns the ways to make a scenario simpler to read. The first ones each remove a fault.
+    pub(super) fn simplifications(
+        &self,
+        FailingRun { scenario, outcome }: &FailingRun,
+    ) -> Vec<Edit> {
+        let mut changes = Vec::new();
+        let items = |name: &'static str, count| {
+            (0..count).map(move |index| (format!("/{name}/{index}"), None))
+        };
+        changes.extend(items("faults", scenario.faults.len()));
+        changes.extend(items("node_settings", scenario.node_settings.len()));
+        // The settings of the original file are the subject of the test, so they stay.
+        let settings =
+            scenario.settings.keys().filter(|name| !self.original.settings.contains_key(*name));
+        changes.extend(settings.map(|name| (format!("/settings/{name}"), None)));
+        changes.extend(scenario.workload.keys().map(|name| (format!("/workload/{name}"), None)));
+        let details = [
+            ("/network/loss", scenario.network.loss != Ratio::default()),
+            ("/network/duplicate", scenario.network.duplicate != Ratio::default()),
+            ("/clocks/rate_ppm", scenario.clocks.rate_ppm > 0),
+            ("/clocks/wall_offset", scenario.clocks.wall_offset.0 > Span::ZERO),
+            ("/cluster/groups", !scenario.cluster.groups.is_empty()),
+        ];
+        changes.extend(
+            details.iter().filter(|detail| detail.1).map(|detail| (detail.0.to_owned(), None)),
+        );
+        // A failure in the calm phase is easier to follow if all is healed, and easiest if it needs no such phase.
+        let longest = time_until_calm(self.original);
+        if let Some(healed) = &scenario.calm.healed {
+            let all = BTreeSet::from_iter(healed.iter().copied().chain(0..scenario.cluster.nodes));
+            let is_needless =
+                outcome.observed != Observed::Stalled && time_until_calm(scenario) < longest;
+            changes
+                .extend(is_needless.then(|| ("/duration".into(), Some(json!(Duration(longest))))));
+            changes.extend(
+                (all.len() > healed.len()).then(|| ("/calm/healed".into(), Some(json!(all)))),
+            );
+            changes.extend(scenario.calm.hub.map(|_| ("/calm/hub".into(), None)));
+        }
+        find_details(&json!(scenario.faults), "/faults", &mut changes);
+        changes
+    }
+}
+
+/// The JSON pointer of a part of a scenario, and its new value. `None` removes the part.
+pub(super) type Edit = (String, Option<Value>);
+
+/// Returns the scenario after the edit, or `None` if that gives no scenario.
+pub(super) fn edited(scenario: &Scenario, (path, value): &Edit) -> Option<Scenario> {
+    let mut json = scenario.to_json().ok()?;
+    let (parent, name) = path.rsplit_once('/')?;
+    match (json.pointer_mut(parent)?, value) {
+        (Value::Array(items), _) => {
+            drop(items.remove(name.parse().ok().filter(|index| *index < items.len())?))
+        }
+        (parent, None) => drop(parent.as_object_mut()?.remove(name)?),
+        (parent, Some(value)) => *parent.get_mut(name)? = value.clone(),
+    }
+    Scenario::from_json(json).ok()
+}
+
+/// Adds the JSON pointers of the optional details in faults, and those of times and shares with their rounded values.
+fn find_details(value: &Value, path: &str, changes: &mut Vec<Edit>) {
+    const OPTIONAL: [&str; 11] = [
+        "when",
+        "within",
+        "nth",
+        "reached_by",
+        "after_effects",
+        "per_message",
+        "clock_stops",
+        "only",
+        "max",
+        "records",
+        "slots",
+    ];
+    for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+        find_details(item, &format!("{path}/{index}"), changes);
+    }
+    for (name, field) in value.as_object().into_iter().flatten() {
+        let (path, text) = (format!("{path}/{name}"), field.as_str().unwrap_or_default());
+        if OPTIONAL.contains(&name.as_str()) {
+            changes.push((path.clone(), None));
+        }
+        let time = text.parse().map(|Duration(time)| Duration(rounded(time)).to_string());
+        let share = text
+            .parse()
+            .map(|share: Ratio| Ratio::ppm(share.as_ppm().next_multiple_of(10_000)).to_string());
+        match time.or(share) {
+            Ok(round) if round != text => changes.push((path, Some(round.into()))),
+            _ => find_details(field, &path, changes),
+        }
+    }
+}
+
+/// Returns `scenario` with the faults and options that `seed` chooses written as explicit fields.
+pub(super) fn with_listed_faults(
+    system: &dyn AnySystem,
+    scenario: &Scenario,
+    seed: u64,
+) -> Option<Scenario> {
+    let explicit = system.prepare(scenario).ok()?.explicit(seed)?;
+    Some(Scenario {
+        schema: None,
+        seed: Some(Seed(seed)),
+        expect: Expectation::default(),
+        ..explicit
+    })
+}
+
+/// Returns true if the faults could destroy more copies of a record than the system tolerates with another seed. The
+/// seed chooses the copies that may be damaged besides the disks that are lost.
+pub(super) fn needs_its_seed(scenario: &Scenario) -> bool {
+    scenario.faults.iter().any(|fault| fault.blank_disk.is_some())
+        && scenario.faults.iter().any(|fault| fault.limits.is_some())
+}
+
+/// Returns the time at which the property failed.
+pub(super) fn failure_time(outcome: &Outcome) -> Span {
+    outcome.violation.as_ref().map_or(Span::ZERO, |violation| Span::nanos(violation.at_ns))
+}
+
+fn last_start(scenario: &Scenario) -> Span {
+    scenario.faults.iter().map(|fault| fault.at.0).fold(Span::ZERO, Span::max)
+}
+
+fn end_of(fault: &Fault) -> Span {
+    fault.lasts.map_or(Span::MAX, |lasts| fault.at.0 + lasts.0)
+}
+
+/// Rounds to whole milliseconds, and shorter times to microseconds.
+fn rounded(time: Span) -> Span {
+    let unit = if time < MILLI { Span::micros(1) } else { MILLI }.as_nanos();
+    Span::nanos(time.as_nanos().saturating_add(unit / 2) / unit * unit)
+}
+
+/// Moves all times of the scenario. `new_time` must keep their order. Faults that then end at the start are removed.
+fn change_times(scenario: &mut Scenario, new_time: impl Fn(Span) -> Span) {
+    scenario.faults.retain_mut(|fault| {
+        let (start, end) = (new_time(fault.at.0), new_time(end_of(fault)));
+        fault.at.0 = rounded(start);
+        // A fault that waits for a seam begins later than `at`.
+        if let Some(lasts) = fault.lasts.as_mut().filter(|_| fault.when.is_none()) {
+            lasts.0 = rounded((end - start).max(lasts.0.min(MILLI)));
+        }
+        end > Span::ZERO
+    });
+    scenario.node_settings.iter_mut().for_each(|own| own.from.0 = rounded(new_time(own.from.0)));
+    let calm_at = rounded(new_time(time_until_calm(scenario)));
+    scenario.duration = Some(Duration(calm_at.max(last_start(scenario) + MILLI)));
+}
+
+/// Returns the scenario without this node. Higher numbers, also those of shared disks, move down.
+fn without_node(scenario: &Scenario, node: u64) -> Option<Scenario> {
+    let mut json = scenario.to_json().ok()?;
+    for path in ["/faults", "/node_settings", "/cluster/groups"] {
+        if let Some(part) = json.pointer_mut(path) {
+            renumber_nodes(part, node);
+        }
+    }
+    let mut smaller = Scenario::from_json(json).ok()?;
+    smaller.cluster.nodes -= 1;
+    smaller.cluster.groups.retain(|_, group| !group.is_empty());
+    smaller.calm = CalmPhase { within: smaller.calm.within, ..CalmPhase::default() };
+    Some(smaller)
+}
+
+/// Removes a node from the lists in `json`, with the items that are only about this node. Returns false if `json` itself
+/// is such an item.
+fn renumber_nodes(json: &mut Value, removed: u64) -> bool {
+    match json {
+        Value::Number(number) => {
+            let node = number.as_u64().unwrap_or_default();
+            *number = (node - u64::from(node > removed)).into();
+            node != removed
+        }
+        Value::Array(items) => {
+            items.retain_mut(|item| renumber_nodes(item, removed));
+            !items.is_empty()
+        }
+        Value::Object(fields) => fields.iter_mut().fold(true, |stays, (name, field)| {
+            let has_no_nodes = matches!(name.as_str(), "slots" | "settings")
+                || field.is_number() && name != "node";
+            (has_no_nodes || renumber_nodes(field, removed)) && stays
+        }),
+        _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn scenario(nodes: u8, faults: Value, node_settings: Value) -> Scenario {
+        let json = json!({
+            "version": 1, "title": "t", "system": "toy", "cluster": { "nodes": nodes },
+            "duration": "9s", "faults": faults, "node_settings": node_settings,
+        });
+        Scenario::from_json(json).unwrap()
+    }
+
+    #[test]
+    fn without_a_node_the_higher_ones_move_down_and_its_own_faults_go() {
+        let rot = |nodes: &[u8]| {
+            let rot = json!({ "target": { "nodes": nodes }, "ratio": "10%", "slots": [1, 300] });
+            json!({ "at": "1s", "dice": 4, "rot": rot })
+        };
+        let cut = |groups: Value| json!({ "at": "2s", "partition": { "groups": groups } });
+        let own = |nodes: &[u8]| json!({ "nodes": nodes, "settings": { "sizes": [1, 2] } });
+        let groups = json!([{ "nodes": [1] }, { "node": 3 }, { "fault": 4 }]);
+        let faults = json!([rot(&[0, 1, 4]), rot(&[1]), cut(groups)]);
+        let smaller = without_node(&scenario(5, faults, json!([own(&[1, 4]), own(&[1])])), 1);
+        let faults = json!([rot(&[0, 3]), cut(json!([{ "node": 2 }, { "fault": 4 }]))]);
+        assert_eq!(json!(smaller), json!(scenario(4, faults, json!([own(&[3])]))));
+    }
+
+    #[test]
+    fn without_the_beginning_faults_keep_their_ends_and_times_are_round() {
+        let crash = |at, lasts| json!({ "at": at, "for": lasts, "crash": { "target": "all" } });
+        let faults = json!([crash("1s", "1s"), crash("2s", "3s"), crash("4.0003s", "2.4ms")]);
+        let mut changed = scenario(3, faults, json!([]));
+        change_times(&mut changed, |time| time - Span::secs(3));
+        assert_eq!(json!(changed.faults), json!([crash("0ns", "2s"), crash("1s", "2ms")]));
+        assert_eq!(changed.duration, Some(Duration(Span::secs(6))));
+    }
+}
