@@ -200,7 +200,11 @@ pub fn count_failing_seeds(
     monitor: &dyn Monitor,
 ) -> FailingSeeds {
     let mut seeds = FailingSeeds { failing: 0, tried: 0 };
-    let Ok(prepared) = system.prepare(&shrunk.scenario) else { return seeds };
+    let max_events =
+        shrunk.scenario.max_events.min(MAX_COUNTED_EVENTS + 10 * shrunk.outcome.events);
+    let Ok(prepared) = system.prepare(&Scenario { max_events, ..shrunk.scenario.clone() }) else {
+        return seeds;
+    };
     let property = |outcome: &Outcome| Some(outcome.violation.as_ref()?.invariant.clone());
     let mut events = 0;
     while seeds.tried < COUNTED_SEEDS && events < MAX_COUNTED_EVENTS {

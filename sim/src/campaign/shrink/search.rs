@@ -17,6 +17,8 @@ use crate::scenario::{Scenario, Seed};
 const SEARCH_EVENTS: u64 = 1_500_000;
 const STEP_EVENTS: u64 = 30_000_000;
 const FINAL_EVENTS: u64 = 4_000_000;
+/// Most bugs need no more faults than these.
+const MANY_FAULTS: u64 = 4;
 /// The search counts as still gaining for this number of runs after a gain.
 const GAINING_RUNS: u32 = 500;
 /// The time that it takes to prepare a scenario or to start a run, in events.
@@ -47,7 +49,7 @@ pub(super) struct Search<'s> {
     /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
     limit_percent: u64,
     pub(super) run_count: u32,
-    /// True if the random steps spent their budget while they still gained.
+    /// True if the search spent its budget while it still gained.
     pub(super) is_cut_short: bool,
 }
 
@@ -96,24 +98,24 @@ impl<'s> Search<'s> {
     /// Looks for a smaller run with new random faults, for as long as 200 runs like the smallest one take.
     fn search_again(&mut self, mut best: FailingRun) -> FailingRun {
         self.events_left = SEARCH_EVENTS;
-        while SEARCH_EVENTS - self.events_left < best.size().events.saturating_mul(200)
-            && !self.is_over()
-            && let Some(scenario) = self.steps.new_chaos(&best.scenario)
-        {
-            let seeds = self.steps.seeds(4);
-            // Drawing the faults takes time, too.
-            self.events_left = self.events_left.saturating_sub(8 * START_EVENTS);
-            if let Some(outcome) =
-                self.find_failure(&scenario, best.size().events, &seeds, |_| true)
-                && let Some(listed) =
-                    steps::with_listed_faults(self.system, &scenario, outcome.seed)
-                && Size::of(&listed, &outcome).is_within(best.cost(), self.original_size)
-                && let Some(found) = self.confirm(listed, &outcome)
-            {
-                best = found;
-            }
+        while !self.is_over() && SEARCH_EVENTS - self.events_left < 200 * best.size().events {
+            best = self.try_new_chaos(&best).unwrap_or(best);
         }
         best
+    }
+
+    /// Returns a run with new random faults that is smaller than `best`, if one of a few seeds gives one.
+    fn try_new_chaos(&mut self, best: &FailingRun) -> Option<FailingRun> {
+        // Drawing the faults takes time, too.
+        self.events_left = self.events_left.saturating_sub(8 * START_EVENTS);
+        let (scenario, seeds) = (self.steps.new_chaos(&best.scenario)?, self.steps.seeds(4));
+        // Many short runs find more than a few long ones, unless the bug needs a long one.
+        let events = best.size().events;
+        let max_events = (events >> (seeds[0] % 5)).max(events.min(2000));
+        let outcome = self.find_failure(&scenario, max_events, &seeds, |_| true)?;
+        let listed = steps::with_listed_faults(self.system, &scenario, outcome.seed)?;
+        let is_smaller = Size::of(&listed, &outcome).is_within(best.cost(), self.original_size);
+        is_smaller.then(|| self.confirm(listed, &outcome))?
     }
 
     /// Takes random steps until they no longer gain. The larger the run, the more steps may fail in a row. Returns the
@@ -129,7 +131,10 @@ impl<'s> Search<'s> {
             }
             let Some(candidate) = self.steps.random_step(&current) else { continue };
             idle_steps += 1;
-            let Some(found) = self.try_seeds(candidate, &current, similar_cost(&best), 3) else {
+            // A long run with many faults rarely fails after any change, so other faults may be the faster way.
+            let is_stuck = best.size().faults > MANY_FAULTS && idle_steps > 5;
+            let found = self.try_seeds(candidate, &current, similar_cost(&best), 3);
+            let Some(found) = found.or_else(|| is_stuck.then(|| self.try_new_chaos(&best))?) else {
                 continue;
             };
             if found.cost() < best.cost() {
@@ -177,7 +182,7 @@ impl<'s> Search<'s> {
     /// Removes each fault and each detail that the failure does not need. One removal can allow another.
     fn simplify(&mut self, mut best: FailingRun, max_cost: u64) -> FailingRun {
         for _ in 0..3 {
-            let mut has_changed = false;
+            let (mut has_changed, fault_count) = (false, best.size().faults);
             // In this order, a removal does not move the parts that further edits name.
             for edit in self.steps.simplifications(&best).iter().rev() {
                 if !self.is_over()
@@ -187,6 +192,7 @@ impl<'s> Search<'s> {
                     (best, has_changed) = (found, true);
                 }
             }
+            self.is_cut_short |= self.is_over() && best.size().faults < fault_count;
             if !has_changed {
                 break;
             }

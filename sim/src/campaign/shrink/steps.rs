@@ -186,8 +186,7 @@ impl<'s> Steps<'s> {
     /// Returns the scenario without some random nodes, mostly with the smallest number.
     fn with_fewer_nodes(&mut self, scenario: &Scenario) -> Option<Scenario> {
         let surplus = scenario.cluster.nodes.checked_sub(MIN_NODES + 1)?;
-        // A smaller cluster may not survive the loss of as many disks.
-        if scenario.faults.iter().any(|fault| fault.blank_disk.is_some()) {
+        if loses_disks(scenario) {
             return None;
         }
         let spared = if self.below(3) > 0 { 0 } else { self.rng.word() % (u64::from(surplus) + 1) };
@@ -208,8 +207,10 @@ impl<'s> Steps<'s> {
         changes.extend(items("faults", scenario.faults.len()));
         changes.extend(items("node_settings", scenario.node_settings.len()));
         // The settings of the original file are the subject of the test, so they stay.
-        let settings =
-            scenario.settings.keys().filter(|name| !self.original.settings.contains_key(*name));
+        let settings = scenario
+            .settings
+            .keys()
+            .filter(|name| !self.original.settings.contains_key(*name) && !loses_disks(scenario));
         changes.extend(settings.map(|name| (format!("/settings/{name}"), None)));
         changes.extend(scenario.workload.keys().map(|name| (format!("/workload/{name}"), None)));
         let details = [
@@ -306,11 +307,15 @@ pub(super) fn with_listed_faults(
     })
 }
 
+/// Returns true if a fault erases a disk. With fewer nodes or other settings, the system may not tolerate that.
+fn loses_disks(scenario: &Scenario) -> bool {
+    scenario.faults.iter().any(|fault| fault.blank_disk.is_some())
+}
+
 /// Returns true if the faults could destroy more copies of a record than the system tolerates with another seed. The
 /// seed chooses the copies that may be damaged besides the disks that are lost.
 pub(super) fn needs_its_seed(scenario: &Scenario) -> bool {
-    scenario.faults.iter().any(|fault| fault.blank_disk.is_some())
-        && scenario.faults.iter().any(|fault| fault.limits.is_some())
+    loses_disks(scenario) && scenario.faults.iter().any(|fault| fault.limits.is_some())
 }
 
 /// Returns the time at which the property failed.
