@@ -96,6 +96,12 @@ mod tests {
                 "# answers # of # not as the replay does",
             ),
             ("it took 3s; the key held Some(3) or None", "it took #"),
+            // Stored findings have the ids of earlier wordings.
+            ("allows that client 5: Read(0) gave 3; the key held 4", "allows that client # gave #"),
+            (
+                "allows that client 5's Read(0) gave 3; before it, the key held 4",
+                "allows that client # gave #",
+            ),
             ("(unbalanced", "#"),
             (") after", ") after"),
             ("", ""),

@@ -38,7 +38,7 @@ impl Property {
             }
             _ => (PropertyKind::Invariant, ALWAYS, "must be true each time"),
         };
-        Self::interned(kind, &format!("{prefix}{name}"), demand, "an assertion in the machine")
+        Self::interned(kind, &format!("{prefix}{name}"), demand, demand)
     }
 }
 

@@ -54,8 +54,12 @@ impl<M: Machine> ClientsServed<M> {
     fn report_late(&mut self, took: Span, report: &mut Report) {
         self.counts.violated += 1;
         let bound = self.counts.bound.unwrap_or(Span::ZERO);
-        let description =
-            format!("no client was answered for {took} after the faults; the bound is {bound}");
+        let limit = if took > bound {
+            format!("the limit is {bound}")
+        } else {
+            "that is the limit".to_owned()
+        };
+        let description = format!("no client was answered for {took} after the faults; {limit}");
         report.fail(Failure::new(self.counts.property, description));
     }
 }

@@ -18,7 +18,7 @@ use super::linear::{
     Checker, CheckerBudget, CopyableObject, HistoryViolation, Judgement, ObservedOperation,
     OperationId, Sequential,
 };
-use super::{Check, CopyableCheck, Evidence, Failure, Property, PropertyCounts, Report, View};
+use super::{Check, CopyableCheck, EventName, Failure, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, StableHash};
@@ -222,7 +222,7 @@ impl<S: Sequential> Linearizability<S> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
         self.counts.violated += 1;
-        Some(failure_of(self.counts.property, *violation))
+        Some(failure_of(self.counts.property, *violation, [EventKind::Asked, EventKind::Answered]))
     }
 
     fn record_violation(&mut self, description: String) -> Failure {
@@ -231,23 +231,22 @@ impl<S: Sequential> Linearizability<S> {
     }
 }
 
-/// Converts a violation into a failure of `property`. The clients' calls and answers are its evidence.
+/// Converts a violation into a failure of `property`. The clients' calls and answers are its evidence. `kinds` are
+/// those of the events with which an operation begins and ends.
 pub(super) fn failure_of<S: Sequential>(
     property: &'static Property,
     violation: HistoryViolation<S>,
+    kinds: [EventKind; 2],
 ) -> Failure {
     let states: Vec<_> = violation.states.iter().map(|state| format!("{state:?}")).collect();
-    let description = format!("{violation}; the key held {}", states.join(" or "));
+    let description = format!("{violation}; before it, the key held {}", states.join(" or "));
     let HistoryViolation { operation, before, concurrent, .. } = violation;
     let operations = before.into_iter().chain(concurrent).chain([operation]);
-    let mut failure = Failure::new(property, description);
-    failure.evidence = oldest_first(operations.flat_map(client_evidence).collect());
-    failure
-}
-
-fn oldest_first(mut evidence: Vec<Evidence>) -> Vec<Evidence> {
-    evidence.sort_by_key(|event| event.at_ns);
-    evidence
+    let mut events: Vec<_> =
+        operations.flat_map(|operation| client_evidence(operation, kinds)).collect();
+    events.sort_by_key(|(event, _)| event.at);
+    let failure = Failure::new(property, description);
+    events.into_iter().fold(failure, |failure, (event, what)| failure.because_of(event, what))
 }
 
 impl<O: Debug, R: PartialEq + Debug> LatestOperation<O, R> {
@@ -286,15 +285,19 @@ impl<O: Debug, R: PartialEq + Debug> LatestOperation<O, R> {
 }
 
 /// Returns the events of an operation as its client saw them.
-fn client_evidence<S: Sequential>(operation: ObservedOperation<S>) -> Vec<Evidence> {
+fn client_evidence<S: Sequential>(
+    operation: ObservedOperation<S>,
+    [begins, ends]: [EventKind; 2],
+) -> Vec<(EventName, String)> {
     let ObservedOperation { by, op, invoked_at_ns, returned } = operation;
-    let event = |at_ns, description| Evidence { at_ns, node: None, what: description };
+    let event = |kind, at_ns| EventName::of_client(kind, Client(by), TrueTime(at_ns));
+    let call = event(begins, invoked_at_ns);
     let requested = format!("client {by} requests {op:?}");
     match returned {
-        None => vec![event(invoked_at_ns, format!("{requested}, without a result"))],
+        None => vec![(call, format!("{requested}, without a result"))],
         Some((at_ns, output)) => vec![
-            event(invoked_at_ns, requested),
-            event(at_ns, format!("client {by} receives {output:?} for {op:?}")),
+            (call, requested),
+            (event(ends, at_ns), format!("client {by} receives {output:?} for {op:?}")),
         ],
     }
 }

@@ -12,6 +12,7 @@ mod clients_served;
 pub mod common;
 mod copyable_check;
 mod curve;
+mod event_name;
 mod finding;
 mod lane;
 mod layer_check;
@@ -32,6 +33,7 @@ pub use calls_answered::CallsAnswered;
 pub use clients_served::ClientsServed;
 pub use copyable_check::CopyableCheck;
 pub use curve::Curve;
+pub use event_name::EventName;
 pub use finding::{Evidence, Finding, Highlight, HighlightKind, Property, PropertyKind};
 pub(crate) use lane::MAX_TERMS;
 pub use lane::{HolderTerm, LanePeriod, ReportTable, RoleLane};
@@ -128,7 +130,7 @@ pub trait Check<M: Machine>: Send {
 ///
 /// The content is boxed. Checks nearly always return no failure, and that answer then fits into a register.
 #[derive(Clone, Debug)]
-pub struct Failure(Box<FailureDetails>);
+pub struct Failure(Box<(FailureDetails, Vec<(Evidence, EventName)>)>);
 
 /// The content of a [`Failure`].
 #[derive(Clone, Debug)]
@@ -149,13 +151,14 @@ impl Failure {
     /// Creates a violation of `property`.
     #[cold]
     pub fn new(property: &'static Property, description: impl Into<String>) -> Self {
-        Self(Box::new(FailureDetails {
+        let details = FailureDetails {
             property,
             finding: Finding::Violated,
             what: description.into(),
             evidence: Vec::new(),
             nodes: NodeSet::EMPTY,
-        }))
+        };
+        Self(Box::new((details, Vec::new())))
     }
 
     /// Marks the failure as a claim that contradicts the messages or the disk.
@@ -165,12 +168,32 @@ impl Failure {
         self
     }
 
-    /// Adds an event that shows the failure: at this time, this happened on `node`.
+    /// Adds evidence: at this time, this happened on `node`. An explanation shows it at the node's last step of that
+    /// time.
     #[must_use]
     pub fn because(mut self, at: TrueTime, node: NodeId, event: impl Into<String>) -> Self {
         self.evidence.push(Evidence { at_ns: at.0, node: Some(node.0), what: event.into() });
         self.nodes.insert(node);
         self
+    }
+
+    /// Adds evidence, with the event that it is about. Unlike [`Failure::because`], this can name a client's event, and
+    /// tells apart the processes of a node.
+    #[must_use]
+    pub fn because_of(mut self, event: EventName, what: impl Into<String>) -> Self {
+        let node = event.process.map(|process| process.node);
+        let evidence =
+            Evidence { at_ns: event.at.0, node: node.map(|node| node.0), what: what.into() };
+        self.nodes = self.nodes.union(node.into_iter().collect());
+        self.evidence.push(evidence.clone());
+        self.0.1.push((evidence, event));
+        self
+    }
+
+    /// Returns the event of each piece of evidence. Checks may have reordered the evidence.
+    pub(crate) fn named_events(&self) -> Vec<Option<EventName>> {
+        let event_of = |evidence| self.0.1.iter().find(|(named, _)| named == evidence);
+        self.evidence.iter().map(|evidence| Some(event_of(evidence)?.1)).collect()
     }
 
     /// Returns true if a liveness property failed: the run made no progress, but did nothing wrong.
@@ -182,7 +205,7 @@ impl Failure {
     /// Returns the content.
     #[must_use]
     pub fn into_inner(self) -> FailureDetails {
-        *self.0
+        self.0.0
     }
 }
 
@@ -190,13 +213,13 @@ impl Deref for Failure {
     type Target = FailureDetails;
 
     fn deref(&self) -> &FailureDetails {
-        &self.0
+        &self.0.0
     }
 }
 
 impl DerefMut for Failure {
     fn deref_mut(&mut self) -> &mut FailureDetails {
-        &mut self.0
+        &mut self.0.0
     }
 }
 

@@ -72,7 +72,7 @@ impl<S: Sequential> StrictLinearizability<S> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
         self.counts.violated += 1;
-        Some(failure_of(self.counts.property, *violation))
+        Some(failure_of(self.counts.property, *violation, [EventKind::Called, EventKind::Replied]))
     }
 }
 

@@ -248,6 +248,15 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
+    /// Returns the armed timers of a process, each with its index.
+    pub(crate) fn armed_timers(
+        &self,
+        process_index: usize,
+    ) -> impl Iterator<Item = (usize, &M::Timer)> {
+        let timers = self.processes[process_index].timers.iter().enumerate();
+        timers.filter(|(_, known)| known.is_armed).map(|(index, known)| (index, &known.timer))
+    }
+
     fn disarm_timer(
         &mut self,
         process_index: usize,

@@ -21,7 +21,7 @@ impl<S: System> Run<'_, S> {
     /// Collects the results of the run from the cluster, the plan and the observers.
     pub(super) fn outcome(mut self, observed: Observed) -> Outcome {
         let observed = self.with_held_back(observed);
-        let failure = self.timeline.observers.failure.take();
+        let failure = self.timeline.observers.take_failure();
         let properties = self.properties(failure.as_ref().map(|(failure, _)| failure));
         let report = FaultReport {
             plan: &self.plan,

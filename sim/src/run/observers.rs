@@ -35,7 +35,9 @@ pub(crate) struct Observers<'r, M: Machine> {
     /// For each kind of event, the indices of the checks that want to see it.
     subscribers: [Vec<usize>; EventKind::ALL.len()],
     /// The indices of the checks that want to see the end of each step.
-    pub(crate) step_watchers: Vec<usize>,
+    step_watchers: Vec<usize>,
+    /// True if a check or the trace wants to see the end of each step.
+    pub(crate) watches_steps: bool,
     pub(crate) assertions: AssertionCounts,
     /// The kinds of events that need more than the fingerprint and their count.
     watched_kinds: EventKinds,
@@ -88,11 +90,12 @@ impl<'r, M: Machine> Observers<'r, M> {
                 subscribers[*kind as usize].push(check_index);
             }
         }
+        let step_watchers: Vec<_> =
+            (0..checks.len()).filter(|index| checks[*index].watches_steps()).collect();
         Self {
             fingerprint_hasher: FingerprintHasher::new(),
-            step_watchers: (0..checks.len())
-                .filter(|index| checks[*index].watches_steps())
-                .collect(),
+            watches_steps: tracer.is_some() || !step_watchers.is_empty(),
+            step_watchers,
             assertions: AssertionCounts::default(),
             checks,
             subscribers,
@@ -199,7 +202,16 @@ impl<'r, M: Machine> Observers<'r, M> {
     }
 
     #[inline(never)]
-    pub(crate) fn after_step(&mut self, cluster: &Cluster<M>, now: TrueTime, process: ProcessId) {
+    pub(crate) fn after_step(
+        &mut self,
+        cluster: &Cluster<M>,
+        now: TrueTime,
+        process: ProcessId,
+        due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
+    ) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.end_step(View::new(cluster, now), (cluster, process), due_at);
+        }
         if !self.is_judging() {
             return;
         }
@@ -334,6 +346,14 @@ impl<'r, M: Machine> Observers<'r, M> {
         if let Some(failure) = self.report.failure.take() {
             self.failure.get_or_insert((failure, now));
         }
+    }
+
+    /// Takes the failure of the run. The trace gets the events of its evidence.
+    pub(crate) fn take_failure(&mut self) -> Option<(Failure, TrueTime)> {
+        if let (Some(tracer), Some((failure, _))) = (&mut self.tracer, &self.failure) {
+            tracer.recorder.take_evidence(&failure.named_events());
+        }
+        self.failure.take()
     }
 
     /// Returns the properties of the running check, or `None` if no check is running.

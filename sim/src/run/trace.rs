@@ -4,7 +4,7 @@
 //! example, the delivery of a message names its sending. So a reader can follow causes through a trace without knowing
 //! the protocol.
 
-use crate::check::View;
+use crate::check::{EventName, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
@@ -37,6 +37,40 @@ pub trait Recorder: Send {
 
     /// Takes a line.
     fn take(&mut self, line: TraceLine);
+
+    /// Takes the name of the event in the line that it has just taken.
+    fn take_name(&mut self, line: u64, name: EventName) {
+        let _ = (line, name);
+    }
+
+    /// Returns true if the recorder wants the result of the step that has just ended.
+    fn wants_step_end(&self) -> bool {
+        false
+    }
+
+    /// Takes the result of a step or a start. A process that has stopped in its step has none.
+    fn take_step_end(&mut self, end: StepEnd) {
+        let _ = end;
+    }
+
+    /// Takes the events that the evidence of the failure names, in the order of the evidence.
+    fn take_evidence(&mut self, events: &[Option<EventName>]) {
+        let _ = events;
+    }
+}
+
+/// A process at the end of a step.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StepEnd {
+    /// The number of lines up to the end of the step.
+    pub line_count: u64,
+    /// The process, as `n1` or `n1/p2`.
+    pub process: String,
+    /// Its state, as the system describes it.
+    pub state: String,
+    /// The armed timers, each with the virtual time at which it is due.
+    pub timers: Vec<(String, u64)>,
 }
 
 impl<F: FnMut(TraceLine) + Send> Recorder for F {
@@ -54,7 +88,7 @@ const LONG_DELAY: Span = Span::secs(1);
 
 /// Writes trace lines for a recorder.
 pub(crate) struct Tracer<'r, M: Machine> {
-    recorder: &'r mut dyn Recorder,
+    pub(crate) recorder: &'r mut dyn Recorder,
     describe_state: fn(&M) -> String,
     line_count: u64,
     origins: Origins,
@@ -101,6 +135,31 @@ impl<'r, M: Machine> Tracer<'r, M> {
             what: describe_event(event) + &describe_delay(cause, now, event),
             cause: marked_cause.or(cause.map(|cause| cause.line)),
             state,
+        });
+        self.recorder.take_name(line_number, EventName::of(event, now));
+    }
+
+    /// Gives the recorder the state of a process after its step. `due_at` returns the time of a timer by the indices of
+    /// the process and the timer.
+    pub(crate) fn end_step(
+        &mut self,
+        view: View<'_, M>,
+        (cluster, process): (&Cluster<M>, ProcessId),
+        due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
+    ) {
+        let Some(machine) = view.machine(process).filter(|_| self.recorder.wants_step_end()) else {
+            return;
+        };
+        let Some(process_index) = cluster.process_index(process) else { return };
+        let with_time =
+            |(index, timer)| Some((format!("{timer:?}"), due_at(process_index, index)?.0));
+        let timers = cluster.armed_timers(process_index).filter_map(with_time).collect();
+        let (process, state) = (process.to_string(), (self.describe_state)(machine));
+        self.recorder.take_step_end(StepEnd {
+            line_count: self.line_count,
+            process,
+            state,
+            timers,
         });
     }
 

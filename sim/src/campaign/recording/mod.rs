@@ -1,29 +1,29 @@
 //! Records a failing run: the events that led to the failure, and the most similar run that holds.
 //!
 //! The run is repeated. The recording keeps the last lines before the failure, and the lines from the moments of the
-//! evidence. It also keeps lines with names from the failure, such as `s25` or `b11.n1`. So its size does not depend on
-//! the length of the run.
+//! evidence. So its size does not depend on the length of the run.
 //!
 //! The *neighbour* is a run that holds although it differs in only one point: it has no planted bug, one fault fewer,
 //! or another seed with the same faults. The first difference between the two runs is where to look for the cause.
 //!
 //! The difference is not necessarily the smallest one. Candidates are tried in a fixed order.
 
-mod line_selector;
+mod failure_trace;
+mod names;
 mod neighbour;
 
-pub use line_selector::FailureNames;
+pub use failure_trace::{FailureTrace, trace_failure};
+pub use names::FailureNames;
 
 use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};
-use crate::run::outcome::{Observed, Outcome, TraceLine, as_hex};
+use crate::run::outcome::{Outcome, TraceLine, as_hex};
 use crate::run::trace::Recorder;
 use crate::scenario::Scenario;
+use failure_trace::LineSelector;
 use interregnum_core::Fingerprint;
-use line_selector::LineSelector;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The recording of a failing run.
@@ -77,23 +77,15 @@ pub fn record_failure(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Option<FailureRecording> {
-    if failed.observed == Observed::Held {
-        return None;
-    }
     let prepared = system.prepare(scenario).ok()?;
-    let mut selector = LineSelector::new(failed);
-    repeat_run(&*prepared, failed.seed, &mut selector, monitor).ok()?;
-    if selector.differs_from(failed) {
-        return None;
-    }
-    let (total, fingerprints) = (selector.line_count, selector.fingerprints.clone());
-    let lines = with_causes(&*prepared, failed.seed, selector.lines(), monitor);
+    let mut selector = LineSelector::new(failed, false).select(&*prepared, failed, monitor)?;
+    let (lines, total) = (selector.take_lines(), selector.line_count);
     let search = neighbour::find_neighbour(
         system,
         scenario,
         &*prepared,
         failed,
-        &fingerprints,
+        &selector.fingerprints,
         total,
         monitor,
     );
@@ -108,71 +100,9 @@ pub fn record_without_neighbour(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Option<FailureRecording> {
-    if failed.observed == Observed::Held {
-        return None;
-    }
-    let mut selector = LineSelector::new(failed);
-    repeat_run(prepared, failed.seed, &mut selector, monitor).ok()?;
-    let total = selector.line_count;
-    let lines = with_causes(prepared, failed.seed, selector.lines(), monitor);
+    let mut selector = LineSelector::new(failed, false).select(prepared, failed, monitor)?;
+    let (lines, total) = (selector.take_lines(), selector.line_count);
     Some(FailureRecording { lines, total, neighbour: None, interrupted: false })
-}
-
-/// The number of further repetitions of a run that search the causes of kept lines.
-const MAX_CAUSE_SEARCHES: usize = 2;
-/// The largest number of causes that each of them adds.
-const MAX_CAUSES: usize = 30;
-/// The input that led to a line is searched in this many lines before it.
-const MAX_LINES_OF_STEP: u64 = 20;
-
-/// Adds the causes of the kept lines, the latest first. For example, a message may have been sent long before it arrived.
-fn with_causes(
-    prepared: &dyn PreparedScenario,
-    seed: u64,
-    mut lines: Vec<TraceLine>,
-    monitor: &dyn Monitor,
-) -> Vec<TraceLine> {
-    for _ in 0..MAX_CAUSE_SEARCHES {
-        let kept: BTreeSet<u64> = lines.iter().map(|line| line.line).collect();
-        let causes = lines.iter().rev().filter_map(|line| line.cause);
-        let wanted: BTreeSet<u64> =
-            causes.filter(|cause| !kept.contains(cause)).take(MAX_CAUSES).collect();
-        if wanted.is_empty() {
-            break;
-        }
-        let mut search = CauseSearch { wanted, step: Vec::new(), found: Vec::new() };
-        if repeat_run(prepared, seed, &mut search, monitor).is_err() {
-            break;
-        }
-        lines.extend(search.found.into_iter().filter(|line| !kept.contains(&line.line)));
-        lines.sort_by_key(|line| line.line);
-        lines.dedup_by_key(|line| line.line);
-    }
-    lines
-}
-
-/// Takes the lines with these numbers, and the first line of the step to which each belongs.
-struct CauseSearch {
-    wanted: BTreeSet<u64>,
-    /// The latest lines of one event.
-    step: Vec<TraceLine>,
-    found: Vec<TraceLine>,
-}
-
-impl Recorder for CauseSearch {
-    fn wants(&mut self, line: u64, _: u64, _: Fingerprint) -> bool {
-        self.wanted.range(line..=line.saturating_add(MAX_LINES_OF_STEP)).next().is_some()
-    }
-
-    fn take(&mut self, line: TraceLine) {
-        self.step.retain(|earlier| earlier.event == line.event);
-        self.step.push(line.clone());
-        if self.wanted.contains(&line.line) {
-            let first = self.step.iter().find(|earlier| earlier.process == line.process);
-            self.found.extend(first.cloned());
-            self.found.push(line);
-        }
-    }
 }
 
 /// Repeats a run for `recorder`. A panic in the run is ignored, because its outcome is already known.

@@ -337,14 +337,14 @@ fn a_violation_names_the_operation_and_those_around_it() {
     let violation = checker.returned(50, read, Output::Value(0)).unwrap_err();
     assert_eq!(
         violation.to_string(),
-        "no order of the operations on 0 allows that client 3: Read(0) gave Value(0)"
+        "no order of the operations on 0 allows that client 3's Read(0) gave Value(0)"
     );
     assert_eq!(violation.states, [7]);
     let observed = |observed: &[super::ObservedOperation<Registers>]| -> Vec<String> {
         observed.iter().map(ToString::to_string).collect()
     };
-    assert_eq!(observed(&violation.before), ["client 1: Write(0, 7) gave Done"]);
-    assert_eq!(observed(&violation.concurrent), ["client 2: CompareAndSwap(0, 7, 8) is pending"]);
+    assert_eq!(observed(&violation.before), ["client 1's Write(0, 7) gave Done"]);
+    assert_eq!(observed(&violation.concurrent), ["client 2's CompareAndSwap(0, 7, 8) is pending"]);
     assert_eq!(checker.verdict(), HistoryVerdict::NotLinearizable);
 }
 

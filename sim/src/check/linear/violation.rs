@@ -37,7 +37,7 @@ impl<S: Sequential> Clone for ObservedOperation<S> {
 
 impl<S: Sequential> fmt::Display for ObservedOperation<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "client {}: {:?} ", self.by, self.op)?;
+        write!(f, "client {}'s {:?} ", self.by, self.op)?;
         match &self.returned {
             Some((_, output)) => write!(f, "gave {output:?}"),
             None => f.write_str("is pending"),

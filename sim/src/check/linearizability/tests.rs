@@ -107,7 +107,7 @@ fn a_stale_answer_is_caught() {
     history.put((1, 1), 2, 6).gave((1, 1), Some(5));
     history.get((2, 0), 1).gave((2, 0), Some(6));
     history.get((3, 0), 1).gave((3, 0), Some(5));
-    let failure = history.assert_violated("client 3: Get gave Some(5)");
+    let failure = history.assert_violated("client 3's Get gave Some(5)");
     assert!(failure.what.ends_with("the key held Some(6)"), "{}", failure.what);
     let times: Vec<_> = failure.evidence.iter().map(|event| event.at_ns).collect();
     assert!(times.is_sorted() && times.len() == 8, "{:?}", failure.evidence);
@@ -138,7 +138,7 @@ fn the_evidence_includes_the_write_whose_value_is_read() {
         (refused, "client 1 requests Put(5), without a result"),
     ] {
         history.get((4, 0), 1).gave((4, 0), Some(5));
-        let failure = history.assert_violated("client 4: Get gave Some(5)");
+        let failure = history.assert_violated("client 4's Get gave Some(5)");
         assert_eq!(failure.evidence[0].what, first, "{:?}", failure.evidence);
         assert!(failure.evidence.len() <= 12, "{:?}", failure.evidence);
     }

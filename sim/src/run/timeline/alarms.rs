@@ -11,7 +11,7 @@ use interregnum_core::Span;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Alarm {
     /// The time at which the alarm goes off, if it is set.
-    due_at: Option<TrueTime>,
+    pub(super) due_at: Option<TrueTime>,
     /// The time of the valid entry in the event queue, if there is one.
     queue_entry_at: Option<TrueTime>,
     /// The time left until the alarm goes off, while its clock stands still.

@@ -229,8 +229,11 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
 
     #[inline(always)]
     fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
-        if !self.observers.step_watchers.is_empty() {
-            self.observers.after_step(cluster, self.now, process);
+        if self.observers.watches_steps {
+            let due_at = |process: usize, timer| {
+                self.timer_alarms[process].get(timer).and_then(|alarm: &Alarm| alarm.due_at)
+            };
+            self.observers.after_step(cluster, self.now, process, &due_at);
         }
     }
 

@@ -1,0 +1,182 @@
+//! Keeps the end of a failing run's trace, and the lines of its evidence, in a limited amount of memory.
+
+use super::{repeat_run, upper_half};
+use crate::check::EventName;
+use crate::cluster::seen::EventKind;
+use crate::registry::PreparedScenario;
+use crate::run::monitor::Monitor;
+use crate::run::outcome::{Observed, Outcome, TraceLine};
+use crate::run::trace::{Recorder, StepEnd};
+use interregnum_core::Fingerprint;
+use std::collections::{BTreeSet, VecDeque};
+
+/// The number of last lines that a report shows.
+const RECORDED_LINES: usize = 400;
+/// The number of last lines in which the causes of a failure are searched.
+const SEARCHED_LINES: usize = 50_000;
+/// The largest number of earlier lines to keep from the times of the evidence.
+const MAX_EVIDENCE_LINES: usize = 100;
+/// After this many bytes of text, only the lines that a report shows are added. A state may have hundreds of kilobytes.
+const MAX_BYTES: usize = 32 << 20;
+/// The largest number of stored fingerprints, one for each line. Another run can be compared only up to there.
+const MAX_COMPARED_LINES: usize = 4_000_000;
+
+/// The facts from which a failure is explained.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FailureTrace {
+    /// The lines up to the failure, in their order. A gap in their numbers means that lines were left out.
+    pub lines: Vec<TraceLine>,
+    /// The state of a process after each of its steps in `lines`.
+    pub step_ends: Vec<StepEnd>,
+    /// For each piece of evidence, the number of the line that its check has named.
+    pub evidence_lines: Vec<Option<u64>>,
+}
+
+/// Repeats the run that ended in `failed`. Returns `None` if the run did not fail, if its seed now gives another run,
+/// or if `monitor` cancels it.
+#[must_use]
+pub fn trace_failure(
+    prepared: &dyn PreparedScenario,
+    failed: &Outcome,
+    monitor: &dyn Monitor,
+) -> Option<FailureTrace> {
+    let mut selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
+    Some(FailureTrace {
+        lines: selector.take_lines(),
+        step_ends: selector.step_ends.into(),
+        evidence_lines: selector.evidence_lines,
+    })
+}
+
+/// Keeps the last lines, and earlier ones from the times of the evidence.
+#[derive(Default)]
+pub(super) struct LineSelector {
+    /// True for a [`FailureTrace`], false for a recording.
+    searches_causes: bool,
+    early: Vec<TraceLine>,
+    last: VecDeque<TraceLine>,
+    step_ends: VecDeque<StepEnd>,
+    /// The times of the evidence, in nanoseconds.
+    evidence_times: BTreeSet<u64>,
+    /// The names and numbers of the lines from these times.
+    named_lines: Vec<(EventName, u64)>,
+    evidence_lines: Vec<Option<u64>>,
+    pub(super) fingerprints: Vec<u64>,
+    /// The least number of lines up to the failure. Most early lines then need no text.
+    expected_line_count: u64,
+    /// The time of the violation, if the run went on after it. Later lines are not kept.
+    until_ns: Option<u64>,
+    /// The number of lines up to the failure.
+    pub(super) line_count: u64,
+    /// The fingerprint up to the last line.
+    fingerprint: Option<Fingerprint>,
+    byte_count: usize,
+    wants_latest: bool,
+}
+
+impl LineSelector {
+    pub(super) fn new(failed: &Outcome, searches_causes: bool) -> Self {
+        let violation = failed.violation.as_ref();
+        let evidence = violation.into_iter().flat_map(|violation| &violation.evidence);
+        let held_back = violation.filter(|violation| violation.event < failed.events);
+        // Each event of the run is a line of its trace.
+        let event_counts = EventKind::ALL.iter().filter_map(|kind| failed.counts.get(kind.name()));
+        Self {
+            searches_causes,
+            evidence_times: evidence.map(|event| event.at_ns).collect(),
+            until_ns: held_back.map(|violation| violation.at_ns),
+            expected_line_count: held_back.map_or(event_counts.sum(), |violation| violation.event),
+            ..Self::default()
+        }
+    }
+
+    /// Repeats the run. Returns `None` under the same conditions as [`trace_failure`].
+    pub(super) fn select(
+        mut self,
+        prepared: &dyn PreparedScenario,
+        failed: &Outcome,
+        monitor: &dyn Monitor,
+    ) -> Option<Self> {
+        if failed.observed == Observed::Held {
+            return None;
+        }
+        repeat_run(prepared, failed.seed, &mut self, monitor).ok()?;
+        self.fingerprint.is_none_or(|last| last == failed.fingerprint).then_some(self)
+    }
+
+    pub(super) fn take_lines(&mut self) -> Vec<TraceLine> {
+        self.early.drain(..).chain(self.last.drain(..)).collect()
+    }
+
+    const fn max_last_lines(&self) -> usize {
+        if self.searches_causes && self.byte_count < MAX_BYTES {
+            SEARCHED_LINES
+        } else {
+            RECORDED_LINES
+        }
+    }
+}
+
+impl Recorder for LineSelector {
+    fn wants(&mut self, line: u64, at_ns: u64, fingerprint: Fingerprint) -> bool {
+        self.fingerprint = Some(fingerprint);
+        self.wants_latest = self.until_ns.is_none_or(|until_ns| at_ns <= until_ns);
+        if !self.wants_latest {
+            return false;
+        }
+        self.line_count = line + 1;
+        if !self.searches_causes && self.fingerprints.len() < MAX_COMPARED_LINES {
+            self.fingerprints.push(upper_half(fingerprint));
+        }
+        let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count;
+        self.wants_latest = !is_early || self.evidence_times.contains(&at_ns);
+        self.wants_latest
+    }
+
+    fn wants_states(&self) -> bool {
+        !self.searches_causes
+    }
+
+    fn repeats_states_after(&self) -> u64 {
+        RECORDED_LINES as u64 / 2
+    }
+
+    fn take(&mut self, line: TraceLine) {
+        self.byte_count += line.what.len();
+        self.last.push_back(line);
+        if self.last.len() > self.max_last_lines()
+            && let Some(old) = self.last.pop_front()
+            && self.evidence_times.contains(&old.at_ns)
+            && self.early.len() < MAX_EVIDENCE_LINES
+        {
+            self.early.push(old);
+        }
+    }
+
+    fn take_name(&mut self, line: u64, name: EventName) {
+        if self.evidence_times.contains(&name.at.0) {
+            self.named_lines.push((name, line));
+        }
+    }
+
+    fn wants_step_end(&self) -> bool {
+        self.searches_causes && self.wants_latest
+    }
+
+    fn take_step_end(&mut self, end: StepEnd) {
+        self.byte_count += end.state.len();
+        self.step_ends.push_back(end);
+        if self.step_ends.len() > self.max_last_lines() {
+            self.step_ends.pop_front();
+        }
+    }
+
+    fn take_evidence(&mut self, events: &[Option<EventName>]) {
+        let line_of = |event: &Option<EventName>| {
+            let event = (*event)?;
+            Some(self.named_lines.iter().rfind(|(name, _)| event.means(*name))?.1)
+        };
+        self.evidence_lines = events.iter().map(line_of).collect();
+    }
+}
