@@ -5,3 +5,13 @@ mod numbers;
 mod raft;
 mod register;
 mod two_phase_commit;
+
+#[test]
+fn the_readme_shows_the_current_failure() {
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = test.arg("election::").env("INTERREGNUM_BUG", "votes-early").output().unwrap();
+    let output = String::from_utf8(output.stdout).unwrap();
+    let readme = include_str!("../README.md");
+    let shown = readme.split("```text\n").nth(1).unwrap().split("```").next().unwrap();
+    assert!(shown.contains("Steps") && output.contains(shown), "{output}");
+}

@@ -7,14 +7,17 @@ use crate::explore;
 use crate::github_summary;
 use crate::io::Io;
 use crate::progress::{RunProgress, is_interrupted};
-use crate::regressions::RegressionStore;
+use crate::regressions::{RegressionStore, shrink};
 use crate::replay::{SOUND_OPTION, replay_command};
 use crate::report_files::{write_error, write_temporary_file};
 use crate::report_folder::{self, FileEntry};
 use crate::run::start_threads;
 use interregnum_reports::audit::{AuditResults, AuditedBug};
 use interregnum_reports::documents;
-use interregnum_reports::{ScenarioInfo, ShrunkScenario, diagnostic, github, junit, terminal};
+use interregnum_reports::explanation::Explanation;
+use interregnum_reports::{
+    KeptRun, ScenarioInfo, ShrunkScenario, diagnostic, github, junit, terminal,
+};
 use interregnum_sim::campaign::audit::{BugTrial, PrepareBugError, PreparedBug, try_planted_bug};
 use interregnum_sim::campaign::recording::{FailureRecording, record_failure};
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
@@ -23,6 +26,7 @@ use interregnum_sim::registry::AnySystem;
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::Verdict;
+use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::nearest_name;
 use rayon::ThreadPool;
 use std::path::{Path, PathBuf};
@@ -277,10 +281,9 @@ impl AuditSession<'_> {
         let suffix = if trial.twin.failed.is_some() { "-sound" } else { "" };
         let name = prepared.mutant.id.replace('/', "-") + suffix;
         let io = &mut *self.io;
-        let progress = &self.progress;
-        progress.suspend(|| {
-            regressions.store_shrunk(system, &loaded.scenario, failed, &name, progress, io)
-        })
+        let shrunk = shrink((system, &loaded.scenario), failed, &name, &self.progress, io)?;
+        self.progress
+            .suspend(|| regressions.store(&shrunk, (&loaded.scenario, failed.seed), &name, io))
     }
 
     /// Records the events of the run that is stored.
@@ -292,7 +295,11 @@ impl AuditSession<'_> {
     ) -> Option<FailureRecording> {
         self.regressions.as_ref()?;
         let (loaded, failed) = failure_to_store(prepared, trial)?;
-        record_failure(system, &loaded.scenario, failed, &self.progress)
+        let mut run = KeptRun::new(failed.clone(), judge(&loaded.scenario, failed), String::new());
+        run.recording = record_failure(system, &loaded.scenario, failed, &self.progress);
+        // The results of an audit have no place for the explanation. Its page is made from the lines that this adds.
+        let _ = Explanation::new((system, &loaded.scenario), &mut run, None, &self.progress);
+        run.recording
     }
 
     /// Prints a planted bug that did not pass, if more bugs follow.

@@ -107,6 +107,18 @@ impl RunProgress {
         }
     }
 
+    /// On a terminal, shows `status` instead of the bar while `work` runs.
+    pub(crate) fn during<T>(&self, io: &Io, status: &str, work: impl FnOnce() -> T) -> T {
+        self.suspend(|| {
+            let status = io.stderr_style().printable(status);
+            let line = io.is_stderr_terminal().then(status_bar);
+            line.iter().for_each(|line| line.set_message(status.clone()));
+            let result = work();
+            line.iter().for_each(ProgressBar::finish_and_clear);
+            result
+        })
+    }
+
     /// Removes the bar.
     pub(crate) fn clear(&self) {
         if let Some(bar) = &self.bar {

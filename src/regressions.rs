@@ -6,7 +6,7 @@ use crate::progress::RunProgress;
 use crate::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
 use interregnum_reports::ShrunkScenario;
 use interregnum_reports::documents;
-use interregnum_sim::campaign::shrink::shrink_run;
+use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run};
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
@@ -47,26 +47,16 @@ impl RegressionStore {
         }
     }
 
-    /// Shrinks the run of `scenario` that ended in `failed`: searches for the smallest scenario that fails in the same
-    /// way. Stores that scenario under a name that begins with `name_prefix`, prints its path on standard error, and
-    /// returns a summary for the report.
-    pub(crate) fn store_shrunk(
+    /// Stores `shrunk`, to which the run of `scenario` with this seed was shrunk, under a name that begins with
+    /// `name_prefix`. Prints its path on standard error, and returns a summary for the report.
+    pub(crate) fn store(
         &mut self,
-        system: &dyn AnySystem,
-        scenario: &Scenario,
-        failed: &Outcome,
+        shrunk: &ShrunkRun,
+        (scenario, seed): (&Scenario, u64),
         name_prefix: &str,
-        progress: &RunProgress,
         io: &mut Io,
     ) -> Option<ShrunkScenario> {
-        let seed = Seed(failed.seed);
-        let shrunk = match shrink_run(system, scenario, failed, progress) {
-            Ok(shrunk) => shrunk,
-            Err(reason) => {
-                io.print_note_line(&format!("{name_prefix}, seed {seed}: not reduced: {reason}"));
-                return None;
-            }
-        };
+        let seed = Seed(seed);
         let text = to_formatted_json(&shrunk.scenario);
         // Scenarios with equal file names may come from different folders. Their hashes differ.
         let (name, hash) = (shorten_name(name_prefix), short_hash(scenario));
@@ -81,11 +71,11 @@ impl RegressionStore {
                 let (remaining, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
                 let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
                 let shown_path = path.display();
-                let caveat = if shrunk.gave_up { ", perhaps not the fewest" } else { "" };
+                let caveat = if shrunk.gave_up { "; the reduction stopped early" } else { "" };
                 io.print_note_line(&format!(
                     "{shown_path}: {nodes} nodes, {remaining} of {planned} faults, after {runs} runs{caveat}"
                 ));
-                Some(ShrunkScenario::of(&path, &shrunk))
+                Some(ShrunkScenario::of(&path, shrunk))
             }
             Err(error) => {
                 io.print_write_error(&error);
@@ -93,6 +83,24 @@ impl RegressionStore {
             }
         }
     }
+}
+
+/// Searches for a small run that fails like `failed`. If that is impossible, prints the reason on standard error.
+pub(crate) fn shrink(
+    (system, scenario): (&dyn AnySystem, &Scenario),
+    failed: &Outcome,
+    name: &str,
+    progress: &RunProgress,
+    io: &mut Io,
+) -> Option<ShrunkRun> {
+    let name = format!("{name}, seed {}", Seed(failed.seed));
+    let shrunk = progress
+        .during(io, &format!("reducing {name}"), || shrink_run(system, scenario, failed, progress));
+    shrunk
+        .map_err(|reason| {
+            progress.suspend(|| io.print_note_line(&format!("{name}: not reduced: {reason}")))
+        })
+        .ok()
 }
 
 /// Returns a name that can be part of a file name: without control characters, and not too long.

@@ -5,12 +5,14 @@ use crate::exit::Exit;
 use crate::files;
 use crate::io::Io;
 use crate::progress::RunProgress;
+use crate::regressions::shrink;
 use crate::trace_printer::TracePrinter;
 use crate::{Program, SIMULATOR_SEPARATOR};
 use interregnum_core::Fingerprint;
+use interregnum_reports::explanation::Explanation;
 pub(crate) use interregnum_reports::shell_quoted;
 use interregnum_reports::{
-    RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
+    KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
 };
 use interregnum_sim::campaign::audit::load_without_bug;
 use interregnum_sim::campaign::{Seeds, run_checked};
@@ -19,7 +21,8 @@ use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::monitor::{Cancelled, Monitor};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::describe_panic;
-use interregnum_sim::run::verdict::judge;
+use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::scenario::Scenario;
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -79,7 +82,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Exit 
     match trace_run(args, &loaded, seed, &monitor, io) {
         Ok(Ok(outcome)) => {
             let outcome = check_repeatable(args, &loaded, outcome, &monitor);
-            print_result(program, args, &loaded, &outcome, io)
+            print_result(program, args, (&loaded, &outcome), &monitor.progress, io)
         }
         Ok(Err(Cancelled { at_ns, events })) => {
             // Nothing was wrong with the run until then.
@@ -108,6 +111,9 @@ fn trace_run(
     monitor: &ReplayMonitor,
     io: &mut Io,
 ) -> TraceResult {
+    if args.steps {
+        return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, monitor)));
+    }
     let mut printer = TracePrinter::new(args, io, &monitor.is_output_unusable);
     let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
     let result = catch_unwind(AssertUnwindSafe(run));
@@ -219,8 +225,8 @@ fn describe_change(program: &Program, run_version: &str) -> String {
 fn print_result(
     program: &Program,
     args: &ReplayArgs,
-    loaded: &LoadedScenario,
-    outcome: &Outcome,
+    (loaded, outcome): (&LoadedScenario, &Outcome),
+    progress: &RunProgress,
     io: &mut Io,
 ) -> Exit {
     let judgement = judge(&loaded.scenario, outcome);
@@ -237,9 +243,16 @@ fn print_result(
     if args.format == TraceFormat::Json {
         let _ = serde_json::to_writer(&mut *io, &ResultLine { run: &record });
         io.print("\n");
+    } else if args.steps {
+        let run = KeptRun::new(outcome.clone(), judgement.clone(), replay.clone());
+        print_steps(program, (&args.path, &loaded.scenario), run, progress, io);
     } else if args.format == TraceFormat::Human {
-        let style = io.style();
-        let text = terminal::summary(style, &summary);
+        let runs = summary.runs_to_record().into_iter();
+        let explain =
+            |run| Explanation::of_prepared((&*loaded.prepared, &loaded.scenario), run, progress);
+        let explanations: Vec<_> = runs.map(explain).collect();
+        summary.add_explanations(explanations);
+        let text = terminal::summary(io.style(), &summary);
         let fingerprint = outcome.fingerprint;
         io.print(&format!(
             "{}fingerprint {fingerprint}\n{text}",
@@ -252,6 +265,29 @@ fn print_result(
             report_difference(program, outcome, expected, io)
         }
         _ => Exit::of_verdict(summary.verdict()).or_worse(io.exit_code()),
+    }
+}
+
+/// Prints the same explanation as `run`.
+fn print_steps(
+    program: &Program,
+    (path, scenario): (&Path, &Scenario),
+    mut run: KeptRun,
+    progress: &RunProgress,
+    io: &mut Io,
+) {
+    let system = program.registry.find(&scenario.system);
+    let Some(system) = system.filter(|_| run.outcome.violation.is_some()) else {
+        return io.print("No property failed, so there are no steps to show. Omit --steps for the whole trace.\n");
+    };
+    let is_reduced = scenario.chaos.is_some() && run.judgement.verdict == Verdict::Failed;
+    let name = path.display().to_string();
+    let shrunk = is_reduced.then(|| shrink((system, scenario), &run.outcome, &name, progress, io));
+    let explanation =
+        Explanation::new((system, scenario), &mut run, shrunk.flatten().as_ref(), progress);
+    io.print(&terminal::explanation(io.style(), &run, &explanation));
+    if progress.is_cancelled() {
+        io.print_error("interrupted; steps may be missing");
     }
 }
 

@@ -6,14 +6,13 @@ use crate::exit::Exit;
 use crate::files;
 use crate::io::Io;
 use crate::progress::{RunProgress, is_interrupted};
-use crate::regressions::RegressionStore;
+use crate::regressions::{RegressionStore, shrink};
 use crate::replay::{replay_command, shell_quoted};
 use crate::result_output::{ReportFolder, ResultOutput};
 use crate::seeds::parse_seed;
+use interregnum_reports::explanation::Explanation;
 use interregnum_reports::json::CommandResults;
-use interregnum_reports::{
-    KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_time, terminal,
-};
+use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, format_time, terminal};
 use interregnum_sim::campaign::recording::record_failure;
 use interregnum_sim::campaign::{
     Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure,
@@ -92,6 +91,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> Exit {
                 regressions,
                 output,
                 summaries,
+                is_alone: scenarios.len() == 1,
                 started: Instant::now(),
             }
             .run_all(&scenarios)
@@ -165,6 +165,8 @@ struct RunSession<'s> {
     regressions: Option<RegressionStore>,
     output: ResultOutput<'s>,
     summaries: Vec<ScenarioSummary>,
+    /// True if there is only one scenario.
+    is_alone: bool,
     started: Instant,
 }
 
@@ -191,7 +193,7 @@ impl RunSession<'_> {
                     break;
                 }
             }
-            exit = exit.or_worse(self.print_result(scenarios.len() > 1));
+            exit = exit.or_worse(self.print_result());
         }
         // An interrupt during the recording of the last scenario is noticed only here.
         interrupted |= is_interrupted();
@@ -251,7 +253,7 @@ impl RunSession<'_> {
     ///
     /// Runs end in any order, but a campaign reports their outcomes in the order of the seeds. So `on_outcome` can
     /// write each run to the outputs at once, and the documents do not depend on the number of threads. The summary
-    /// keeps only a few runs. At the end, failed ones get their recorded events and a shrunk scenario.
+    /// keeps only a few runs. At the end, failed ones are explained.
     fn run_scenario(
         &mut self,
         path: &Path,
@@ -303,57 +305,56 @@ impl RunSession<'_> {
                 CampaignEnd { runs, interrupted: runs == 0 }
             }),
         };
-        self.record_events(loaded, &mut summary);
-        self.store_shrunk(path, loaded, &mut summary);
+        let is_printed = self.args.format == ResultFormat::Human
+            && (self.is_alone && !self.args.quiet || summary.verdict() != Some(Verdict::Passed));
+        if is_printed || self.regressions.is_some() {
+            self.explain(path, &loaded.scenario, &mut summary);
+        }
         self.summaries.push(summary);
         end
     }
 
-    /// Records the events of the first failed runs of each property, for the report.
-    fn record_events(&self, loaded: &LoadedScenario, summary: &mut ScenarioSummary) {
-        let system = self.program.registry.find(&loaded.scenario.system);
-        let (Some(_), Some(system)) = (&self.regressions, system) else { return };
-        for run in summary.runs_to_record() {
-            run.recording = record_failure(system, &loaded.scenario, &run.outcome, &self.progress);
-        }
-    }
-
-    /// Stores a shrunk scenario of the first failed run.
-    fn store_shrunk(
-        &mut self,
-        path: &Path,
-        loaded: &LoadedScenario,
-        summary: &mut ScenarioSummary,
-    ) {
-        let Some(regressions) = &mut self.regressions else { return };
-        let can_be_shrunk = |run: &&mut KeptRun| {
-            run.judgement.verdict == Verdict::Failed && run.outcome.violation.is_some()
-        };
-        let system = self.program.registry.find(&loaded.scenario.system);
-        let first_failed = summary.kept.iter_mut().find(can_be_shrunk);
-        let (Some(run), Some(system)) = (first_failed, system) else { return };
+    /// Explains the first failed run of each property. An unexpected failure is reduced first.
+    fn explain(&mut self, path: &Path, scenario: &Scenario, summary: &mut ScenarioSummary) {
+        let Some(system) = self.program.registry.find(&scenario.system) else { return };
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        let io = &mut *self.output.io;
-        let (scenario, failed) = (&loaded.scenario, &run.outcome);
-        let progress = &self.progress;
-        run.reduction = progress
-            .suspend(|| regressions.store_shrunk(system, scenario, failed, &name, progress, io));
+        let (io, progress, mut explanations) = (&mut *self.output.io, &self.progress, Vec::new());
+        for run in summary.runs_to_record() {
+            let is_unexpected =
+                run.judgement.verdict == Verdict::Failed && run.outcome.violation.is_some();
+            let is_needed =
+                is_unexpected && (scenario.chaos.is_some() || self.regressions.is_some());
+            let shrunk = is_needed
+                .then(|| shrink((system, scenario), &run.outcome, &name, progress, io))
+                .flatten();
+            if let Some(regressions) = &mut self.regressions {
+                let store = |shrunk| {
+                    progress.suspend(|| {
+                        regressions.store(shrunk, (scenario, run.outcome.seed), &name, io)
+                    })
+                };
+                run.reduction = shrunk.as_ref().and_then(store);
+                run.recording = record_failure(system, scenario, &run.outcome, progress);
+            }
+            explanations.push(Explanation::new((system, scenario), run, shrunk.as_ref(), progress));
+        }
+        summary.add_explanations(explanations);
     }
 
     /// Prints the result of the last scenario, and returns its exit code.
-    fn print_result(&mut self, is_one_of_many: bool) -> Exit {
+    fn print_result(&mut self) -> Exit {
         let Some(summary) = self.summaries.last() else { return Exit::Nothing };
-        let style = self.output.io.style();
-        let text = if is_one_of_many || self.args.quiet {
-            let hides_passed = !self.args.verbose;
-            let mut text = terminal::short_summary(style, summary, hides_passed);
-            if is_one_of_many && summary.verdict() != Some(Verdict::Passed) {
-                text.push('\n');
-            }
-            text
-        } else {
-            terminal::summary(style, summary)
+        let (style, has_passed) =
+            (self.output.io.style(), summary.verdict() == Some(Verdict::Passed));
+        let mut text = match (has_passed && (!self.is_alone || self.args.quiet), self.args.verbose)
+        {
+            (true, is_verbose) => terminal::short_summary(style, summary, !is_verbose),
+            (false, true) => terminal::summary(style, summary),
+            (false, false) => terminal::brief_summary(style, summary),
         };
+        if !self.is_alone && !has_passed {
+            text.push('\n');
+        }
         let output = &mut self.output;
         self.progress.suspend(|| output.print_text(&text));
         Exit::of_verdict(summary.verdict())

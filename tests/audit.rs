@@ -127,7 +127,8 @@ fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
     let run = run_for_json(&["run", &file, "--format", "json"]);
     let [run] = run["runs"].as_array().unwrap().as_slice() else { panic!("{run:#}") };
     assert_eq!(run["violation"]["invariant"], "A7");
-    assert_eq!(run["seed"], row["seed"], "the file contains its seed");
+    let stored: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    assert_eq!(run["seed"], stored["seed"], "the file contains its seed");
 }
 
 /// In this run, a leader applies a slot too early. The slot is chosen before its snapshot is durable, so the snapshot is

@@ -91,8 +91,16 @@ fn the_report_folder_contains_the_printed_document_and_a_page() {
     let expected =
         [".interregnum-files", "index.html", "junit.xml", "results.json", "summary.md", "traces"];
     assert_eq!(names, expected, "no temporary files are left");
-    let (_, junit, _) =
-        run_toy(&["run", &failing_scenario, "--seeds", "0..20", "--format", "junit"]);
+    let (_, junit, _) = run_toy(&[
+        "run",
+        &failing_scenario,
+        "--seeds",
+        "0..20",
+        "--format",
+        "junit",
+        "--out",
+        &path,
+    ]);
     assert_eq!(fs::read_to_string(out.join("junit.xml")).unwrap(), junit);
 }
 

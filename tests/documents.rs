@@ -159,7 +159,9 @@ fn output_of(command: &str) -> Option<String> {
     assert_eq!(words[0], "interregnum", "cannot be tried: {command}");
     let (exit, text) =
         if words[1] == "new" { run_in_empty_folder(&words) } else { interregnum(&words) };
-    assert_eq!(exit, Exit::Passed, "{command}\n{text}");
+    let expected =
+        if command.contains("random-failure.json") { Exit::Failed } else { Exit::Passed };
+    assert_eq!(exit, expected, "{command}\n{text}");
     let text = text.trim_end().to_owned() + "\n";
     Some(pipe.fold(text, |text, filter| filtered(&text, filter)))
 }

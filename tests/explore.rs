@@ -144,7 +144,7 @@ fn a_stored_counterexample_can_be_replayed_and_run() {
     let run = interregnum(&["run", &history, "--out", &report, "--quiet"]);
     assert_eq!(run.status.code(), Some(0), "{}", text(&run.stderr));
     let page = fs::read_to_string(Path::new(&report).join("index.html")).unwrap();
-    assert!(page.contains("Step by step"), "the report shows the events as for any run");
+    assert!(page.contains(r#"id="step1""#), "the report shows the events as for any run");
 }
 
 #[test]

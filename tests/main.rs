@@ -8,6 +8,7 @@ mod custom_systems;
 mod documents;
 mod examples;
 mod expectations;
+mod explanations;
 mod explore;
 mod exports;
 mod file_names;

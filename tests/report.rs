@@ -73,7 +73,7 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
     let run = ["run", &failing_scenario, &planted, &panics, paxos, "--seeds", "0..4"];
     let made = check_rewritten(&run, "results.json");
     let page = &made["index.html"];
-    for shown in ["Step by step", "without the planted bug", "id=\"e", "To repeat this run"] {
+    for shown in ["id=\"step1", "without the planted bug", "id=\"e", "To repeat this run"] {
         assert!(page.contains(shown), "{shown}");
     }
     let runs = made.keys().filter(|name| name.starts_with("runs/")).count();
@@ -82,7 +82,7 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
     let audit = ["audit", "paxos", "--mutant", paxos, "--mutant", "paxos/blank-votes"];
     let made = check_rewritten(&audit, "audit.json");
     for page in ["runs/paxos-ignores-reported-value.html", "runs/paxos-blank-votes.html"] {
-        assert!(made["index.html"].contains(page) && made[page].contains("Step by step"), "{page}");
+        assert!(made["index.html"].contains(page) && made[page].contains("id=\"step1"), "{page}");
     }
     let broken = check_rewritten(&["audit", "toy"], "audit.json");
     assert!(broken["index.html"].contains("Audit of"));

@@ -51,6 +51,11 @@ pub fn format_time(nanos: u64) -> String {
     }
 }
 
+/// Formats the time of a step with a fixed number of decimals, so that times line up: `1.5000s`.
+pub(crate) fn format_instant(nanos: u64) -> String {
+    format!("{}.{:04}s", nanos / 1_000_000_000, nanos % 1_000_000_000 / 100_000)
+}
+
 /// Replaces a character that could control a terminal or change the direction of text.
 #[must_use]
 pub fn printable(c: char) -> char {
@@ -146,14 +151,6 @@ pub(crate) const fn highlight_text(kind: HighlightKind) -> &'static str {
         HighlightKind::Calm => "calm phase begins",
         HighlightKind::Violated => "violated",
     }
-}
-
-/// Joins the last few items, and says how many came before.
-pub(crate) fn join_last_few(items: &[String]) -> String {
-    const SHOWN: usize = 6;
-    let earlier = items.len().saturating_sub(SHOWN);
-    let shown = items[earlier..].join("; ");
-    if earlier > 0 { format!("{earlier} earlier; {shown}") } else { shown }
 }
 
 /// Returns the first `max_chars` characters of a text, or None if the text is not longer.

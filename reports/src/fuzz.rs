@@ -2,8 +2,9 @@
 //! them. Their size depends on the number of scenarios and findings, not on the number of runs.
 
 use crate::documents::{ReportFile, trace_files};
+use crate::explanation::Explanation;
 use crate::formatting::{format_count, format_number};
-use crate::html::finding_page;
+use crate::html::{ShownRun, finding_page};
 use crate::json::{CommandResults, CommandVerdict, FORMAT_VERSION};
 use crate::{KeptRun, RunRecord, ScenarioInfo, ScenarioSummary};
 use interregnum_core::Fingerprint;
@@ -167,11 +168,29 @@ impl FindingFile {
     /// # Errors
     /// Never fails, because all content is valid JSON.
     pub fn documents(&self, version: &str) -> serde_json::Result<Vec<ReportFile>> {
-        let document = FindingDocument { version: FORMAT_VERSION, command: "fuzz", finding: self };
+        self.explained_documents(None, version)
+    }
+
+    /// Like [`FindingFile::documents`]. `finding.json` gets the field `explanation`.
+    ///
+    /// # Errors
+    /// Fails only if `serde_json` does.
+    pub fn explained_documents(
+        &self,
+        explanation: Option<&Explanation>,
+        version: &str,
+    ) -> serde_json::Result<Vec<ReportFile>> {
+        let document = FindingDocument {
+            version: FORMAT_VERSION,
+            command: "fuzz",
+            finding: self,
+            explanation,
+        };
+        let shown = ShownRun { run: &self.run, explanation };
         let mut files =
             vec![ReportFile::new("finding.json", serde_json::to_string(&document)? + "\n")];
-        files.extend(trace_files("run", &self.run));
-        files.push(ReportFile::new("index.html", finding_page(self, version)));
+        files.extend(trace_files("run", shown.explained()));
+        files.push(ReportFile::new("index.html", finding_page(&self.case, shown, version)));
         Ok(files)
     }
 }
@@ -427,6 +446,8 @@ struct FindingDocument<'f> {
     command: &'f str,
     #[serde(flatten)]
     finding: &'f FindingFile,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<&'f Explanation>,
 }
 
 /// Returns true if a scenario file is in the folder of the finding `id`.

@@ -9,7 +9,7 @@
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::{format_count, format_number};
 use crate::json::{CommandResults, CommandVerdict};
-use crate::terminal::{TerminalStyle, failure};
+use crate::terminal::{TerminalStyle, failure, failure_in};
 use crate::{ScenarioSummary, reasons};
 use interregnum_sim::run::verdict::Verdict;
 use std::cmp::Reverse;
@@ -221,7 +221,7 @@ fn scenario_section(summary: &ScenarioSummary) -> String {
     }
     text.push_str(&format!("Why: {}\n\n", escape_inline(&reasons::of_scenario(summary))));
     for run in summary.runs_to_explain().take(MAX_FAILURES) {
-        text.push_str(&code_block(&failure(TerminalStyle::PLAIN, run)));
+        text.push_str(&code_block(&failure_in(TerminalStyle::PLAIN, summary, run)));
     }
     text
 }

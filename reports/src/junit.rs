@@ -19,7 +19,7 @@
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::{self, format_count, printable};
 use crate::json::CommandResults;
-use crate::terminal::{TerminalStyle, failure};
+use crate::terminal::{TerminalStyle, failure, failure_in};
 use crate::{KeptRun, PropertySum, ScenarioSummary, reasons};
 use interregnum_sim::campaign::audit::CatchResult;
 use interregnum_sim::check::Finding;
@@ -147,11 +147,21 @@ fn verdict_case(summary: &ScenarioSummary) -> TestCase {
         Some(Verdict::Passed) => TestCaseStatus::success(),
         Some(Verdict::Failed) => {
             let why = reasons::of_scenario(summary);
-            non_success_status(NonSuccessKind::Failure, "failed", &why, &failures_text(&shown))
+            non_success_status(
+                NonSuccessKind::Failure,
+                "failed",
+                &why,
+                &failures_text(summary, &shown),
+            )
         }
         Some(Verdict::Inconclusive) | None => {
             let why = reasons::of_scenario(summary);
-            non_success_status(NonSuccessKind::Error, "inconclusive", &why, &failures_text(&shown))
+            non_success_status(
+                NonSuccessKind::Error,
+                "inconclusive",
+                &why,
+                &failures_text(summary, &shown),
+            )
         }
     };
     with_replay_commands(TestCase::new("verdict", status), &shown)
@@ -180,7 +190,8 @@ fn property_case(summary: &ScenarioSummary, sum: &PropertySum) -> TestCase {
         }
         Finding::Unknown => {
             let why = "in some run the checker reached its limit without a result";
-            non_success_status(NonSuccessKind::Error, "inconclusive", why, &failures_text(&shown))
+            let body = failures_text(summary, &shown);
+            non_success_status(NonSuccessKind::Error, "inconclusive", why, &body)
         }
         Finding::Violated | Finding::InconsistentEvidence
             if summary.expects_failure() && !shown.iter().any(|run| is_failed(run)) =>
@@ -192,7 +203,7 @@ fn property_case(summary: &ScenarioSummary, sum: &PropertySum) -> TestCase {
             let violation = shown.first().and_then(|run| run.outcome.violation.as_ref());
             let message = violation.map_or(total.formula.as_str(), |violation| &violation.what);
             let count = format!("in {} of {runs}", formatting::format_number(sum.violated_runs));
-            let mut body = failures_text(&shown);
+            let mut body = failures_text(summary, &shown);
             let hidden = sum.violated_runs.saturating_sub(shown.len() as u64);
             if hidden > 0 {
                 body.push_str(&format!("\n{} not shown here\n", format_count(hidden, "more run")));
@@ -262,8 +273,9 @@ fn twin_case(row: &AuditedBug) -> Option<TestCase> {
 }
 
 /// Describes the failures of these runs.
-fn failures_text(shown: &[&KeptRun]) -> String {
-    let texts: Vec<_> = shown.iter().map(|run| failure(TerminalStyle::PLAIN, run)).collect();
+fn failures_text(summary: &ScenarioSummary, shown: &[&KeptRun]) -> String {
+    let texts: Vec<_> =
+        shown.iter().map(|run| failure_in(TerminalStyle::PLAIN, summary, run)).collect();
     texts.join("\n")
 }
 

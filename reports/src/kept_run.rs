@@ -44,7 +44,7 @@ pub struct ShrunkScenario {
     #[serde(default)]
     pub targets: Vec<String>,
     /// The failure that the remaining faults cause. The same property fails, but possibly earlier and with other
-    /// details.
+    /// details. A further sentence says if the reduction stopped at its budget.
     #[serde(default)]
     pub shows: String,
     /// The number of faults that the original run had.
@@ -65,6 +65,7 @@ impl ShrunkScenario {
         let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
             format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)
         });
+        let shows = shows + if shrunk.gave_up { crate::reasons::STOPPED_AT_BUDGET } else { "" };
         let file = path.display().to_string();
         Self { file, faults, targets, shows, planned: shrunk.planned as u64 }
     }

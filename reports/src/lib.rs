@@ -19,6 +19,7 @@ mod bars;
 pub mod compare;
 pub mod diagnostic;
 pub mod documents;
+pub mod explanation;
 pub mod explore;
 pub mod export;
 mod formatting;

@@ -4,8 +4,27 @@ use crate::audit::{AuditedBug, SoundTwin};
 use crate::formatting::{format_count, format_number, quoted_bytes, shell_quoted};
 use crate::{KeptRun, ScenarioSummary, ShrunkScenario};
 use interregnum_sim::campaign::audit::CatchResult;
+use interregnum_sim::run::outcome::Violation;
 use interregnum_sim::run::verdict::Verdict;
 use std::path::Path;
+
+/// Follows the size of a reduced scenario that is perhaps far from the smallest one.
+pub(crate) const STOPPED_AT_BUDGET: &str =
+    " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
+
+/// Returns the id and the name of the violated property. In a Rust test they are the same.
+pub(crate) fn property_title(violation: &Violation) -> String {
+    let Violation { invariant, name, .. } = violation;
+    if invariant == name { name.clone() } else { format!("{invariant} {name}") }
+}
+
+/// Returns the reasons of a run's verdict that do not merely repeat its violation.
+pub(crate) fn beside_violation(run: &KeptRun) -> impl Iterator<Item = &String> {
+    let violation = run.outcome.violation.as_ref();
+    let reasons = run.judgement.reasons.iter();
+    reasons
+        .filter(move |reason| violation.is_none_or(|violation| !reason.ends_with(&violation.what)))
+}
 
 /// Returns the first reason of the scenario's worst run, and the number of runs with the same verdict.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> String {
@@ -84,11 +103,16 @@ pub(crate) fn of_twin(twin: &SoundTwin) -> Option<String> {
     })
 }
 
-/// Describes the size of the smallest scenario that fails like a run.
+/// Describes the size of the reduced scenario that fails like a run.
 pub(crate) fn shrunk_size(shrunk: &ShrunkScenario) -> String {
     let needed = format_count(shrunk.faults.len() as u64, "fault");
     let planned = format_number(shrunk.planned);
-    format!("The smallest scenario with this failure has {needed}; this run had {planned}")
+    let note = if shrunk.shows.ends_with(STOPPED_AT_BUDGET) {
+        " (the reduction stopped early)"
+    } else {
+        ""
+    };
+    format!("A reduced scenario with this failure has {needed}; this run had {planned}{note}")
 }
 
 /// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.

@@ -7,6 +7,7 @@
 //! Cut texts say so at their end. Other omissions are listed among the reasons of their run.
 
 use crate::audit::AuditResults;
+use crate::explanation::Explanation;
 use crate::formatting::{format_count, format_number, shortened};
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 use interregnum_sim::campaign::recording::FailureRecording;
@@ -56,6 +57,8 @@ fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
     shorten_scenario(&mut summary.case);
     summary.kept.truncate(MAX_KEPT_RUNS);
     summary.kept.iter_mut().chain(&mut summary.example).for_each(shorten_run);
+    summary.explanations.truncate(MAX_KEPT_RUNS);
+    summary.explanations.iter_mut().for_each(shorten_explanation);
     // Reports show the failures of a property with each entry of its id, so duplicates would multiply their size.
     let mut ids = BTreeSet::new();
     summary.properties.retain(|sum| ids.insert(sum.total.id.clone()));
@@ -76,6 +79,19 @@ fn shorten_scenario(scenario: &mut ScenarioInfo) {
         shorten_name(name);
         omitted.cut_text(what, MAX_SENTENCE_CHARS);
     }
+}
+
+fn shorten_explanation(explanation: &mut Explanation) {
+    let Explanation { sentence, faults, steps, leads, processes, reduced, .. } = explanation;
+    reduced.iter_mut().for_each(|reduced| shorten_run(&mut reduced.run));
+    [&mut *faults, &mut *leads].into_iter().for_each(|lines| lines.truncate(MAX_COMPARED_LINES));
+    steps.truncate(MAX_COMPARED_LINES);
+    steps.iter_mut().flat_map(|step| &mut step.peer).for_each(shorten_name);
+    let steps = steps.iter_mut().flat_map(|step| {
+        [&mut step.process, &mut step.what, &mut step.change].into_iter().chain(&mut step.evidence)
+    });
+    let texts = faults.iter_mut().chain(leads).chain([sentence, processes]).chain(steps);
+    texts.for_each(|text| OmittedData::default().cut_text(text, MAX_SENTENCE_CHARS));
 }
 
 fn shorten_run(run: &mut KeptRun) {

@@ -1,5 +1,6 @@
 //! Sums up all runs of one scenario in a limited amount of memory.
 
+use crate::explanation::Explanation;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{Finding, PropertyKind};
@@ -58,6 +59,9 @@ pub struct ScenarioSummary {
     /// The names of the findings that the runs showed. Used only by campaigns, which keep no runs here.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub findings: BTreeSet<String>,
+    /// The explanations of some of the kept runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) explanations: Vec<Explanation>,
     /// The counts on which the verdict is based.
     tally: VerdictTally,
     /// True if the runs had real processes, so that their times are real.
@@ -137,6 +141,7 @@ impl ScenarioSummary {
             example: None,
             lines: Vec::new(),
             findings: BTreeSet::new(),
+            explanations: Vec::new(),
             tally: VerdictTally::new(scenario),
             live: false,
         }
@@ -376,6 +381,16 @@ impl ScenarioSummary {
             }
         }
         chosen
+    }
+
+    /// Adds the explanations of kept runs.
+    pub fn add_explanations(&mut self, explanations: impl IntoIterator<Item = Explanation>) {
+        self.explanations.extend(explanations);
+    }
+
+    /// Returns the explanation of a kept run.
+    pub(crate) fn explanation(&self, run: &KeptRun) -> Option<&Explanation> {
+        self.explanations.iter().find(|explanation| explanation.seed == run.outcome.seed)
     }
 
     /// Returns the properties of one kind.

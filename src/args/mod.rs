@@ -326,6 +326,10 @@ pub(crate) struct ReplayArgs {
     /// Print the result without the trace.
     #[arg(long, short)]
     pub(crate) quiet: bool,
+    /// Print only the explanation of the failure: the faults and steps that led to it. An unexpected failure under
+    /// random faults is reduced first, as by `run`.
+    #[arg(long, conflicts_with_all = ["format", "quiet", "from", "until", "nodes", "grep", "state"])]
+    pub(crate) steps: bool,
     /// Print the trace from this virtual time on: 2s, 350ms.
     #[arg(long, value_name = "TIME")]
     pub(crate) from: Option<Duration>,

@@ -34,8 +34,8 @@ pub(crate) struct RunArgs {
     /// Print only results that did not pass.
     #[arg(long, short)]
     pub(crate) quiet: bool,
-    /// List every scenario. By default, several scenarios are summed up by system, and only those that did not pass are
-    /// printed.
+    /// List every scenario, and print the tables of properties and faults also for a failure. By default, several
+    /// scenarios are summed up by system, and only those that did not pass are printed.
     #[arg(long, short, conflicts_with = "quiet")]
     pub(crate) verbose: bool,
 }

@@ -7,6 +7,7 @@ use crate::progress::is_interrupted;
 use crate::report_files::{persist, write_error, write_temporary_files};
 use crate::report_folder::{Unlisted, place_file};
 use interregnum_reports::documents::ReportFile;
+use interregnum_reports::explanation::Explanation;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
 use interregnum_reports::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::odds::failure_odds;
@@ -16,6 +17,7 @@ use interregnum_sim::campaign::shrink::shrink_to_smallest;
 use interregnum_sim::registry::{LoadedScenario, PreparedScenario};
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
+use serde::de::DeserializeOwned;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use tempfile::NamedTempFile;
@@ -50,6 +52,14 @@ pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
 
 /// Reads a stored finding.
 pub(super) fn read_finding(out: &Path, id: &str) -> Option<FindingFile> {
+    read(out, id)
+}
+
+pub(super) fn read_explanation(out: &Path, id: &str) -> Option<Explanation> {
+    serde_json::from_value(read::<serde_json::Value>(out, id)?.get_mut("explanation")?.take()).ok()
+}
+
+fn read<T: DeserializeOwned>(out: &Path, id: &str) -> Option<T> {
     let text = fs::read(out.join(FINDINGS_FOLDER).join(id).join(FINDING_FILE)).ok()?;
     serde_json::from_slice(&text).ok()
 }
@@ -66,7 +76,7 @@ pub(super) fn store_finding(
     if !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file() {
         write_files(&folder, &[scenario_file(SCENARIO_FILE, &scenario)])?;
     }
-    write_finding(plan, finding_file)
+    write_finding(plan, finding_file, None)
 }
 
 /// Adds the events of the run to a stored finding. If a signal interrupts this, [`complete_finding`] repeats it later.
@@ -79,7 +89,9 @@ pub(super) fn record_events(
     let Some(system) = plan.program.registry.find(&scenario.system) else { return Ok(()) };
     finding_file.run.recording =
         record_failure(system, scenario, &finding_file.run.outcome, &TimeLimit::NONE);
-    write_finding(plan, &finding_file)
+    let explanation =
+        Explanation::new((system, scenario), &mut finding_file.run, None, &TimeLimit::NONE);
+    write_finding(plan, &finding_file, Some(&explanation))
 }
 
 /// Completes a stored finding after an interrupt or a crash. Returns false if its run had to be repeated, so that the
@@ -153,10 +165,17 @@ pub(super) fn shrink_finding(
             failure_odds(&*prepared, &finding_file.run.outcome, &plan.pool, limit)
         };
         finding_file.run.odds = prepared.ok().and_then(estimate_odds).unwrap_or_default();
+        let with_chaos = runs.iter().find(|(scenario, _)| scenario.chaos.is_some());
+        let explanation = Explanation::new(
+            (system, with_chaos.unwrap_or(&runs[0]).0),
+            &mut finding_file.run,
+            Some(&shrunk),
+            &TimeLimit::NONE,
+        );
         if is_interrupted() {
             return Ok(None);
         }
-        write_finding(plan, &finding_file)?;
+        write_finding(plan, &finding_file, Some(&explanation))?;
     }
     Ok(Some(smallest))
 }
@@ -171,8 +190,12 @@ fn scenario_file(name: &str, scenario: &Scenario) -> ReportFile {
 }
 
 /// Writes the page and the data of a finding.
-fn write_finding(plan: &CampaignPlan<'_>, finding_file: &FindingFile) -> Result<(), String> {
-    let documents = finding_file.documents(&plan.program.version);
+fn write_finding(
+    plan: &CampaignPlan<'_>,
+    finding_file: &FindingFile,
+    explanation: Option<&Explanation>,
+) -> Result<(), String> {
+    let documents = finding_file.explained_documents(explanation, &plan.program.version);
     let mut documents = documents.map_err(|error| error.to_string())?;
     // `finding.json` is written last. It shows that the other files are complete.
     documents.rotate_left(1);

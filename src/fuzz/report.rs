@@ -73,6 +73,7 @@ fn with_stored_runs(state: &CampaignResults, out: &Path) -> CampaignResults {
             (findings::read_finding(out, &finding.id), summary)
         {
             summary.kept.push(finding_file.run);
+            summary.add_explanations(findings::read_explanation(out, &finding.id));
         }
     }
     results

@@ -11,6 +11,7 @@ use crate::replay::shell_quoted;
 use crate::result_output::{ReportFolder, ResultOutput};
 use interregnum_core::Span;
 use interregnum_host::read_recording;
+use interregnum_reports::explanation::Explanation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, terminal};
 use interregnum_sim::campaign::Seeds;
@@ -114,9 +115,12 @@ fn judge_recordings(program: &Program, args: &JudgeArgs, io: &mut Io) -> Result<
     let mut summary =
         ScenarioSummary::new(case.clone(), &scenario, Seeds::one(seed)).of_real_processes();
     summary.add_run(&record);
+    let mut explanations = Vec::new();
     for run in summary.runs_to_record() {
         run.recording = record_without_neighbour(&recorded_run, &run.outcome, &progress);
+        explanations.push(Explanation::of_prepared((&recorded_run, &scenario), run, &progress));
     }
+    summary.add_explanations(explanations);
     progress.clear();
     let verdict = summary.verdict();
     write_report(program, args, &record, summary, io)?;

@@ -1,6 +1,7 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
 use interregnum_reports::documents::{self, ReportFile};
+use interregnum_reports::explanation::Explanation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::terminal::{self, TerminalStyle};
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, ShrunkScenario, shell_quoted};
@@ -17,8 +18,6 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io, thread};
 
 const REDUCED_FILE: &str = "reduced.json";
-/// The most faults of the reduced scenario that the message lists.
-const MAX_LISTED_FAULTS: usize = 12;
 
 /// Returns the message of a failed test, and writes its files.
 pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &Outcome) -> String {
@@ -36,19 +35,18 @@ pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &
             replay: &replay,
         });
         let shrunk = shrink_run(system, scenario, failed, &NoMonitor).ok();
-        let mut text = String::new();
+        let (mut text, mut explanations) = (String::new(), Vec::new());
         for run in &mut summary.kept {
             run.recording = record_failure(system, scenario, failed, &NoMonitor);
             run.reduction = shrunk
                 .as_ref()
                 .map(|shrunk| ShrunkScenario::of(&folder.join(REDUCED_FILE), shrunk));
-            text += &terminal::failure(TerminalStyle::PLAIN, run);
+            let explanation =
+                Explanation::new((system, scenario), run, shrunk.as_ref(), &NoMonitor);
+            text += &terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
+            explanations.push(explanation);
         }
-        let faults = shrunk.as_ref().map_or(&[][..], |shrunk| &shrunk.scenario.faults);
-        if (1..=MAX_LISTED_FAULTS).contains(&faults.len()) {
-            text += "  The faults of the smallest scenario:\n";
-            text.extend(faults.iter().map(|fault| format!("    {fault}\n")));
-        }
+        summary.add_explanations(explanations);
         let reduced = shrunk.map(|shrunk| ReportFile {
             path: REDUCED_FILE.to_owned(),
             text: to_formatted_json(&shrunk.scenario),

@@ -304,10 +304,10 @@ impl<M: Machine> Simulation<M> {
         mut self,
         kind: PropertyKind,
         name: &str,
-        demand: &str,
+        demand: &'static str,
         new_check: impl Fn(&'static Property, &Self) -> Box<dyn Check<M>> + Send + Sync + 'static,
     ) -> Self {
-        let property = Property::interned(kind, name, demand, "a property of the test");
+        let property = Property::interned(kind, name, demand, demand);
         self.checks.push(Box::new(move |own| new_check(property, own)));
         self.declare(property)
     }

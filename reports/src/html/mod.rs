@@ -1,7 +1,7 @@
 //! Creates HTML pages that explain runs to readers who know nothing about them.
 //!
 //! Each page is a single file that loads nothing else, as its content security policy requires. It also works without
-//! scripts. The only script adds a copy button and opens the right part of a page for an address. Maud escapes all text
+//! scripts. The only script adds a copy button. Maud escapes all text
 //! from scenarios and machines. The size of a page is limited: runs that did not pass are shown first, and further
 //! recorded runs get their own pages.
 //!
@@ -22,8 +22,9 @@ mod spacetime;
 mod timeline;
 
 use crate::documents::{ReportFile, trace_files};
+use crate::explanation::Explanation;
 use crate::formatting::printable;
-use crate::fuzz::{CampaignResults, FindingFile};
+use crate::fuzz::CampaignResults;
 use crate::json::{CommandResults, CommandVerdict};
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 use interregnum_sim::check::Finding;
@@ -42,7 +43,21 @@ const MAX_TABLE_ROWS: usize = 5_000;
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-Mhd4co+ZJFWoS8KwikBGoIHMUe7nvpIMRRV4pkr5oM0=";
+const SCRIPT_DIGEST: &str = "sha256-w0OwUar2xPrPuqm7zeB14ogdUkr2y6iOS6VEfwPFEOI=";
+
+/// A run on a page. Without an explanation, one is made from its recording.
+#[derive(Clone, Copy)]
+pub(crate) struct ShownRun<'r> {
+    pub(crate) run: &'r KeptRun,
+    pub(crate) explanation: Option<&'r Explanation>,
+}
+
+impl<'r> ShownRun<'r> {
+    /// Returns the reduced run if there is one, and otherwise the run itself.
+    pub(crate) fn explained(self) -> &'r KeptRun {
+        self.explanation.map_or(self.run, |explanation| explanation.explained(self.run))
+    }
+}
 
 /// Returns the pages for the results of a command. `index.html` comes last.
 pub(crate) fn of_run(
@@ -64,8 +79,8 @@ pub(crate) fn of_audit(audit: &crate::audit::AuditResults) -> Vec<ReportFile> {
 }
 
 /// Returns the page for a finding. Its folder is two levels below the report.
-pub(crate) fn finding_page(finding: &FindingFile, version: &str) -> String {
-    run::page(&finding.case, &finding.run, "traces/run", ("../..", "fuzz.json"), version)
+pub(crate) fn finding_page(scenario: &ScenarioInfo, run: ShownRun<'_>, version: &str) -> String {
+    run::page(scenario, run, "traces/run", ("../..", "fuzz.json"), version)
 }
 
 /// Returns the name of the files for a run, made of the scenario's number and the seed.
@@ -95,7 +110,7 @@ pub(crate) fn html_page(title: &str, body: &Markup) -> String {
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                (stripe_pattern())
+                (shared_shapes())
                 (body)
                 script { (PreEscaped(SCRIPT)) }
             }
@@ -105,13 +120,16 @@ pub(crate) fn html_page(title: &str, body: &Markup) -> String {
     markup.into_string().chars().map(|c| if c == '\n' { c } else { printable(c) }).collect()
 }
 
-/// Returns the stripes that mark paused processes, so that the mark does not depend on colour alone.
-fn stripe_pattern() -> Markup {
+/// Returns the head of arrows, and the stripes that mark paused processes without depending on colour.
+fn shared_shapes() -> Markup {
     html! {
         svg.unseen aria-hidden="true" {
             defs {
                 pattern id="stripes" width="6" height="6" patternUnits="userSpaceOnUse" patternTransform="rotate(45)" {
                     line.stripe x1="0" y1="0" x2="0" y2="6" {}
+                }
+                marker id="head" markerWidth="13" markerHeight="6" refX="13" refY="3" orient="auto" markerUnits="userSpaceOnUse" {
+                    path.head d="M0 0L8 3L0 6z" {}
                 }
             }
         }
@@ -159,14 +177,14 @@ impl PageBudget {
     fn place_steps(
         &mut self,
         name: &str,
-        (scenario, run): (&ScenarioInfo, &KeptRun),
+        (scenario, run): (&ScenarioInfo, ShownRun<'_>),
         version: &str,
     ) -> StepsLocation {
-        if run.recording.is_none() {
+        if run.explained().recording.is_none() {
             StepsLocation::NotRecorded
         } else if self.recorded_runs > 0 {
             self.recorded_runs -= 1;
-            self.files.extend(trace_files(name, run));
+            self.files.extend(trace_files(name, run.explained()));
             // The first recorded run on a page has addresses without a prefix.
             let number = MAX_RECORDED_RUNS - self.recorded_runs;
             let prefix = if number == 1 { String::new() } else { format!("r{number}-") };
@@ -180,7 +198,7 @@ impl PageBudget {
     fn add_run_page(
         &mut self,
         name: &str,
-        (scenario, run): (&ScenarioInfo, &KeptRun),
+        (scenario, run): (&ScenarioInfo, ShownRun<'_>),
         version: &str,
     ) -> String {
         let path = format!("runs/{name}.html");
@@ -191,7 +209,7 @@ impl PageBudget {
             ("..", self.results_file),
             version,
         );
-        self.files.extend(trace_files(name, run));
+        self.files.extend(trace_files(name, run.explained()));
         self.files.push(ReportFile { path: path.clone(), text });
         path
     }

@@ -1,7 +1,7 @@
 //! Shows the results of one scenario.
 
 use super::index::scenario_badge;
-use super::{PageBudget, campaign, finding_badge, run};
+use super::{PageBudget, ShownRun, campaign, finding_badge, run};
 use crate::formatting::{format_count, format_number, format_time};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::check::{Finding, PropertyKind};
@@ -21,11 +21,13 @@ pub(super) fn section(
 ) -> Markup {
     let scenario = &summary.case;
     let runs = runs_section(index, summary, version, budget);
+    let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     html! {
         section.scenario id={ "s" (index) } {
             // The title of the page is that of its only scenario.
             @if !is_only || summary.verdict().is_none() { h2 { (scenario_badge(summary)) " · " (scenario.title) } }
             @if !scenario.why.is_empty() { p.why { (scenario.why) } }
+            @if has_violation { (runs) }
             dl {
                 dt { "File" } dd { code { (scenario.path) } }
                 dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
@@ -43,13 +45,13 @@ pub(super) fn section(
                 }
             }
             // If there is only one run, it comes before the tables.
-            @if summary.runs == 1 { (runs) }
+            @if summary.runs == 1 && !has_violation { (runs) }
             (properties_section(summary))
             (faults_table(summary.faults.iter().map(|(kind, sum)| {
                 (kind.as_str(), sum.offered, sum.fired, sum.bit)
             })))
             (counts_table(summary))
-            @if summary.runs != 1 { (runs) }
+            @if summary.runs != 1 && !has_violation { (runs) }
             (runs_table(summary, budget))
         }
     }
@@ -192,6 +194,7 @@ fn runs_section(
     let scenario = &summary.case;
     let mut to_article = |run: &KeptRun| {
         let name = super::run_file_name(index, run);
+        let run = ShownRun { run, explanation: summary.explanation(run) };
         let steps = budget.place_steps(&name, (scenario, run), version);
         run::article(run, Some(scenario), &steps)
     };
@@ -202,11 +205,12 @@ fn runs_section(
     let mut run_pages = Vec::new();
     for run in further.filter(|run| run.recording.is_some()) {
         let name = super::run_file_name(index, run);
-        run_pages.push((run, budget.add_run_page(&name, (scenario, run), version)));
+        let shown = ShownRun { run, explanation: summary.explanation(run) };
+        run_pages.push((run, budget.add_run_page(&name, (scenario, shown), version)));
     }
     html! {
         @if shown_count > 0 {
-            h3 {
+            h3.unseen[summary.runs == 1] {
                 @if not_passed_count > shown_count as u64 {
                     (shown_count) " of the " (format_number(not_passed_count)) " runs that did not pass"
                 }
@@ -216,7 +220,7 @@ fn runs_section(
             @for article in &articles[..shown_count] { (article) }
         }
         @if shown_count < articles.len() {
-            h3 { "The expected failure" }
+            h3.unseen[summary.runs == 1] { "The expected failure" }
             @for article in &articles[shown_count..] { (article) }
         }
         @for (run, address) in &run_pages {

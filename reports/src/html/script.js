@@ -1,5 +1,5 @@
 'use strict';
-// The page works without this: it adds a button that copies, and lets addresses work with the switches.
+// The page works without this: it adds a button that copies.
 for (const button of document.querySelectorAll('button.copy')) {
   const label = button.textContent;
   const line = button.parentElement.querySelector('code');
@@ -15,16 +15,3 @@ for (const button of document.querySelectorAll('button.copy')) {
     setTimeout(() => { button.textContent = label; }, 2000);
   });
 }
-const show = () => {
-  const row = document.getElementById(location.hash.slice(1));
-  const part = row && row.closest('.spacetime');
-  if (part && row.classList.contains('beside')) part.querySelector('input.all').checked = true;
-  if (row) row.scrollIntoView({ block: 'center' });
-};
-for (const led of document.querySelectorAll('.spacetime input.led')) {
-  led.addEventListener('change', () => {
-    if (location.hash) location.hash = led.closest('.spacetime').id;
-  });
-}
-addEventListener('hashchange', show);
-show();

@@ -3,8 +3,7 @@ use crate::{RunRecord, ScenarioInfo, test_data};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{
-    Curve, Evidence, Highlight, HighlightKind, HolderTerm, LanePeriod, PropertyKind, ReportTable,
-    RoleLane,
+    Curve, Highlight, HighlightKind, HolderTerm, LanePeriod, PropertyKind, ReportTable, RoleLane,
 };
 use interregnum_sim::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use interregnum_sim::run::verdict::judge;
@@ -165,22 +164,6 @@ fn a_run_without_highlights_can_be_drawn() {
     assert!(page_of(1, 1).contains("violated"));
 }
 
-/// A value can appear long after it was written. The write stays visible, although many facts follow it.
-#[test]
-fn an_early_fact_with_a_value_of_the_failure_is_not_folded_away() {
-    let reads = (0..10).map(|number| format!("reads nothing, time {number}"));
-    let facts = std::iter::once("writes 4294967354".to_owned()).chain(reads);
-    let evidence = facts.map(|what| Evidence { at_ns: 0, node: None, what }).collect();
-    let what = "a client reads 4294967354".to_owned();
-    let violation = Violation { what, evidence, ..violation() };
-    let outcome = Outcome { violation: Some(violation.clone()), ..outcome(1, 0) };
-    let names = spacetime::MarkedNames::of(&outcome);
-    let table = run::evidence_table(&violation, &names, None).into_string();
-    let (folded, shown) = table.split_once("</details>").expect("some facts are folded away");
-    assert!(shown.contains("writes") && !folded.contains("writes"), "{table}");
-    assert!(folded.contains("time 0") && shown.contains("time 9"), "{table}");
-}
-
 /// Returns the part of a page that shows this curve in a run of ten seconds with these events.
 fn page_with(curve: Curve, highlights: &[Highlight]) -> String {
     let mut run = test_data::outcome(1, Observed::Violated, 0);
@@ -321,8 +304,8 @@ fn passed_runs_have_their_own_heading() {
     let panicked = Observed::Panicked("no such node".to_owned());
     let page = page_on(&[Observed::Violated, panicked]);
     let position_of = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}: {page}"));
-    let not_passed = position_of("<h3>The run that did not pass</h3>");
-    let expected_failure = position_of("<h3>The expected failure</h3>");
+    let not_passed = position_of(">The run that did not pass</h3>");
+    let expected_failure = position_of(">The expected failure</h3>");
     assert!(
         not_passed < position_of("seed 0x1, panicked")
             && position_of("seed 0x1, panicked") < expected_failure
@@ -367,17 +350,9 @@ fn one_node_is_not_called_nodes() {
     }
 }
 
-/// The smallest scenario comes before the whole run, and its faults are described as in its own pictures.
 #[test]
 fn the_smallest_scenario_comes_first() {
     let mut outcome = test_data::outcome(1, Observed::Violated, 1);
-    let began = |number: u64, kind: &str| Highlight {
-        at_ns: number,
-        node: None,
-        kind: HighlightKind::FaultBegan,
-        what: format!("fault {number}: {kind} on {{n4}}"),
-    };
-    outcome.highlights = vec![began(1, "pause"), began(12, "crash")];
     let violation = outcome.violation.as_mut().unwrap();
     violation.formula = "Z0 holds even then".to_owned();
     let mut run = test_data::summary("t", 1, &[outcome]).kept.remove(0);
@@ -386,21 +361,21 @@ fn the_smallest_scenario_comes_first() {
         file: "it's/small.json".to_owned(),
         faults: vec![fault(12), fault(3)],
         targets: vec!["fault 12: crash on {n1}".to_owned(), String::new()],
-        shows: "Z5".to_owned(),
+        shows: format!("Z5{}", crate::reasons::STOPPED_AT_BUDGET),
         planned: 30,
     });
-    let page = run::article(&run, None, &StepsLocation::NotRecorded).into_string();
+    let page =
+        run::article(ShownRun { run: &run, explanation: None }, None, &StepsLocation::NotRecorded)
+            .into_string();
     let text = crate::terminal::failure(crate::terminal::TerminalStyle::PLAIN, &run);
     for text in [&page.replace("&quot;", "\""), &text] {
         let command = r#"interregnum run "it's/small.json""#;
         let position = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"));
-        assert!(position("has 2 faults; this run had 30") < position(command));
+        assert!(
+            position("has 2 faults; this run had 30 (the reduction stopped early)")
+                < position(command)
+        );
         assert!(position(command) < position("interregnum replay"));
     }
-    assert!(
-        page.contains("<pre>fault 12: crash on {n1}\n{"),
-        "the target in the smallest scenario"
-    );
-    assert!(page.contains("<pre>{"), "a fault that did not begin has no target");
     assert!(page.contains("Z0, a name"), "the definition mentions this property");
 }

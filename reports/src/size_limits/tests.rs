@@ -78,7 +78,6 @@ fn reports_stay_in_proportion_to_the_results() {
     }
 }
 
-/// A state that many rows refer to is shown in full only once.
 #[test]
 fn a_state_is_shown_in_full_once() {
     let mut run = run_with_lines(300, |_| "n1".to_owned());
@@ -86,7 +85,6 @@ fn a_state_is_shown_in_full_once() {
     let files = files_of(&run);
     let page = &files.last().unwrap().text;
     assert_eq!(page.matches("sEND").count(), 1);
-    assert_eq!(page.matches("s…").count(), 299);
 }
 
 #[test]

@@ -8,9 +8,10 @@ mod table;
 mod trace;
 
 pub use audit::audit;
-pub use failure::{failure, short_failure};
+pub(crate) use failure::failure_in;
+pub use failure::{explained_failure, explanation, failure, short_failure};
 pub use fuzz::fuzz;
-pub use run::{overview, short_summary, summary};
+pub use run::{brief_summary, overview, short_summary, summary};
 pub use table::table;
 pub use trace::{trace_header, trace_line};
 

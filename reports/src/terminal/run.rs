@@ -1,6 +1,8 @@
 //! Prints the results of a scenario.
 
-use super::{TerminalStyle, failure, table};
+use super::failure::verdict_and_commands;
+use super::{TerminalStyle, failure_in, table};
+use crate::explanation::Explanation;
 use crate::formatting::{describe_unheld_time, format_count, format_number, format_time};
 use crate::{KeptRun, PropertySum, ScenarioSummary};
 use interregnum_sim::check::{Finding, PropertyKind};
@@ -26,7 +28,7 @@ const MAX_LISTED_FAULTS: usize = 20;
 /// Prints the title, the tables and the failures of one scenario.
 #[must_use]
 pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
-    let mut text = heading_lines(style, summary);
+    let mut text = heading_lines(style, summary, true);
     if summary.runs > 0 {
         write_property_tables(style, summary, &mut text);
         write_fault_table(style, summary, &mut text);
@@ -48,11 +50,25 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     text
 }
 
-/// Prints one line for a scenario that passed, and everything for any other.
+/// Like [`summary`], but without the tables if a violation is the answer.
+#[must_use]
+pub fn brief_summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
+    if summary.runs_to_explain().next().is_none_or(|run| run.outcome.violation.is_none()) {
+        return self::summary(style, summary);
+    }
+    let mut text = heading_lines(style, summary, false);
+    if summary.runs > 1 {
+        write_result_counts(style, summary, &mut text);
+    }
+    write_failures(style, summary, &mut text);
+    text
+}
+
+/// Prints one line for a scenario that passed, and [`brief_summary`] for any other.
 #[must_use]
 pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary, quiet: bool) -> String {
     if summary.verdict() != Some(Verdict::Passed) {
-        return self::summary(style, summary);
+        return brief_summary(style, summary);
     }
     if quiet {
         return String::new();
@@ -76,7 +92,7 @@ fn scenario_verdict(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     }
 }
 
-fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
+fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary, with_service: bool) -> String {
     let scenario = &summary.case;
     let title = style.bold(style.printable(&scenario.title));
     let mut text = format!("{}  {title}\n", scenario_verdict(style, summary));
@@ -89,7 +105,7 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     details.push(format_count(summary.events, "event"));
     details.push(format!("{} of {}", format_time(summary.virtual_ns), summary.kind_of_time()));
     let _ = writeln!(text, "  {}", style.dim(details.join(" · ")));
-    if let Some(service) = describe_service(summary) {
+    if let Some(service) = describe_service(summary).filter(|_| with_service) {
         let _ = writeln!(text, "  {service}");
     }
     if scenario.expectation != "everything holds" {
@@ -338,9 +354,10 @@ fn write_result_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &m
     let _ = writeln!(text, "  {} {} {observed}\n", style.bold("Seeds:"), verdict_counts.join(", "));
 }
 
-/// Prints the failures in full. The last line is a command line.
+/// Prints the failures, and explains the first of each property. The last line is a command line.
 fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let explained: Vec<_> = summary.runs_to_explain().collect();
+    let mut explained: Vec<_> = summary.runs_to_explain().collect();
+    explained.sort_by_key(|run| summary.explanation(run).is_none());
     let shown_count = explained.len().min(MAX_FAILURES);
     let not_passed = summary.failed + summary.inconclusive + summary.silent;
     if summary.verdict() != Some(Verdict::Passed) && not_passed > shown_count as u64 {
@@ -352,7 +369,14 @@ fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut St
     }
     for (index, run) in explained[..shown_count].iter().enumerate() {
         text.push_str(if index > 0 { "\n" } else { "" });
-        text.push_str(&failure(style, run));
+        let is_repetition = run.outcome.violation.is_some()
+            && explained[..index]
+                .iter()
+                .any(|earlier| earlier.failure_name() == run.failure_name());
+        text.push_str(&match is_repetition {
+            true => verdict_and_commands(style, run, &Explanation::default()),
+            false => failure_in(style, summary, run),
+        });
     }
 }
 

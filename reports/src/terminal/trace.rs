@@ -1,8 +1,11 @@
 //! Prints the trace of a run.
 
 use super::TerminalStyle;
-use crate::formatting::format_time;
+use crate::formatting::{format_number, format_time, shortened};
 use interregnum_sim::run::outcome::TraceLine;
+
+/// The most characters of a value or a state.
+const MAX_CHARS: usize = 1_000;
 
 /// Returns the names of the columns.
 #[must_use]
@@ -22,12 +25,18 @@ pub fn trace_line(style: TerminalStyle, line: &TraceLine) -> String {
         (Some(peer), "sent" | "notified") => format!("→ {peer}  "),
         (Some(peer), _) => format!("← {peer}  "),
     };
-    let what = style.printable(&line.what);
+    let what = cut(style, &line.what);
     let text = format!("{}  {time}  {process:<8}  {kind}  {arrow}{what}", style.dim(event));
     let mut text = text.trim_end().to_owned();
     if let Some(state) = &line.state {
-        let state = style.dim(format!("state before: {}", style.printable(state)));
+        let state = style.dim(format!("state before: {}", cut(style, state)));
         text.push_str(&format!("\n{:40}{state}", ""));
     }
     text
+}
+
+fn cut(style: TerminalStyle, text: &str) -> String {
+    let Some(short) = shortened(text, MAX_CHARS) else { return style.printable(text) };
+    let more = format_number(text[short.len()..].chars().count() as u64);
+    format!("{}… ({more} more characters with --format json)", style.printable(short))
 }

@@ -3,7 +3,6 @@
 //!
 //! Lines are matched without their times, because times differ after the first change. Long texts are folded away.
 
-use super::process_and_peer;
 use crate::formatting::{format_count, format_number, format_time, shortened};
 use interregnum_sim::campaign::recording::{FailureRecording, NeighbourRun};
 use interregnum_sim::run::outcome::TraceLine;
@@ -17,7 +16,7 @@ const MAX_CHARS: usize = 300;
 
 pub(super) fn section(recording: &FailureRecording) -> Markup {
     html! {
-        h5 { "A similar run that did not fail" }
+        summary { "A similar run that did not fail" }
         @match &recording.neighbour {
             Some(neighbour) => { (first_difference(neighbour, recording.total)) (at_failure_time(neighbour)) },
             None if recording.interrupted => {
@@ -163,4 +162,15 @@ fn shown_text(line: &TraceLine) -> Markup {
 /// Returns everything in a line that must be the same in both runs.
 fn comparison_key(line: &TraceLine) -> (&str, Option<&str>, Option<&str>, &str) {
     (&line.kind, line.process.as_deref(), line.peer.as_deref(), &line.what)
+}
+
+/// Returns the process of a line, and the other end if there is one.
+fn process_and_peer(line: &TraceLine) -> String {
+    let process = line.process.as_deref().unwrap_or("");
+    match (&line.peer, line.kind.as_str()) {
+        (None, _) => process.to_owned(),
+        (Some(peer), "sent" | "notified") => format!("{process} → {peer}"),
+        (Some(peer), "asked") => format!("{peer} → {process}"),
+        (Some(peer), _) => format!("{process} ← {peer}").trim_start().to_owned(),
+    }
 }

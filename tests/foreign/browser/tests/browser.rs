@@ -1,12 +1,12 @@
 //! What people see: reports, opened from the disk in a browser without a window.
 //!
 //! `INTERREGNUM_CHROMIUM` names the browser if it is not on the path. `INTERREGNUM_REPORT=FILE` tests another report,
-//! such as that on all scenarios, and `INTERREGNUM_PICTURE=FILE` names the file for the picture of `docs/reports.md`.
+//! such as that on all scenarios.
 
 mod page;
 
 use interregnum::{Exit, Io, Program, builtin, run_program_with_args};
-use page::{Chromium, Scheme, View};
+use page::{Chromium, Page, Scheme, View};
 use std::fs;
 use std::io::sink;
 use std::path::{Path, PathBuf};
@@ -95,62 +95,40 @@ fn those_who_do_not_see_are_told() {
     assert_eq!(page.text(doubles), "0", "no two things have the same name");
 }
 
-/// The first recording of which enough is not shown at first, as a selector, and the address of such a row.
-fn beside(chromium: &Chromium, file: &Path) -> (String, String) {
-    let page = chromium.open(file, "", View::default());
-    let long = "[...document.querySelectorAll('.spacetime')].find(s => s.querySelectorAll('tr.beside').length > 50)";
-    let switch = page.text(&format!("{long}.querySelector('label[for$=\"-all\"]').htmlFor"));
-    let row = page.text(&format!("[...{long}.querySelectorAll('tr.beside')].at(-30).id"));
-    (format!(".spacetime:has(#{switch})"), row)
+#[test]
+#[ignore = "needs Chromium"]
+fn the_address_of_an_event_opens_the_recording_with_and_without_scripts() {
+    let chromium = Chromium::start();
+    let (_folder, file) = report();
+    for scripts in [true, false] {
+        let view = View { scripts, ..View::default() };
+        let page = chromium.open(&file, "", view);
+        assert_eq!(page.text("document.querySelectorAll('.recorded[open]').length"), "0");
+        let id = page
+            .text("[...document.querySelector('.recorded').querySelectorAll('.step')].at(-30).id");
+        let page = chromium.open(&file, &format!("#{id}"), view);
+        assert!(is_on_screen(&page, &format!("#{id}")), "scripts: {scripts}");
+    }
+}
+
+fn is_on_screen(page: &Page, selector: &str) -> bool {
+    let is_inside = "(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)";
+    page.text(&format!("{is_inside}(document.querySelector('{selector}').getBoundingClientRect())"))
+        == "true"
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_switch_and_the_addresses_of_events_work_with_and_without_scripts() {
+fn the_first_screen_explains_a_random_failure() {
     let chromium = Chromium::start();
-    let (_folder, file) = report();
-    let (recording, id) = beside(&chromium, &file);
-    let shown = &format!(
-        "[...document.querySelectorAll('{recording} tr')].filter(r => r.offsetHeight).length"
-    );
-    let pictures = &format!(
-        "[...document.querySelectorAll('{recording} .steps > svg')].filter(s => s.clientHeight).length"
-    );
-    let led = &format!("{recording} label[for$='-led']");
-    for scripts in [true, false] {
-        let view = View { scripts, ..View::default() };
-        let page = chromium.open(&file, "", view);
-        let few: u32 = page.text(shown).parse().unwrap();
-        page.click(&format!("{recording} label[for$='-all']"));
-        let many: u32 = page.text(shown).parse().unwrap();
-        assert!(few >= 20 && many > 2 * few, "{few} {many}");
-        assert_eq!(page.text(pictures), "1");
-        page.click(led);
-        assert_eq!(page.text(shown), few.to_string());
-        // The rows of the table and those of the picture are as high.
-        let misfit = &format!(
-            "(s => s.getBoundingClientRect().bottom - \
-            s.parentElement.querySelector('table').getBoundingClientRect().bottom)\
-            ([...document.querySelectorAll('{recording} .steps > svg')].find(s => s.clientHeight))"
-        );
-        assert_eq!(page.text(&format!("Math.abs({misfit}) < 2")), "true", "{}", page.text(misfit));
-
-        let page = chromium.open(&file, &format!("#{id}"), view);
-        let of_row =
-            |what: &str| page.text(&format!("(r => {what})(document.getElementById('{id}'))"));
-        assert_eq!(of_row("r.offsetHeight > 0"), "true", "scripts: {scripts}");
-        let is_in_view =
-            "r.getBoundingClientRect().top > 0 && r.getBoundingClientRect().bottom < innerHeight";
-        assert_eq!(of_row(is_in_view), "true", "scripts: {scripts}");
-        assert_eq!(of_row("r.querySelector('.detail').offsetHeight > 0"), "true");
-        let height = of_row("r.offsetHeight");
-        assert!(["22", "38", "54"].contains(&&*height), "the lanes keep their places: {height}");
-        let others = "[...document.querySelectorAll('.detail')].filter(d => d.offsetHeight).length";
-        assert_eq!(page.text(others), "1");
-        if scripts {
-            page.click(led);
-            assert_eq!(page.text(shown), few.to_string());
-        }
+    let folder = tempfile::tempdir().unwrap();
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/examples/random-failure.json");
+    let out = folder.path().join("out").display().to_string();
+    assert_eq!(interregnum(&["run", file, "--out", &out]), Exit::Failed);
+    let view = View { width: 1400, height: 900, ..View::default() };
+    let page = chromium.open(&Path::new(&out).join("index.html"), "", view);
+    for selector in [".sentence", ".faults", "#step1", "#step3"] {
+        assert!(is_on_screen(&page, selector), "{selector}");
     }
 }
 
@@ -211,16 +189,4 @@ fn hostile_words_stay_words() {
         let text = page.text(&format!("document.querySelector('{place}').textContent"));
         assert!(text.contains(words), "{place}: {text}");
     }
-}
-
-/// The picture in `docs/reports.md`.
-#[test]
-#[ignore = "needs INTERREGNUM_PICTURE"]
-fn a_picture_is_taken() {
-    let file = std::env::var_os("INTERREGNUM_PICTURE").expect("INTERREGNUM_PICTURE is not set");
-    let chromium = Chromium::start();
-    let (_folder, report) = report();
-    let page = chromium.open(&report, "", View { width: 1140, height: 960, ..View::default() });
-    page.text("document.querySelector('.spacetime').scrollIntoView(); scrollBy(0, -4)");
-    fs::write(file, page.picture().png()).unwrap();
 }

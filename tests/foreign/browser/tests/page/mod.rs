@@ -169,9 +169,6 @@ pub(crate) struct Page {
 
 /// What a screenshot shows.
 pub(crate) struct Picture {
-    width: u32,
-    height: u32,
-    pixels: Vec<[u8; 3]>,
     pub(crate) background: [u8; 3],
     /// How many colours there are,
     pub(crate) colours: usize,
@@ -234,27 +231,14 @@ impl Page {
         // The page and the panels on it are the largest areas of one colour.
         let ink: usize = areas.iter().rev().skip(2).sum();
         let (colours, ink_percent) = (areas.len(), ink * 100 / pixels.len());
-        Picture { width: info.width, height: info.height, pixels, background, colours, ink_percent }
+        Picture { background, colours, ink_percent }
     }
 }
 
 impl fmt::Debug for Picture {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { background, colours, ink_percent, .. } = self;
+        let Self { background, colours, ink_percent } = self;
         write!(f, "{colours} colours on {background:?}, {ink_percent} % ink")
-    }
-}
-
-impl Picture {
-    /// The same as a file, in colours of which few can tell that they are fewer, as small as it gets.
-    pub(crate) fn png(&self) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        let mut encoder = png::Encoder::new(&mut bytes, self.width, self.height);
-        encoder.set_color(png::ColorType::Rgb);
-        encoder.set_compression(png::Compression::High);
-        let coarse: Vec<u8> = self.pixels.iter().flatten().map(|value| value | 0x0f).collect();
-        encoder.write_header().unwrap().write_image_data(&coarse).unwrap();
-        bytes
     }
 }
 
