@@ -29,6 +29,12 @@ fn similar_cost(run: &FailingRun) -> u64 {
     run.cost().saturating_add(run.cost() / 4)
 }
 
+/// Returns the number of steps in a row that may fail to gain. The larger the run, the more there is to gain.
+fn patience(best: &FailingRun) -> u64 {
+    let factor = if best.size().faults > MANY_FAULTS { 8 } else { 1 };
+    factor * (best.cost() / 4).min(400)
+}
+
 /// Returns what identifies a failure, like its signature: the property, the wording, and if claims contradict the
 /// evidence. Two bugs may violate the same property in different ways. A run that breaks an assumption of the property
 /// shows another failure, too.
@@ -88,9 +94,12 @@ impl<'s> Search<'s> {
         })?;
         self.original_size = first.size();
         let start = self.search_again(first);
-        let (best, similar) = self.take_steps(start);
+        let (best, mut similar) = self.take_steps(start);
         self.events_left = FINAL_EVENTS;
-        let max_cost = similar_cost(&best);
+        // Neither more failing seeds nor fewer details are worth more events than the original has.
+        let events = best.size().events.max(self.original_size.events);
+        let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
+        similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
         Some(self.simplify(best, max_cost))
     }
@@ -118,13 +127,12 @@ impl<'s> Search<'s> {
         is_smaller.then(|| self.confirm(listed, &outcome))?
     }
 
-    /// Takes random steps until they no longer gain. The larger the run, the more steps may fail in a row. Returns the
-    /// smallest run, and the last ones of similar size.
+    /// Takes random steps until they no longer gain. Returns the smallest run, and the last ones of similar size.
     fn take_steps(&mut self, start: FailingRun) -> (FailingRun, Vec<FailingRun>) {
         self.events_left = STEP_EVENTS;
         let (mut best, mut current, mut similar) = (start.clone(), start, Vec::new());
         let (mut cost_at_gain, mut runs_at_gain, mut idle_steps) = (best.cost(), self.run_count, 0);
-        while idle_steps < (best.cost() / 4).min(400) {
+        while idle_steps < patience(&best) {
             if self.is_over() {
                 self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS;
                 break;
@@ -149,9 +157,6 @@ impl<'s> Search<'s> {
             }
             current = found;
         }
-        similar.retain(|run| {
-            run.cost() <= similar_cost(&best) && run.size().faults <= best.size().faults
-        });
         (best, similar)
     }
 
