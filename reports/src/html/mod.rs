@@ -40,8 +40,8 @@ const MAX_SCENARIOS: usize = 200;
 /// The highest number of runs in the tables of one page.
 const MAX_TABLE_ROWS: usize = 5_000;
 
-const STYLE: &str = include_str!("style.css");
-const SCRIPT: &str = include_str!("script.js");
+const STYLE: &str = concat!(include_str!("style.css"), include_str!("timeline/style.css"));
+const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("timeline/zoom.js"));
 /// The digest of the script. The page's policy allows no other script.
 const SCRIPT_DIGEST: &str = "sha256-w0OwUar2xPrPuqm7zeB14ogdUkr2y6iOS6VEfwPFEOI=";
 
