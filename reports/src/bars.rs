@@ -1,6 +1,8 @@
 //! Converts highlights, the important events of a run, to bars for everything that lasts: leadership, stopped and
 //! paused processes, and faults.
 
+pub(crate) mod chart;
+
 use interregnum_sim::check::{Highlight, HighlightKind};
 use interregnum_sim::run::outcome::Outcome;
 use std::collections::BTreeMap;

@@ -164,43 +164,6 @@ fn a_run_without_highlights_can_be_drawn() {
     assert!(page_of(1, 1).contains("violated"));
 }
 
-/// Returns the part of a page that shows this curve in a run of ten seconds with these events.
-fn page_with(curve: Curve, highlights: &[Highlight]) -> String {
-    let mut run = test_data::outcome(1, Observed::Violated, 0);
-    run.virtual_ns = 10_000_000_000;
-    run.highlights = highlights.to_vec();
-    run.curves = vec![curve];
-    let run = test_data::summary("t", 1, &[run]).kept.remove(0);
-    let page = timeline::figures(&run, 3).into_string();
-    page.rsplit_once("<figure>").unwrap().1.to_owned()
-}
-
-#[test]
-fn a_curve_is_shown_with_faults_and_marks() {
-    let at = |seconds: u64, kind, what: &str| Highlight {
-        at_ns: seconds * 1_000_000_000,
-        node: None,
-        kind,
-        what: what.to_owned(),
-    };
-    let crash = [
-        at(4, HighlightKind::FaultBegan, "fault 0: crash on {n1}"),
-        at(6, HighlightKind::FaultEnded, "fault 0: crash ended"),
-    ];
-    let mut curve = Curve::new("Training loss", "nats", 2);
-    curve.points = vec![(0, 1_100), (4_000_000_000, 400), (9_000_000_000, 250)];
-    curve.marks = vec![(6_000_000_000, "rollback to step 40".to_owned())];
-    let page = page_with(curve.clone(), &crash);
-    let values = "11 nats at first, 2.5 nats at the end, between 2.5 and 11 nats";
-    assert_eq!(page.matches(values).count(), 2, "in the caption and for screen readers: {page}");
-    assert!(page.contains("<title>6s rollback to step 40</title>"), "{page}");
-    assert!(page.contains("fault 0: crash on {n1}") && page.contains("fill-opacity"), "{page}");
-    assert!(!page.contains("logarithmic"), "{page}");
-    curve.push(9_500_000_000, 10);
-    let without_events = page_with(curve, &[]);
-    assert!(without_events.contains("The scale is logarithmic"), "{without_events}");
-}
-
 /// If the middle of a run was not kept, the table shows the first and the last events, and how many lie between them.
 #[test]
 fn the_table_shows_omitted_events_between_the_others() {

@@ -3,6 +3,7 @@
 //! a role or a lease. They are in a picture of their own (`holders.rs`), and so are values that change (`curves.rs`).
 
 mod canvas;
+mod course;
 mod curves;
 mod faults;
 mod holders;
@@ -33,6 +34,16 @@ const MAX_LANES: usize = 24;
 /// Returns between four and ten round times up to `end`.
 pub(super) fn round_times(end: u64) -> Vec<u64> {
     TimeScale { from: 0, to: end }.round_times()
+}
+
+/// Draws the course of a campaign as small charts side by side, one for each named series of seconds and counts.
+#[cfg_attr(not(test), expect(dead_code))]
+pub(super) fn course_figure(
+    title: &str,
+    end_seconds: u64,
+    series: &[(&str, Vec<(u64, u64)>)],
+) -> Markup {
+    course::figure(title, end_seconds, series)
 }
 
 /// Draws the whole run and, if it failed, the time around the failure.
@@ -335,3 +346,6 @@ fn legend(chart: &BarChart, outcome: &Outcome, has_needed_faults: bool) -> Marku
         }
     }
 }
+
+#[cfg(test)]
+mod tests;
