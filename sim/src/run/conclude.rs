@@ -39,6 +39,7 @@ impl<S: System> Run<'_, S> {
         let (periods, scenario) = (self.periods(), self.setup.scenario);
         let observers = &mut self.timeline.observers;
         let leader_lane = observers.highlights.leader_lane();
+        let summary = observers.highlights.take_summary(now);
         let (mut highlights, highlights_left_out, mut highlights_gap) = observers.highlights.take();
         if let Some(violation) = &violation {
             mark_violation(violation, &mut highlights, &mut highlights_gap);
@@ -47,7 +48,8 @@ impl<S: System> Run<'_, S> {
         let lanes: Vec<_> = observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
         caveats.extend(count_leaders(&lanes, leader_lane, &periods, scenario, &mut counts));
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
-        let curves = observers.checks.iter().flat_map(|check| check.curves()).collect();
+        let curves = observers.checks.iter().flat_map(|check| check.curves());
+        let curves = curves.chain(summary).chain(observers.waits.take_refusals()).collect();
         let latency = self.take_latency();
         Outcome {
             seed: self.seed,

@@ -1,16 +1,136 @@
 //! Keeps the first and the last highlights of a run for its time line.
 //!
-//! The first ones show how the run began. The last ones show what led to a violation.
+//! The first ones show how the run began. The last ones show what led to a violation. If highlights between them are
+//! left out, curves summarise the whole run: one for each kind of fault and for each condition of a node.
 
-use crate::check::{Highlight, HighlightKind, RoleLane};
+use crate::check::{Curve, Highlight, HighlightKind, RoleLane};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::NodeId;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The number of highlights kept from the beginning of the run.
 const MAX_FIRST: usize = 100;
 /// The number of highlights kept from the end of the run.
 const MAX_LAST: usize = 400;
+/// The highest number of periods in a summary, apart from two for each row and those of the last highlights.
+const MAX_PERIODS: usize = 400;
+/// The beginning of the titles of the simulator's own curves.
+const ROW_PREFIX: &str = "time line: ";
+
+impl Curve {
+    pub(super) fn of_time_line(row: &str, unit: &str, points: Vec<(u64, u64)>) -> Self {
+        let pushed = points.len() as u64;
+        Self { points, pushed, ..Self::new(&format!("{ROW_PREFIX}{row}"), unit, 0) }
+    }
+
+    /// If the simulator added this curve for the time line, returns its subject. `refused` counts the replies without a
+    /// result until the next point. The others give the share of the time until the next point, in per cent, and exist
+    /// only if highlights were left out: `fault crash`, `down 3`, `paused 3`, `leads 3` and `calm phase`.
+    #[must_use]
+    pub fn time_line_row(&self) -> Option<&str> {
+        self.title.strip_prefix(ROW_PREFIX)
+    }
+}
+
+/// The periods in which a kind of fault or a condition of a node lasted.
+#[derive(Debug, Default)]
+struct Row {
+    /// The beginning and the end of each period, and for how long the condition held in it.
+    periods: Vec<(u64, u64, u64)>,
+    /// The beginning of the current period, and the faults that keep it open. A node's condition has one empty name.
+    open: Option<(u64, Vec<String>)>,
+}
+
+impl Row {
+    /// Joins periods that are at most `gap_ns` apart.
+    fn join(&mut self, gap_ns: u64) {
+        self.periods.dedup_by(|(from, to, held), earlier| {
+            let is_close = from.saturating_sub(earlier.1) <= gap_ns;
+            if is_close {
+                *earlier = (earlier.0, *to, earlier.2.saturating_add(*held));
+            }
+            is_close
+        });
+    }
+}
+
+/// A summary of any number of highlights.
+#[derive(Debug, Default)]
+struct Summary {
+    /// The rows by their subject: a word, and a kind of fault or a node.
+    rows: BTreeMap<(&'static str, String), Row>,
+    period_count: usize,
+}
+
+impl Summary {
+    fn see(&mut self, Highlight { at_ns, node, kind, what }: &Highlight) {
+        use HighlightKind as K;
+        // The texts of faults are `fault 3: crash on {n1}` and `fault 3: crash ended`.
+        let (fault, rest) = what.split_once(": ").unwrap_or(("", "other"));
+        let fault_kind = rest.split(' ').next().unwrap_or_default();
+        let (begins, ends): (_, &[_]) = match kind {
+            K::FaultBegan => (Some("fault"), &[]),
+            K::FaultEnded => (None, &["fault"]),
+            K::Calm => (Some("calm"), &[]),
+            K::Down => (Some("down"), &["leads", "paused"]),
+            K::Up => (None, &["down"]),
+            K::Paused => (Some("paused"), &[]),
+            K::Resumed => (None, &["paused"]),
+            K::Rose => (Some("leads"), &[]),
+            K::Fell => (None, &["leads"]),
+            K::Below | K::Violated => return,
+        };
+        let (subject, cause) = match (kind, node) {
+            (K::FaultBegan | K::FaultEnded, _) => (fault_kind.to_owned(), fault),
+            (K::Calm, _) => ("phase".to_owned(), ""),
+            (_, Some(node)) => (node.to_string(), ""),
+            (_, None) => return,
+        };
+        for word in ends {
+            let Some(row) = self.rows.get_mut(&(word, subject.clone())) else { continue };
+            let ended = row.open.take_if(|(_, causes)| {
+                causes.retain(|open| open != cause);
+                causes.is_empty()
+            });
+            if let Some((from, _)) = ended {
+                row.periods.push((from, *at_ns, at_ns.saturating_sub(from)));
+                self.period_count += 1;
+            }
+        }
+        if let Some(word) = begins {
+            let open = &mut self.rows.entry((word, subject)).or_default().open;
+            let (_, causes) = open.get_or_insert((*at_ns, Vec::new()));
+            if !causes.iter().any(|open| open == cause) {
+                causes.push(cause.to_owned());
+            }
+        }
+    }
+
+    /// If there are too many periods, joins the closest ones until a quarter of the room is free.
+    fn coarsen(&mut self) {
+        let limit = MAX_PERIODS + 2 * self.rows.len();
+        if self.period_count <= limit {
+            return;
+        }
+        let pairs = self.rows.values().flat_map(|row| row.periods.windows(2));
+        let mut gaps: Vec<_> = pairs.map(|pair| pair[1].0.saturating_sub(pair[0].1)).collect();
+        let (_, gap_ns, _) = gaps.select_nth_unstable(limit / 4);
+        self.rows.values_mut().for_each(|row| row.join(*gap_ns));
+        self.period_count = self.rows.values().map(|row| row.periods.len()).sum();
+    }
+
+    fn into_curves(self, end_ns: u64) -> Vec<Curve> {
+        let curve = |((word, subject), row): ((&str, String), Row)| {
+            let open = row.open.map(|(from, _)| (from, end_ns, u64::MAX));
+            let points = row.periods.into_iter().chain(open).flat_map(|(from, to, held)| {
+                let percent = held.saturating_mul(100).checked_div(to.saturating_sub(from));
+                [(from, percent.unwrap_or(100).clamp(1, 100)), (to, 0)]
+            });
+            Curve::of_time_line(&format!("{word} {subject}"), "%", points.collect())
+        };
+        self.rows.into_iter().map(curve).collect()
+    }
+}
 
 /// The first and the last highlights of a run.
 #[derive(Debug, Default)]
@@ -20,6 +140,8 @@ pub(crate) struct Highlights {
     first: Vec<Highlight>,
     last: VecDeque<Highlight>,
     left_out: u64,
+    /// The summary of all highlights before the last ones. It is empty until one is left out.
+    summary: Summary,
 }
 
 impl Highlights {
@@ -31,10 +153,21 @@ impl Highlights {
             return;
         }
         if self.last.len() == MAX_LAST {
-            self.last.pop_front();
+            let first = if self.left_out == 0 { &self.first[..] } else { &[] };
+            first.iter().chain(&self.last.pop_front()).for_each(|early| self.summary.see(early));
+            self.summary.coarsen();
             self.left_out += 1;
         }
         self.last.push_back(highlight);
+    }
+
+    /// Returns the curves that summarise the run, or none if all highlights are kept. The last highlights stay exact.
+    pub(crate) fn take_summary(&mut self, end: TrueTime) -> Vec<Curve> {
+        let mut summary = std::mem::take(&mut self.summary);
+        if self.left_out > 0 {
+            self.last.iter().for_each(|highlight| summary.see(highlight));
+        }
+        summary.into_curves(end.0)
     }
 
     /// Returns the nodes that led, if checks have reported any.
@@ -57,7 +190,7 @@ impl Highlights {
     /// Returns the highlights in order, the number of those left out, and the index of the first highlight after the
     /// gap.
     pub(crate) fn take(&mut self) -> (Vec<Highlight>, u64, usize) {
-        let Self { mut first, last, left_out, leaders: _ } = std::mem::take(self);
+        let Self { mut first, last, left_out, .. } = std::mem::take(self);
         let gap = first.len();
         first.extend(last);
         (first, left_out, gap)
@@ -89,5 +222,34 @@ mod tests {
         assert_eq!(some[..gap], (0..100).collect::<Vec<_>>());
         assert_eq!(some[gap..], (9_600..10_000).collect::<Vec<_>>());
         assert_eq!(kept(3), (vec![0, 1, 2], 0, 3));
+    }
+
+    /// Returns the summary of a run in which node 1 is down for a quarter of each of `count` rounds.
+    fn summary(count: u64) -> Vec<Curve> {
+        use HighlightKind::{Down, FaultBegan, FaultEnded, Up};
+        let mut highlights = Highlights::default();
+        let mut keep =
+            |at_ns, node, kind, what| highlights.keep(Highlight { at_ns, node, kind, what });
+        keep(0, None, FaultBegan, "fault 0: loss on {n0}".to_owned());
+        for round in 1..=count {
+            keep(round * 100, None, FaultBegan, format!("fault {round}: loss on {{n1}}"));
+            keep(round * 100, Some(1), Down, "stopped".to_owned());
+            keep(round * 100 + 25, Some(1), Up, "started".to_owned());
+            keep(round * 100 + 25, None, FaultEnded, format!("fault {round}: loss ended"));
+        }
+        highlights.take_summary(TrueTime(count * 100 + 50))
+    }
+
+    #[test]
+    fn a_bounded_summary_covers_the_whole_run() {
+        assert_eq!(summary(124), []);
+        let exact = (1..=300).flat_map(|round| [(round * 100, 100), (round * 100 + 25, 0)]);
+        assert_eq!(summary(300)[0].points, exact.collect::<Vec<_>>());
+        let [down, loss] = &summary(10_000)[..] else { panic!("two rows") };
+        assert_eq!([down, loss].map(Curve::time_line_row), [Some("down 1"), Some("fault loss")]);
+        assert_eq!(loss.points, [(0, 100), (1_000_050, 0)], "the first fault never ends");
+        assert!(down.points.len() <= 2 * (MAX_PERIODS + 4) + MAX_LAST / 2);
+        assert_eq!(down.points[0], (100, 25));
+        assert!(down.points.ends_with(&[(1_000_000, 100), (1_000_025, 0)]));
     }
 }

@@ -4,8 +4,9 @@
 //! A client that gets no answer repeats its call, and an answer to any of these calls ends the wait. So a wait begins
 //! with the first call and ends with the first answer that serves a call of that wait. Refusals and redirects are no
 //! answers. Several calls that a client makes at once count as one wait. A wait without an end is counted separately, in
-//! the bucket in which it began.
+//! the bucket in which it began. Refusals and redirects are counted in a curve.
 
+use crate::check::Curve;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
 use crate::scenario::{Network, Scenario};
@@ -51,6 +52,23 @@ impl Latency {
     #[must_use]
     pub const fn unserved(&self) -> Outage {
         Outage { at_ns: self.unserved_at_ns, lasted_ns: self.unserved_ns }
+    }
+
+    /// Adds counts to the bucket of this time. If the time is beyond the last possible bucket, all buckets become
+    /// longer.
+    fn add(&mut self, at: TrueTime, counts: LatencyBucket) {
+        let Self { bucket_ns, buckets, .. } = self;
+        *bucket_ns = (*bucket_ns).max(INITIAL_BUCKET_NS);
+        // Each iteration doubles the length, so there are at most 64.
+        while at.0 / *bucket_ns >= MAX_BUCKETS as u64 {
+            *bucket_ns = bucket_ns.saturating_mul(2);
+            merge_pairs(buckets);
+        }
+        let index = usize::try_from(at.0 / *bucket_ns).unwrap_or(MAX_BUCKETS - 1);
+        if index >= buckets.len() {
+            buckets.resize(index + 1, LatencyBucket::default());
+        }
+        buckets[index].add(counts);
     }
 }
 
@@ -157,6 +175,8 @@ struct Wait {
 #[derive(Debug, Default)]
 pub(crate) struct LatencyWatch {
     latency: Latency,
+    /// The replies that served no call, counted as `answered`.
+    refusals: Latency,
     waiting: Vec<Option<Wait>>,
 }
 
@@ -180,7 +200,9 @@ impl LatencyWatch {
         }
         match &mut self.waiting[index] {
             Some(wait) if wait.has_reply => wait.has_reply = false,
-            Some(_) => self.add(now, LatencyBucket { repeated: 1, ..LatencyBucket::default() }),
+            Some(_) => {
+                self.latency.add(now, LatencyBucket { repeated: 1, ..LatencyBucket::default() })
+            }
             None => {
                 self.waiting[index] = Some(Wait { first_call: id, since: now, has_reply: false })
             }
@@ -194,10 +216,12 @@ impl LatencyWatch {
         let Some(wait) = waiting.take_if(|wait| wait.first_call <= id) else { return };
         if answer != Answer::Serves {
             *waiting = (answer == Answer::Postpones).then_some(Wait { has_reply: true, ..wait });
-            return;
+            return self
+                .refusals
+                .add(now, LatencyBucket { answered: 1, ..LatencyBucket::default() });
         }
         let took = now.0.saturating_sub(wait.since.0);
-        self.add(
+        self.latency.add(
             now,
             LatencyBucket {
                 answered: 1,
@@ -208,28 +232,21 @@ impl LatencyWatch {
         );
     }
 
-    /// Adds counts to the bucket of this time. If the time is beyond the last possible bucket, all buckets become
-    /// longer.
-    fn add(&mut self, at: TrueTime, counts: LatencyBucket) {
-        let Latency { bucket_ns, buckets, .. } = &mut self.latency;
-        *bucket_ns = (*bucket_ns).max(INITIAL_BUCKET_NS);
-        // Each iteration doubles the length, so there are at most 64.
-        while at.0 / *bucket_ns >= MAX_BUCKETS as u64 {
-            *bucket_ns = bucket_ns.saturating_mul(2);
-            merge_pairs(buckets);
-        }
-        let index = usize::try_from(at.0 / *bucket_ns).unwrap_or(MAX_BUCKETS - 1);
-        if index >= buckets.len() {
-            buckets.resize(index + 1, LatencyBucket::default());
-        }
-        buckets[index].add(counts);
+    /// Returns the number of refusals and redirects in each bucket, or `None` if there were none.
+    pub(crate) fn take_refusals(&mut self) -> Option<Curve> {
+        let Latency { bucket_ns, buckets, .. } = std::mem::take(&mut self.refusals);
+        let counts = buckets.iter().map(|bucket| bucket.answered).chain([0]);
+        let mut points: Vec<_> =
+            (0_u64..).map(|index| index.saturating_mul(bucket_ns)).zip(counts).collect();
+        points.dedup_by(|next, point| next.1 == 0 && point.1 == 0);
+        (!buckets.is_empty()).then(|| Curve::of_time_line("refused", "calls", points))
     }
 
     /// Returns the measured times. Clients that still wait are counted as waiting.
     pub(crate) fn take(&mut self) -> Latency {
         let waiting = std::mem::take(&mut self.waiting);
         for Wait { since, .. } in waiting.into_iter().flatten() {
-            self.add(since, LatencyBucket { waiting: 1, ..LatencyBucket::default() });
+            self.latency.add(since, LatencyBucket { waiting: 1, ..LatencyBucket::default() });
         }
         std::mem::take(&mut self.latency)
     }
@@ -322,6 +339,8 @@ mod tests {
             watch.on_answer(TrueTime(id * 100 + 10), client, CallId(id), answer);
         }
         assert_eq!(watch.take().buckets, [bucket(1, 110, 0, 0)]);
+        assert_eq!(watch.take_refusals().unwrap().points, [(0, 2), (MS, 0)]);
+        assert_eq!(watch.take_refusals(), None);
     }
 
     proptest! {
