@@ -1,7 +1,8 @@
 //! Converts highlights, the important events of a run, to bars for everything that lasts: leadership, stopped and
-//! paused processes, and faults.
+//! paused processes, and faults. `chart` and `figure` draw bars and values.
 
 pub(crate) mod chart;
+pub(crate) mod figure;
 
 use interregnum_sim::check::{Highlight, HighlightKind};
 use interregnum_sim::run::outcome::Outcome;
@@ -11,8 +12,6 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 pub(crate) struct BarChart {
     pub(crate) bars: Vec<Bar>,
-    /// The number of highlights that were not kept.
-    pub(crate) left_out: u64,
     /// The beginning and the end of the time without kept highlights.
     pub(crate) gap: Option<(u64, u64)>,
 }
@@ -49,7 +48,7 @@ impl BarChart {
         }
         // Later bars are drawn on top, so pauses cover leadership.
         bars.sort_by_key(|bar| bar.kind == HighlightKind::Paused);
-        (!highlights.is_empty()).then_some(Self { bars, left_out, gap })
+        (!highlights.is_empty()).then_some(Self { bars, gap })
     }
 
     /// Adds the bars that these events begin and end. Bars without an end last until `end`. A crash ends the leadership
@@ -95,10 +94,6 @@ impl BarChart {
             end_bar(&mut ongoing, bars, key, end);
         }
         faults.into_bars(end, bars);
-    }
-
-    pub(crate) fn has(&self, kind: HighlightKind) -> bool {
-        self.bars.iter().any(|bar| bar.kind == kind)
     }
 }
 
@@ -211,7 +206,7 @@ mod tests {
             3,
         );
         assert_eq!(spans(&bars), [(1, 2, "fell early"), (10, 10, "fell"), (90, 95, "fell late")]);
-        assert_eq!((bars.gap, bars.left_out), (Some((10, 90)), 1_234));
+        assert_eq!(bars.gap, Some((10, 90)));
     }
 
     /// A crash ends leadership and pauses. The end of a fault ends the fault of that number. All others last until the

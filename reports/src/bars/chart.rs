@@ -14,6 +14,11 @@ use std::ops::Range;
 pub(crate) const SOFT: RGBColor = RGBColor(0x65, 0x62, 0x5B);
 pub(crate) const LINE: RGBColor = RGBColor(0xDE, 0xDA, 0xD1);
 pub(crate) const RULE: RGBColor = RGBColor(0x2F, 0x6F, 0xB5);
+pub(crate) const GOOD: RGBColor = RGBColor(0x1A, 0x7F, 0x37);
+pub(crate) const BAD: RGBColor = RGBColor(0xB4, 0x23, 0x18);
+pub(crate) const DOWN: RGBColor = RGBColor(0x8F, 0x8A, 0x80);
+pub(crate) const PAUSE: RGBColor = RGBColor(0xB5, 0x89, 0x00);
+pub(crate) const FAULT: RGBColor = RGBColor(0xA8, 0x52, 0x8C);
 
 /// The highest number on an axis. `plotters` overflows when it looks for round numbers near `u64::MAX`.
 pub(crate) const MAX_VALUE: u64 = 1 << 62;

@@ -43,7 +43,7 @@ const MAX_TABLE_ROWS: usize = 5_000;
 const STYLE: &str = concat!(include_str!("style.css"), include_str!("timeline/style.css"));
 const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("timeline/zoom.js"));
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-w0OwUar2xPrPuqm7zeB14ogdUkr2y6iOS6VEfwPFEOI=";
+const SCRIPT_DIGEST: &str = "sha256-DrbSQuvo03rV3Df/Lgi46TMqzgp78xeaBrGbmR44dq4=";
 
 /// A run on a page. Without an explanation, one is made from its recording.
 #[derive(Clone, Copy)]

@@ -1,13 +1,12 @@
 //! Draws how likely a run was to fail at each time, on the same scale as its time line.
 
-use super::canvas::{Align, PageColor, draw_picture};
-use super::scale::{AXIS_LEFT, AXIS_WIDTH, TimeScale};
+use crate::bars::chart::BAD;
+use crate::bars::figure::{Figure, Paint, Values};
 use crate::formatting::format_time;
 use interregnum_sim::campaign::odds::{FailureOdds, steepest_rise};
 use interregnum_sim::run::outcome::Outcome;
 use maud::{Markup, html};
 
-const HEIGHT: u64 = 80;
 /// The highest number of events that are listed for the steepest rise.
 const MAX_EVENTS: usize = 4;
 
@@ -17,10 +16,18 @@ pub(in crate::html) fn odds_section(outcome: &Outcome, estimates: &[FailureOdds]
     let Some(rise) = steepest_rise(estimates) else { return html! {} };
     let is_likely_at_once = estimates[0].failed * 4 >= estimates[0].futures * 3;
     let (before_rise, after_rise) = (estimates[rise - 1], estimates[rise]);
-    let scale = TimeScale { from: 0, to: outcome.virtual_ns.max(1) };
-    let y = |estimate: &FailureOdds| {
-        10 + HEIGHT - HEIGHT * u64::from(estimate.failed) / u64::from(estimate.futures.max(1))
-    };
+    let percent =
+        |odds: &FailureOdds| 100 * u64::from(odds.failed) / u64::from(odds.futures.max(1));
+    let points = estimates.iter().map(|odds| (odds.at_ns, percent(odds))).collect();
+    let mut figure = Figure::new(0, outcome.virtual_ns);
+    figure.values = Some(Values {
+        height: 800,
+        range: 0..100,
+        is_logarithmic: false,
+        is_filled: false,
+        format: &|percent| format!("{percent} %"),
+        series: vec![(Paint::new("share of these runs that fail", BAD), points)],
+    });
     let rise_times = (before_rise.at_ns + 1)..=after_rise.at_ns;
     let events = outcome.highlights.iter().filter(|event| rise_times.contains(&event.at_ns));
     let events: Vec<_> = events.collect();
@@ -45,19 +52,6 @@ pub(in crate::html) fn odds_section(outcome: &Outcome, estimates: &[FailureOdds]
         @if !is_likely_at_once {
             ul { @for event in &events[first_listed..] { li { (format_time(event.at_ns)) " " (event.what) } } }
         }
-        .scroll {
-            (draw_picture((AXIS_LEFT + AXIS_WIDTH + 20, HEIGHT + 30), "probability of the failure over time", |canvas| {
-                let curve: Vec<_> = estimates.iter().map(|odds| (scale.x(odds.at_ns), y(odds))).collect();
-                let bottom = 10 + HEIGHT;
-                canvas.draw_line(&[(AXIS_LEFT, bottom), (AXIS_LEFT + AXIS_WIDTH, bottom)], PageColor::Border, 1);
-                canvas.draw_line(&curve, PageColor::Failure, 2);
-                let style = (11, PageColor::FaintText);
-                canvas.draw_text((AXIS_LEFT - 10, 12), Align::Right, style, "100 %");
-                canvas.draw_text((AXIS_LEFT - 10, bottom), Align::Right, style, "0 %");
-                for at in scale.round_times() {
-                    canvas.draw_text((scale.x(at), HEIGHT + 22), Align::Middle, style, &format_time(at));
-                }
-            }))
-        }
+        (figure.draw(&html! {}, "probability of the failure over time"))
     }
 }

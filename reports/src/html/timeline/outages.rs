@@ -1,15 +1,12 @@
 //! Shows the times in which no client was served: as bars below the lanes, and in a table.
 
-use super::canvas::{Align, Canvas, PageColor};
-use super::scale::{AXIS_LEFT, TimeScale};
+use super::periods::BAND_HEIGHT;
+use crate::bars::chart::{BAD, DOWN};
+use crate::bars::figure::{Figure, Paint};
 use crate::formatting::{format_number, format_time};
 use interregnum_sim::run::latency::{Latency, Outage};
 use maud::{Markup, html};
 
-/// The height of the row in a picture.
-pub(super) const HEIGHT: u64 = 22;
-/// The number of bars that are drawn.
-const MAX_BARS: usize = 1_000;
 /// The number of rows of the table.
 const MAX_ROWS: usize = 50;
 
@@ -27,26 +24,15 @@ pub(super) fn listed_outages(latency: &Latency) -> Vec<Outage> {
     outages
 }
 
-/// Returns true if there is anything to draw.
-pub(super) fn has_outages(latency: &Latency) -> bool {
-    latency.start_up.is_some() || !listed_outages(latency).is_empty()
-}
-
-/// Draws the row below `top`.
-pub(super) fn draw(canvas: &Canvas<'_, '_>, latency: &Latency, scale: TimeScale, top: u64) {
-    canvas.draw_text(
-        (AXIS_LEFT - 10, top + 11),
-        Align::Right,
-        (11, PageColor::FaintText),
-        "outages",
-    );
-    let start = latency.start_up.iter().map(|start| (*start, PageColor::Border));
-    let outages = listed_outages(latency).into_iter().map(|outage| (outage, PageColor::Failure));
-    let bars =
-        start.chain(outages).filter(|(outage, _)| scale.shows(outage.at_ns, outage.until_ns()));
-    for (outage, color) in bars.take(MAX_BARS) {
-        let (x, end) = (scale.x(outage.at_ns), scale.x(outage.until_ns()));
-        canvas.draw_bar((x, top + 6), (end.saturating_sub(x).max(3), 10), color);
+/// Adds a row with the start-up and the outages, if there are any.
+pub(super) fn add_row(figure: &mut Figure<'_>, latency: &Latency) {
+    let start = latency.start_up.map(|start| (start, Paint::new("start-up", DOWN).pale()));
+    let outages = listed_outages(latency).into_iter();
+    let all = start.into_iter().chain(outages.map(|outage| (outage, Paint::new("outage", BAD))));
+    let spans: Vec<_> =
+        all.map(|(outage, paint)| paint.span(outage.at_ns, outage.until_ns())).collect();
+    if !spans.is_empty() {
+        figure.add_band("outages", BAND_HEIGHT, spans);
     }
 }
 
@@ -106,12 +92,8 @@ mod tests {
         );
         assert_eq!(listed_outages(&latency(vec![outage(70, 20)], (75, 15))), [outage(70, 20)]);
         assert_eq!(listed_outages(&latency(Vec::new(), (0, 0))), []);
-        assert!(!has_outages(&Latency::default()));
         let start = Latency { start_up: Some(outage(0, 9)), ..Latency::default() };
-        assert!(
-            has_outages(&start)
-                && outages_table(&start).into_string().contains("does not count as an outage")
-        );
+        assert!(outages_table(&start).into_string().contains("does not count as an outage"));
     }
 
     #[test]

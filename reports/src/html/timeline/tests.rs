@@ -1,17 +1,113 @@
 use super::*;
 use crate::test_data;
-use interregnum_sim::check::{Curve, Highlight};
-use interregnum_sim::run::outcome::Observed;
+use interregnum_sim::check::{Curve, Highlight, HighlightKind};
+use interregnum_sim::run::latency::{Latency, LatencyBucket};
+use interregnum_sim::run::outcome::{Observed, Outcome};
 
-/// Returns the part of a page that shows this curve in a run of ten seconds with these events.
-fn page_with(curve: Curve, highlights: &[Highlight]) -> String {
+const SECOND: u64 = 1_000_000_000;
+
+/// Returns the pictures of a run of ten seconds.
+fn page_of(change: impl FnOnce(&mut Outcome)) -> String {
     let mut run = test_data::outcome(1, Observed::Violated, 0);
-    run.virtual_ns = 10_000_000_000;
-    run.highlights = highlights.to_vec();
-    run.curves = vec![curve];
-    let run = test_data::summary("t", 1, &[run]).kept.remove(0);
-    let page = figures(&run, 3).into_string();
-    page.rsplit_once("<figure>").unwrap().1.to_owned()
+    (run.virtual_ns, run.highlights) = (10 * SECOND, faults(0));
+    change(&mut run);
+    figures(&test_data::summary("t", 1, &[run]).kept[0], 3).into_string()
+}
+
+/// Returns the part of a page that shows this curve.
+fn page_with(curve: Curve, highlights: &[Highlight]) -> String {
+    let page = page_of(|run| (run.highlights, run.curves) = (highlights.to_vec(), vec![curve]));
+    page.rsplit_once("<figure").unwrap().1.to_owned()
+}
+
+/// Returns the highlights of faults that begin 100 ms apart, and of the calm phase.
+fn faults(count: u64) -> Vec<Highlight> {
+    let at = |at_ns, kind, what| Highlight { at_ns, node: None, kind, what };
+    let fault = |n: u64| {
+        let kind = if n.is_multiple_of(2) { "crash" } else { "loss" };
+        at(n * SECOND / 10, HighlightKind::FaultBegan, format!("fault {n}: {kind} on {{n1}}"))
+    };
+    (0..count).map(fault).chain([at(10 * SECOND, HighlightKind::Calm, String::new())]).collect()
+}
+
+fn has_label(page: &str, label: &str) -> bool {
+    page.contains(&format!(">\n{label}\n</text>"))
+}
+
+fn row(name: &str, points: &[(u64, u64)]) -> Curve {
+    Curve { points: points.to_vec(), ..Curve::new(&format!("time line: {name}"), "", 0) }
+}
+
+#[test]
+fn few_faults_have_labels_and_many_have_a_band_for_each_kind() {
+    let [few, many] = [3, 40].map(|count| page_of(|run| run.highlights = faults(count)));
+    assert!(has_label(&few, "fault 2: crash on {n1}") && !has_label(&few, "crash"), "{few}");
+    assert!(has_label(&many, "crash") && has_label(&many, "loss") && !many.contains("fault 2"));
+    assert!(has_label(&few, "calm phase"));
+}
+
+#[test]
+fn a_summary_fills_the_gap_between_the_kept_highlights() {
+    let page = |curves| {
+        page_of(|run| {
+            (run.highlights, run.curves) = (faults(40), curves);
+            (run.highlights_gap, run.highlights_left_out) = (20, 887);
+        })
+    };
+    assert!(has_label(&page(Vec::new()), "not kept"));
+    let whole =
+        page(vec![row("fault pause", &[(1, 100), (2, 0)]), row("down 4", &[(1, 25), (SECOND, 0)])]);
+    assert!(!whole.contains("not kept") && !whole.contains("time line: "), "{whole}");
+    assert!(
+        has_label(&whole, "pause")
+            && has_label(&whole, "n4")
+            && whole.contains("a part of this time")
+    );
+}
+
+#[test]
+fn served_refused_and_unanswered_calls_are_told_apart() {
+    let page = |bucket, count, curves| {
+        let latency =
+            Latency { bucket_ns: SECOND, buckets: vec![bucket; count], ..Latency::default() };
+        page_of(|run| (run.latency, run.curves) = (latency, curves))
+    };
+    let shown = |page: &str| {
+        [page.contains("mean wait"), has_label(page, "refused"), has_label(page, "unanswered")]
+    };
+    let served =
+        LatencyBucket { answered: 1, worst_ns: 5, total_ns: 5, ..LatencyBucket::default() };
+    assert_eq!(shown(&page(served, 6, Vec::new())), [true, false, false]);
+    assert_eq!(shown(&page(served, 5, Vec::new())), [false; 3], "too few buckets for a chart");
+    let refused = vec![row("refused", &[(0, 3), (1, 4), (2, 0)])];
+    let all = page(LatencyBucket { repeated: 3, waiting: 2, ..served }, 6, refused);
+    assert_eq!(shown(&all), [true; 3]);
+    let counts =
+        "Repeated calls: 18. Clients still waiting at the end: 12. Refused or redirected calls: 7.";
+    assert!(all.contains("Clients waited for 6 answers") && all.contains(counts), "{all}");
+}
+
+#[test]
+fn any_numbers_give_a_small_picture() {
+    let extremes = [0, 1, 1 << 62, (1 << 62) - 1, u64::MAX];
+    for (one, other) in extremes.into_iter().flat_map(|one| extremes.map(|other| (one, other))) {
+        let page = page_of(|run| {
+            let bucket = LatencyBucket {
+                answered: 1,
+                worst_ns: one,
+                total_ns: other,
+                repeated: 1,
+                waiting: 1,
+            };
+            run.latency =
+                Latency { bucket_ns: other, buckets: vec![bucket; 9], ..Latency::default() };
+            let points = [(one, other), (other, one)];
+            let own = Curve { points: points.into(), ..Curve::default() };
+            run.curves = vec![row("down 255", &points), row("refused", &points), own];
+            (run.virtual_ns, run.highlights[0].at_ns) = (one, other);
+        });
+        assert!(page.len() < 50_000 && has_label(&page, "n0"), "{one} {other}: {}", page.len());
+    }
 }
 
 #[test]
@@ -32,8 +128,8 @@ fn a_curve_is_shown_with_faults_and_marks() {
     let page = page_with(curve.clone(), &crash);
     let values = "11 nats at first, 2.5 nats at the end, between 2.5 and 11 nats";
     assert_eq!(page.matches(values).count(), 2, "in the caption and for screen readers: {page}");
-    assert!(page.contains("<title>6s rollback to step 40</title>"), "{page}");
-    assert!(page.contains("fault 0: crash on {n1}") && page.contains("fill-opacity"), "{page}");
+    assert!(has_label(&page, "rollback to step 40"), "{page}");
+    assert!(has_label(&page, "fault 0: crash on {n1}"), "{page}");
     assert!(!page.contains("logarithmic"), "{page}");
     curve.push(9_500_000_000, 10);
     let without_events = page_with(curve, &[]);

@@ -1,115 +1,69 @@
-//! Draws how long clients waited. Each bar reaches from the mean to the longest time, on a logarithmic scale. A cross
-//! marks calls that were repeated or never answered. Where there is no bar, no client was answered.
+//! Shows what became of the calls of clients: when calls were refused or had no answer, and how long served ones took.
 
-use super::canvas::{Align, Canvas, PageColor};
-use super::scale::{AXIS_LEFT, AXIS_WIDTH, TimeScale, log_level};
+use super::periods::BAND_HEIGHT;
+use crate::bars::chart::{BAD, GOOD, PAUSE};
+use crate::bars::figure::{Figure, Paint, Values, powers_of_ten};
 use crate::formatting::{format_count, format_number, format_time};
-use interregnum_sim::run::latency::{Latency, LatencyBucket};
+use interregnum_sim::run::latency::LatencyBucket;
+use interregnum_sim::run::outcome::Outcome;
 use maud::{Markup, html};
 
-/// The height of this part of a picture.
-pub(super) const HEIGHT: u64 = 84;
 /// The lowest number of buckets that are worth drawing.
 const MIN_BUCKETS: usize = 6;
 /// The highest number of rows in the table.
 const MAX_ROWS: usize = 16;
 
-/// Returns the buckets in the shown period, each with its beginning and end.
-pub(super) fn visible_buckets(
-    latency: &Latency,
-    scale: TimeScale,
-) -> Vec<(u64, u64, LatencyBucket)> {
-    let buckets = (0_u64..).zip(&latency.buckets).map(|(number, waits)| {
-        let from = number.saturating_mul(latency.bucket_ns);
-        (from, from.saturating_add(latency.bucket_ns), *waits)
+/// Returns the periods with refusals or redirects, each with their number.
+fn refusals(outcome: &Outcome) -> impl Iterator<Item = (u64, u64, u64)> {
+    let curves = outcome.curves.iter().filter(|curve| curve.time_line_row() == Some("refused"));
+    let pairs = curves.flat_map(|curve| curve.points.windows(2)).filter(|pair| pair[0].1 > 0);
+    pairs.map(|pair| (pair[0].0, pair[1].0, pair[0].1))
+}
+
+/// Adds a row each for refused and for unanswered calls, and a chart of the waits that ended with a result.
+pub(super) fn add_to(figure: &mut Figure<'_>, outcome: &Outcome) {
+    let (latency, missing) = (&outcome.latency, Paint::new("unanswered", BAD).framed());
+    let start = |number: u64| number.saturating_mul(latency.bucket_ns);
+    let buckets = (0..)
+        .zip(&latency.buckets)
+        .map(|(nth, waits)| (missing.span(start(nth), start(nth + 1)), waits));
+    let buckets: Vec<_> = buckets.filter(|(span, _)| figure.shows(span)).collect();
+    let unanswered = buckets.iter().filter(|(_, waits)| waits.repeated > 0 || waits.waiting > 0);
+    let refused =
+        refusals(outcome).map(|(from, to, _)| Paint::new("refused", PAUSE).span(from, to));
+    let rows: [(_, Vec<_>); 2] = [
+        ("refused", refused.collect()),
+        ("unanswered", unanswered.map(|(span, _)| span.clone()).collect()),
+    ];
+    for (name, spans) in rows.into_iter().filter(|(_, spans)| !spans.is_empty()) {
+        figure.add_band(name, BAND_HEIGHT, spans);
+    }
+    let mean = |waits: &LatencyBucket| waits.total_ns.checked_div(waits.answered);
+    let shortest = buckets.iter().filter_map(|(_, waits)| mean(waits)).min();
+    let Some(shortest) = shortest.filter(|_| buckets.len() >= MIN_BUCKETS) else { return };
+    let longest = buckets.iter().map(|(_, waits)| waits.worst_ns).max().unwrap_or(0);
+    let points = |value: &dyn Fn(&LatencyBucket) -> u64| {
+        let end = buckets.last().map(|(span, _)| (span.to, 0));
+        buckets.iter().map(|(span, waits)| (span.from, value(waits))).chain(end).collect()
+    };
+    figure.values = Some(Values {
+        height: 850,
+        // The shortest wait needs a visible column. Labels are whole microseconds.
+        range: powers_of_ten((shortest / 2).max(1_000), longest),
+        is_logarithmic: true,
+        is_filled: true,
+        format: &|ns| format_time(*ns),
+        series: vec![
+            (Paint::new("served: longest wait", GOOD).pale(), points(&|waits| waits.worst_ns)),
+            (Paint::new("served: mean wait", GOOD), points(&|waits| mean(waits).unwrap_or(0))),
+        ],
     });
-    let shown: Vec<_> = buckets.filter(|(from, to, _)| scale.shows(*from, *to)).collect();
-    let is_worth_drawing =
-        shown.len() >= MIN_BUCKETS && shown.iter().any(|(.., waits)| waits.answered > 0);
-    if is_worth_drawing { shown } else { Vec::new() }
-}
-
-/// Draws the waiting times below `top`.
-pub(super) fn draw(
-    canvas: &Canvas<'_, '_>,
-    shown: &[(u64, u64, LatencyBucket)],
-    scale: TimeScale,
-    top: u64,
-) {
-    let log_scale = LogScale::of(shown, top);
-    canvas.draw_text((AXIS_LEFT - 10, top + 2), Align::Right, (11, PageColor::FaintText), "waits");
-    for decade in log_scale.decades() {
-        let y = log_scale.y(decade);
-        canvas.draw_line(&[(AXIS_LEFT, y), (AXIS_LEFT + AXIS_WIDTH, y)], PageColor::Border, 1);
-        if y > top + 12 {
-            canvas.draw_text(
-                (AXIS_LEFT - 10, y),
-                Align::Right,
-                (11, PageColor::FaintText),
-                &format_time(decade),
-            );
-        }
-    }
-    for (from, to, waits) in shown {
-        let (x, end) = (scale.x(*from), scale.x(*to));
-        let width = end.saturating_sub(x).saturating_sub(1).clamp(1, 12);
-        if let Some(mean) = waits.total_ns.checked_div(waits.answered) {
-            let (mean_y, longest_y) = (log_scale.y(mean), log_scale.y(waits.worst_ns));
-            canvas.draw_bar(
-                (x, longest_y),
-                (width, mean_y.saturating_sub(longest_y).max(2)),
-                PageColor::Leadership,
-            );
-        }
-        if has_missing_answers(waits) {
-            canvas.draw_line(&[(x, top + 6), (x + 5, top + 11)], PageColor::Failure, 1);
-            canvas.draw_line(&[(x, top + 11), (x + 5, top + 6)], PageColor::Failure, 1);
-        }
-    }
-}
-
-/// Returns true if a call in this bucket was repeated, because its answer was late, or never answered.
-pub(super) const fn has_missing_answers(waits: &LatencyBucket) -> bool {
-    waits.repeated > 0 || waits.waiting > 0
-}
-
-/// A logarithmic scale for waiting times in nanoseconds. `low` is at the bottom, `high` at the position `top`.
-struct LogScale {
-    low: u64,
-    high: u64,
-    top: u64,
-}
-
-impl LogScale {
-    fn of(shown: &[(u64, u64, LatencyBucket)], top: u64) -> Self {
-        let means = shown.iter().filter_map(|(.., w)| w.total_ns.checked_div(w.answered));
-        let shortest_ns = means.min().unwrap_or(0).max(1);
-        let longest_ns =
-            shown.iter().map(|(.., waits)| waits.worst_ns).max().unwrap_or(0).max(shortest_ns);
-        let low = 10_u64.pow(shortest_ns.ilog10());
-        let high = 10_u64.checked_pow(longest_ns.ilog10() + 1).unwrap_or(u64::MAX);
-        Self { low, high, top: top + 14 }
-    }
-
-    /// Returns the powers of ten that get a line, at most five.
-    fn decades(&self) -> impl Iterator<Item = u64> {
-        let decades =
-            (self.low.ilog10()..=self.high.ilog10()).filter_map(|n| 10_u64.checked_pow(n));
-        let count = (self.high.ilog10() - self.low.ilog10()) as usize;
-        decades.step_by(count.div_ceil(4).max(1))
-    }
-
-    fn y(&self, value: u64) -> u64 {
-        let value = value.clamp(self.low, self.high);
-        let height = HEIGHT - 14;
-        let up = (log_level(value) - log_level(self.low)) * height
-            / (log_level(self.high) - log_level(self.low)).max(1);
-        self.top + height - up.min(height)
-    }
 }
 
 /// Describes the waiting times in a sentence and a table.
-pub(super) fn waits_summary(latency: &Latency) -> Markup {
+pub(super) fn waits_summary(outcome: &Outcome) -> Markup {
+    let latency = &outcome.latency;
+    let refused = refusals(outcome).fold(0_u64, |sum, (.., count)| sum.saturating_add(count));
     let total =
         latency.buckets.iter().fold(LatencyBucket::default(), |sum, waits| add_bucket(sum, *waits));
     let Some(mean) = total.total_ns.checked_div(total.answered) else { return html! {} };
@@ -123,7 +77,7 @@ pub(super) fn waits_summary(latency: &Latency) -> Markup {
             "Clients waited for " (format_count(total.answered, "answer")) ": " (format_time(mean)) " on average and "
             (format_time(total.worst_ns)) " at most, from the first call to the first answer. Repeated calls: "
             (format_number(total.repeated)) ". Clients still waiting at the end: " (format_number(total.waiting)) "."
-
+            @if refused > 0 { " Refused or redirected calls: " (format_number(refused)) "." }
         }
         details {
             summary { "Waiting times of clients" }
@@ -151,59 +105,5 @@ fn add_bucket(first: LatencyBucket, second: LatencyBucket) -> LatencyBucket {
         total_ns: first.total_ns.saturating_add(second.total_ns),
         repeated: first.repeated.saturating_add(second.repeated),
         waiting: first.waiting.saturating_add(second.waiting),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn longer_waits_are_drawn_higher_within_the_picture() {
-        let waits = |total_ns, worst_ns| LatencyBucket {
-            answered: 2,
-            worst_ns,
-            total_ns,
-            ..LatencyBucket::default()
-        };
-        let shown = [(0, 1, waits(2_000, 5_000)), (1, 2, waits(0, u64::MAX))];
-        let log_scale = LogScale::of(&shown, 100);
-        let ys: Vec<_> =
-            [0, 1, 10, 1_000, 1 << 40, u64::MAX].map(|value| log_scale.y(value)).to_vec();
-        assert!(ys.is_sorted_by(|low, high| low >= high), "{ys:?}");
-        assert!(ys.iter().all(|y| (114..=184).contains(y)), "{ys:?}");
-    }
-
-    #[test]
-    fn few_buckets_are_not_drawn() {
-        let some = LatencyBucket { answered: 1, ..LatencyBucket::default() };
-        let latency =
-            |count| Latency { bucket_ns: 10, buckets: vec![some; count], ..Latency::default() };
-        let scale = TimeScale { from: 0, to: 1_000 };
-        assert_eq!(visible_buckets(&latency(5), scale).len(), 0);
-        assert_eq!(visible_buckets(&latency(50), scale).len(), 50);
-        assert_eq!(visible_buckets(&latency(50), TimeScale { from: 100, to: 200 }).len(), 12);
-        let unanswered = Latency {
-            bucket_ns: 10,
-            buckets: vec![LatencyBucket::default(); 50],
-            ..Latency::default()
-        };
-        assert_eq!(visible_buckets(&unanswered, scale).len(), 0);
-        assert!(waits_summary(&unanswered).into_string().is_empty());
-        assert!(
-            waits_summary(&latency(50)).into_string().contains("Clients waited for 50 answers")
-        );
-    }
-
-    /// A client that repeats its call is still waiting for the first answer.
-    #[test]
-    fn repeated_calls_and_waiting_clients_are_counted_separately() {
-        let some =
-            LatencyBucket { answered: 1, repeated: 3, waiting: 2, ..LatencyBucket::default() };
-        let page =
-            waits_summary(&Latency { bucket_ns: 10, buckets: vec![some; 2], ..Latency::default() })
-                .into_string();
-        assert!(page.contains("Repeated calls: 6. Clients still waiting at the end: 4."), "{page}");
-        assert!(has_missing_answers(&some) && !has_missing_answers(&LatencyBucket::default()));
     }
 }
