@@ -108,6 +108,13 @@ impl<'a> Figure<'a> {
         RangedCoordu64::from(self.times.clone()).map(&self.inside(at), (0, AXIS_WIDTH))
     }
 
+    /// Returns the beginning and the end of a bar. They differ, because browsers do not draw a bar without a width.
+    fn bar_times(&self, span: &Span<'_>) -> (u64, u64) {
+        let shortest = (self.times.end - self.times.start).div_ceil(u64::from(WIDTH / 2));
+        let from = self.inside(span.from).min(self.times.end - shortest);
+        (from, self.inside(span.to).max(from + shortest))
+    }
+
     /// Returns the extent of a label. It begins with its bar unless it would leave the picture.
     fn label_extent(&self, span: &Span<'_>) -> Range<i32> {
         let width = (span.label.chars().map(letters).sum::<i32>() + 1) * LETTER;
@@ -218,7 +225,7 @@ impl<'a> Figure<'a> {
             let y = |eighths: u64| top + u64::from(row.height) * eighths / 8;
             for span in row.spans.iter().filter(|span| self.shows(span)) {
                 let Paint { color, opacity, eighths: (upper, lower), .. } = span.paint;
-                let (from, to) = (self.inside(span.from), self.inside(span.to.max(span.from)));
+                let (from, to) = self.bar_times(span);
                 let corners = [(from, y(upper)), (to, y(lower))];
                 chart.draw_series([Rectangle::new(corners, color.mix(opacity).filled())])?;
                 if !span.label.is_empty() {

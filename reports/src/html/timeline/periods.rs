@@ -1,7 +1,7 @@
 //! Collects the periods of a run in which faults and conditions of nodes lasted, and adds them to figures.
 
 use crate::KeptRun;
-use crate::bars::chart::{BAD, DOWN, FAULT, GOOD, LINE, PAUSE, RULE};
+use crate::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
 use crate::bars::figure::{Figure, Paint, Span};
 use crate::bars::{Bar, BarChart, fault_number};
 use interregnum_sim::check::HighlightKind;
@@ -10,7 +10,7 @@ use plotters::style::Color;
 use std::collections::BTreeMap;
 
 pub(super) const BAND_HEIGHT: u32 = 140;
-pub(super) const NOT_KEPT: Paint<'_> = Paint::new("not kept", LINE).framed();
+pub(super) const NOT_KEPT: Paint<'_> = Paint::new("not kept", DOWN).framed();
 const ANY_FAULT: Paint<'_> = Paint::new("fault", FAULT);
 /// The conditions of a node. Later ones cover earlier ones.
 const CONDITIONS: [(&str, Paint<'_>); 3] = [

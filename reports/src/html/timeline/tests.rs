@@ -43,7 +43,7 @@ fn few_faults_have_labels_and_many_have_a_band_for_each_kind() {
     let [few, many] = [3, 40].map(|count| page_of(|run| run.highlights = faults(count)));
     assert!(has_label(&few, "fault 2: crash on {n1}") && !has_label(&few, "crash"), "{few}");
     assert!(has_label(&many, "crash") && has_label(&many, "loss") && !many.contains("fault 2"));
-    assert!(has_label(&few, "calm phase"));
+    assert!(has_label(&few, "calm phase") && !few.contains(" width=\"0\""), "{few}");
 }
 
 #[test]

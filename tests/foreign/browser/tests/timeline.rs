@@ -70,7 +70,7 @@ fn assert_labels_are_readable(chromium: &Chromium, report: &TempDir) {
 fn the_largest_runs_are_whole_and_readable() {
     let chromium = Chromium::start();
     // These have the most events on their time line, the longest time, and curves with marks.
-    for name in ["paxos/swarm", "paxos/week", "recovery/worker-falls"] {
+    for name in ["election/swarm-disk-paxos", "paxos/week", "recovery/worker-falls"] {
         let report = shipped(name);
         assert_labels_are_readable(&chromium, &report);
         let text = open(&chromium, &report, View::default())
