@@ -79,6 +79,7 @@ where
         .y_label_formatter(format_y)
         .label_style(font(SOFT))
         .set_all_tick_mark_size(30)
+        .set_tick_mark_size(LabelAreaPosition::Bottom, 42)
         .axis_style(TRANSPARENT)
         .bold_line_style(LINE.stroke_width(8))
         .light_line_style(TRANSPARENT)
