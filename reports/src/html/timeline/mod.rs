@@ -25,7 +25,7 @@ pub(super) fn round_times(end: u64) -> Vec<u64> {
 }
 
 /// Draws the course of a campaign as small charts side by side, one for each named series of seconds and counts.
-#[cfg_attr(not(test), expect(dead_code))]
+#[cfg_attr(not(test), expect(dead_code, reason = "no page shows it yet"))]
 pub(super) fn course_figure(
     title: &str,
     end_seconds: u64,
