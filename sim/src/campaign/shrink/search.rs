@@ -55,7 +55,7 @@ pub(super) struct Search<'s> {
     /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
     limit_percent: u64,
     pub(super) run_count: u32,
-    /// True if the search spent its budget while it still gained.
+    /// True if the search spent its budget while it still gained, or before it tried to remove each fault.
     pub(super) is_cut_short: bool,
 }
 
@@ -134,7 +134,8 @@ impl<'s> Search<'s> {
         let (mut cost_at_gain, mut runs_at_gain, mut idle_steps) = (best.cost(), self.run_count, 0);
         while idle_steps < patience(&best) {
             if self.is_over() {
-                self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS;
+                self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS
+                    || best.size().faults > MANY_FAULTS;
                 break;
             }
             let Some(candidate) = self.steps.random_step(&current) else { continue };
@@ -187,7 +188,7 @@ impl<'s> Search<'s> {
     /// Removes each fault and each detail that the failure does not need. One removal can allow another.
     fn simplify(&mut self, mut best: FailingRun, max_cost: u64) -> FailingRun {
         for _ in 0..3 {
-            let (mut has_changed, fault_count) = (false, best.size().faults);
+            let mut has_changed = false;
             // In this order, a removal does not move the parts that further edits name.
             for edit in self.steps.simplifications(&best).iter().rev() {
                 if !self.is_over()
@@ -197,7 +198,8 @@ impl<'s> Search<'s> {
                     (best, has_changed) = (found, true);
                 }
             }
-            self.is_cut_short |= self.is_over() && best.size().faults < fault_count;
+            // Faults are tried last.
+            self.is_cut_short |= self.is_over() && best.size().faults > 0;
             if !has_changed {
                 break;
             }
