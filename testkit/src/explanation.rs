@@ -2,7 +2,7 @@
 
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::explanation::Explanation;
-use interregnum_reports::json::CommandResults;
+use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::terminal::{self, TerminalStyle};
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, ShrunkScenario, shell_quoted};
 use interregnum_sim::campaign::Seeds;
@@ -92,7 +92,11 @@ fn write_files(
 ) -> io::Result<()> {
     let results =
         CommandResults { summaries: &[summary], interrupted: false, error: None, doubts: &[] };
-    for file in reduced.into_iter().chain(documents::of_run(&results, env!("CARGO_PKG_VERSION"))?) {
+    let version = env!("CARGO_PKG_VERSION");
+    let json = RunDocument::begin(Vec::new(), version)?.end(&results)?;
+    let text = String::from_utf8_lossy(&json).into_owned();
+    let json = ReportFile { path: "results.json".to_owned(), text };
+    for file in reduced.into_iter().chain([json]).chain(documents::of_run(&results, version)?) {
         let path = folder.join(&file.path);
         let unfinished = path.with_extension(std::process::id().to_string());
         fs::create_dir_all(path.parent().unwrap_or(folder))?;
