@@ -316,13 +316,23 @@ impl AuditSession<'_> {
         }
     }
 
-    /// Prints the results, writes the report if `--out` is given, and returns the exit code. If the report cannot be
-    /// written, the results have already been printed, and the exit code is that of the worst problem.
+    /// Writes the report if `--out` is given, prints the results, and returns the exit code. If the report cannot be
+    /// written, the results are still printed, and the exit code is that of the worst problem.
     fn report_results(self, audit: &AuditResults) -> Exit {
         let Self { args, progress, regressions, io, .. } = self;
         progress.clear();
         let document = audit.document().unwrap_or_default();
         let mut exit = Exit::of_verdict(audit.verdict());
+        let stored = regressions.map_or(Vec::new(), |regressions| regressions.stored_files);
+        let page =
+            args.out.as_deref().map(|folder| write_report(folder, audit, &document, &stored, io));
+        let write_error = match page.transpose() {
+            Ok(page) => {
+                page.filter(|_| !args.quiet).iter().for_each(|page| io.print_report_path(page));
+                None
+            }
+            Err(error) => Some(error),
+        };
         let publish_error = match args.format {
             ResultFormat::Human => {
                 let text = terminal::audit(io.style(), audit, args.quiet);
@@ -347,16 +357,6 @@ impl AuditSession<'_> {
                 "no planted bug to try here; without SYSTEM and --mutant, all are tried",
             );
         }
-        let stored = regressions.map_or(Vec::new(), |regressions| regressions.stored_files);
-        let page =
-            args.out.as_deref().map(|folder| write_report(folder, audit, &document, &stored, io));
-        let write_error = match page.transpose() {
-            Ok(page) => {
-                page.filter(|_| !args.quiet).iter().for_each(|page| io.print_report_path(page));
-                None
-            }
-            Err(error) => Some(error),
-        };
         for error in publish_error.into_iter().chain(write_error) {
             io.print_error(&error);
             exit = exit.or_worse(Exit::Usage);

@@ -24,7 +24,7 @@ pub(crate) fn publish(
             io.print(&summary(MAX_SUMMARY_BYTES));
             Ok(())
         }
-        Some(file) => append_summary(file, summary).map_err(|error| {
+        Some(file) => append_summary(file, &summary).map_err(|error| {
             format!(
                 "{}: {}; {SUMMARY_VARIABLE} must name a writable file, or be empty to print the summary",
                 file.display(),
@@ -37,6 +37,9 @@ pub(crate) fn publish(
         // With an empty log, the command would seem to have done nothing.
         io.flush();
         io.print_note("added the results to the summary of this step\n");
+        // The heading has the verdict.
+        let short = summary(2_000);
+        io.print_note_line(short.lines().next().unwrap_or_default().trim_start_matches("## "));
     }
     written
 }

@@ -73,7 +73,7 @@ impl RegressionStore {
                 let shown_path = path.display();
                 let caveat = if shrunk.gave_up { "; the reduction stopped early" } else { "" };
                 io.print_note_line(&format!(
-                    "{shown_path}: {nodes} nodes, {remaining} of {planned} faults, after {runs} runs{caveat}"
+                    "{shown_path}: {nodes} nodes, {remaining} of {planned} planned faults, after {runs} runs{caveat}"
                 ));
                 Some(ShrunkScenario::of(&path, shrunk))
             }

@@ -278,7 +278,8 @@ fn print_steps(
 ) {
     let system = program.registry.find(&scenario.system);
     let Some(system) = system.filter(|_| run.outcome.violation.is_some()) else {
-        return io.print("No property failed, so there are no steps to show. Omit --steps for the whole trace.\n");
+        let verdict = run.judgement.verdict;
+        return io.print(&format!("No property failed, so there are no steps to show. Omit --steps for the whole trace. Verdict: {verdict}\n"));
     };
     let is_reduced = scenario.chaos.is_some() && run.judgement.verdict == Verdict::Failed;
     let name = path.display().to_string();

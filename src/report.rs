@@ -12,6 +12,7 @@ use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::format_count;
 use interregnum_reports::stored::{self, StoredResults};
 use interregnum_reports::terminal::TerminalStyle;
+use interregnum_sim::run::verdict::Verdict;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, BufRead, BufReader};
@@ -33,8 +34,11 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Exit 
         return Exit::Usage;
     };
     match write_documents(path, args.out.as_deref(), io) {
-        Ok(written) => {
+        Ok((written, verdict)) => {
             io.print(&written);
+            io.flush();
+            let verdict = verdict.map_or("nothing ran".to_owned(), |verdict| verdict.to_string());
+            io.print_note_line(&format!("the stored verdict: {verdict}"));
             io.exit_code()
         }
         Err(error) => {
@@ -44,13 +48,20 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Exit 
     }
 }
 
-/// Writes the documents. Returns their paths, one for each line.
-fn write_documents(path: &Path, out: Option<&Path>, io: &mut Io) -> Result<String, String> {
+/// Writes the documents. Returns their paths, one for each line, and their verdict.
+fn write_documents(
+    path: &Path,
+    out: Option<&Path>,
+    io: &mut Io,
+) -> Result<(String, Option<Verdict>), String> {
     let path = find_results(path)?;
     let stored = read_results(&path)?;
-    let files = match &stored {
-        StoredResults::Run(results) => documents::of_run(&results.command_results(), &results.of),
-        StoredResults::Audit(audit) => documents::of_audit(audit),
+    let (files, verdict) = match &stored {
+        StoredResults::Run(stored) => {
+            let results = stored.command_results();
+            (documents::of_run(&results, &stored.of), results.verdict())
+        }
+        StoredResults::Audit(audit) => (documents::of_audit(audit), audit.verdict()),
     };
     let folder = out.unwrap_or_else(|| path.parent().unwrap_or(Path::new("")));
     if let Some(other_results) = find_other_results(folder, &path) {
@@ -66,7 +77,7 @@ fn write_documents(path: &Path, out: Option<&Path>, io: &mut Io) -> Result<Strin
         create_folder(folder)?;
     }
     let written = report_folder::replace_report(folder, None, &files, &[], io)?;
-    Ok(list_documents(folder, &written, io.style()))
+    Ok((list_documents(folder, &written, io.style()), verdict))
 }
 
 /// Lists the documents on all runs, the page last. Before them stand the subfolders with the number of their files.

@@ -1,7 +1,7 @@
 //! `interregnum run`: runs scenarios with one or many seeds.
 
 use crate::Program;
-use crate::args::{ResultFormat, RunArgs};
+use crate::args::{ResultFormat, RunArgs, verbosity};
 use crate::exit::Exit;
 use crate::files;
 use crate::io::Io;
@@ -193,7 +193,12 @@ impl RunSession<'_> {
                     break;
                 }
             }
-            exit = exit.or_worse(self.print_result());
+            exit = exit.or_worse(Exit::of_verdict(
+                self.summaries.last().and_then(ScenarioSummary::verdict),
+            ));
+            if !self.is_alone {
+                self.print_result();
+            }
         }
         // An interrupt during the recording of the last scenario is noticed only here.
         interrupted |= is_interrupted();
@@ -204,10 +209,7 @@ impl RunSession<'_> {
         let stored =
             self.regressions.take().map_or(Vec::new(), |regressions| regressions.stored_files);
         let page = self.output.end(&results, &stored);
-        self.print_overview(scenarios, results.verdict());
-        if let Some(page) = page.filter(|_| !self.args.quiet) {
-            self.output.io.print_report_path(&page);
-        }
+        self.print_end(scenarios, results.verdict(), page.as_deref());
         exit.or_worse(self.report_errors(internal_error, interrupted))
     }
 
@@ -265,11 +267,11 @@ impl RunSession<'_> {
             .with_notation(notation.unwrap_or_default());
         let campaign = self.campaign_of(loaded, self.runs_made());
         let seeds = campaign.seeds;
-        let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds);
+        let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
+            .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.
-        let is_printed_next = seeds.count == 1
-            && self.args.format == ResultFormat::Human
-            && self.regressions.is_none();
+        let is_printed = self.args.format == ResultFormat::Human;
+        let is_printed_next = seeds.count == 1 && is_printed && self.regressions.is_none();
         let prints_failures = self.progress.has_many() && !is_printed_next;
         let (program, output, progress) = (self.program, &mut self.output, &self.progress);
         let mut on_outcome = |outcome: Outcome| {
@@ -305,9 +307,8 @@ impl RunSession<'_> {
                 CampaignEnd { runs, interrupted: runs == 0 }
             }),
         };
-        let is_printed = self.args.format == ResultFormat::Human
-            && (self.is_alone && !self.args.quiet || summary.verdict() != Some(Verdict::Passed));
-        if is_printed || self.regressions.is_some() {
+        let is_shown = self.is_alone || summary.verdict() != Some(Verdict::Passed);
+        if is_shown && (is_printed || self.regressions.is_some()) {
             self.explain(path, &loaded.scenario, &mut summary);
         }
         self.summaries.push(summary);
@@ -341,9 +342,9 @@ impl RunSession<'_> {
         summary.add_explanations(explanations);
     }
 
-    /// Prints the result of the last scenario, and returns its exit code.
-    fn print_result(&mut self) -> Exit {
-        let Some(summary) = self.summaries.last() else { return Exit::Nothing };
+    /// Prints the result of the last scenario.
+    fn print_result(&mut self) {
+        let Some(summary) = self.summaries.last() else { return };
         let (style, has_passed) =
             (self.output.io.style(), summary.verdict() == Some(Verdict::Passed));
         let mut text = match (has_passed && (!self.is_alone || self.args.quiet), self.args.verbose)
@@ -357,26 +358,40 @@ impl RunSession<'_> {
         }
         let output = &mut self.output;
         self.progress.suspend(|| output.print_text(&text));
-        Exit::of_verdict(summary.verdict())
     }
 
-    /// Prints the totals of several scenarios, and a command line for each failure.
-    fn print_overview(
+    /// Prints the results that are left. Only the lines that repeat failures come after the verdict.
+    fn print_end(
         &mut self,
         scenarios: &[(PathBuf, LoadedScenario)],
         verdict: Option<Verdict>,
+        page: Option<&Path>,
     ) {
-        let style = self.output.io.style();
-        let has_many = self.summaries.len() > 1;
-        if has_many && !(self.args.quiet && verdict == Some(Verdict::Passed)) {
-            let text = terminal::overview(style, &self.summaries, verdict);
-            self.output.print_text(&if self.args.quiet {
-                format!("{}\n", text.lines().last().unwrap_or_default())
-            } else if self.args.verbose {
-                format!("\n{text}")
-            } else {
-                text
-            });
+        let RunArgs { quiet, verbose, format, .. } = *self.args;
+        let has_passed = verdict == Some(Verdict::Passed);
+        let has_overview =
+            self.summaries.len() > 1 && format == ResultFormat::Human && !(quiet && has_passed);
+        let [tables, total] = terminal::overview_parts(
+            self.output.io.style(),
+            &self.summaries,
+            verdict,
+            verbosity(quiet, verbose),
+        );
+        if has_overview && !quiet {
+            self.output.print_text(&if verbose { format!("\n{tables}") } else { tables });
+            if has_passed {
+                self.print_next_steps(scenarios);
+            }
+            if !is_interrupted() {
+                self.print_real_time();
+            }
+        }
+        if let Some(page) = page.filter(|_| !quiet) {
+            self.output.io.flush();
+            self.output.io.print_report_path(page);
+        }
+        if self.is_alone {
+            self.print_result();
         }
         let not_passed =
             self.summaries.iter().filter(|summary| summary.verdict() != Some(Verdict::Passed));
@@ -385,18 +400,11 @@ impl RunSession<'_> {
             .take(MAX_REPLAY_LINES)
             .map(|run| format!("{}\n", run.replay))
             .collect();
-        if self.args.format != ResultFormat::Human {
+        if format != ResultFormat::Human {
             self.output.io.flush();
             self.output.io.print_note(&lines);
-        } else if has_many {
-            if !self.args.quiet && !is_interrupted() {
-                self.print_real_time();
-            }
-            // The result of a single scenario ends with its command line.
-            self.output.print_text(&lines);
-            if !self.args.quiet && verdict == Some(Verdict::Passed) {
-                self.print_next_steps(scenarios);
-            }
+        } else if has_overview {
+            self.output.print_text(&(total + &lines));
         }
     }
 
@@ -418,7 +426,7 @@ impl RunSession<'_> {
         let Some((example, _)) = scenarios.get(sound.unwrap_or(0)) else { return };
         let (command, file) = (&self.program.command, shell_quoted(example));
         let seed = self.args.seed.map_or_else(String::new, |seed| format!(" --seed {seed:#x}"));
-        let mut text = format!("\nOne scenario in full:           {command} run {file}{seed}\n");
+        let mut text = format!("One scenario in full:           {command} run {file}{seed}\n");
         if self.seeds.is_none_or(|seeds| seeds.count == 1) {
             text.push_str("100 different runs of it:       add --seeds 0..100\n");
         }
@@ -426,7 +434,7 @@ impl RunSession<'_> {
             text.push_str("A page that explains the runs:  add --out report\n");
         }
         self.output.io.flush();
-        self.output.io.print_note(&text);
+        self.output.io.print_note(&(text + "\n"));
     }
 
     /// Prints errors other than verdicts on standard error, and returns the exit code for them.

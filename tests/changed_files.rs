@@ -33,7 +33,8 @@ fn check_kept(args: &[&str]) {
         let (exit, _, notes) = interregnum(&args);
         assert_eq!(exit, first_exit, "{args:?}: {notes}");
         assert!(notes.contains("index.html: kept, because it was changed"), "{notes}");
-        assert!(notes.ends_with("index.new.html\n"), "{notes}");
+        let before_verdict = notes.split("the stored verdict").next().unwrap();
+        assert!(before_verdict.ends_with("index.new.html\n"), "{notes}");
         let files = read_files(folder.path());
         for (name, text) in &changed {
             assert!(files.get(name) == Some(text), "{args:?} has not kept {name}");

@@ -26,8 +26,8 @@ fn write_scenarios(folder: &Path) {
     }
 }
 
-/// Returns the files of a campaign, except its journal and the lists with hashes of earlier contents. The duration is
-/// removed from the results.
+/// Returns the files of a campaign, except its journal and the lists with hashes of earlier contents. Whatever depends
+/// on real time is removed.
 fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
     let (mut pending_folders, mut files) = (vec![folder.to_owned()], BTreeMap::new());
     while let Some(subfolder) = pending_folders.pop() {
@@ -42,7 +42,13 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
             if name == "fuzz.json" {
                 let mut document: Value = serde_json::from_str(&text).unwrap();
                 assert!(document.as_object_mut().unwrap().remove("seconds").is_some());
+                let course = document["course"].as_object_mut().unwrap();
+                course.remove("runs");
+                let firsts = course.values_mut().flat_map(|it| it.as_object_mut().unwrap());
+                firsts.for_each(|(_, second)| *second = Value::Null);
                 text = document.to_string();
+            } else if let Some((start, rest)) = text.split_once("The last new thing") {
+                text = start.to_owned() + &rest[rest.find("Properties").unwrap()..];
             }
             files.insert(name, text);
         }
@@ -565,7 +571,9 @@ fn the_page_of_a_campaign_links_to_its_findings() {
             let path = pasted.trim().split(':').next().unwrap();
             assert!(folder.path().join(path).is_file(), "{path}");
         }
-        assert!(page.contains("Planted as a test and found") && page.contains("fuzz.json"));
+        assert!(
+            page.contains("found a planted one in 1 of 1 system") && page.contains("fuzz.json")
+        );
         assert!(!summary.contains("cut short"), "{summary}");
     }
 }

@@ -124,3 +124,22 @@ fn the_manual_pages_are_valid() {
         assert_eq!(text(lint.stderr), "", "{}", page.display());
     }
 }
+
+#[test]
+fn a_campaign_without_findings_is_short_and_names_an_inconclusive_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut scenario: serde_json::Value =
+        serde_json::from_str(include_str!("../scenarios/register/swarm.json")).unwrap();
+    fs::write(folder.path().join("whole.json"), scenario.to_string()).unwrap();
+    scenario["max_events"] = 10.into();
+    fs::write(folder.path().join("cut.json"), scenario.to_string()).unwrap();
+    let fuzz = |option| {
+        let args = ["fuzz", "whole.json", "cut.json", "--seeds", "3", option];
+        text(interregnum(folder.path(), &args, "").stdout)
+    };
+    let text = fuzz("--resume");
+    assert!(text.lines().count() <= 25 && text.contains("The last new thing came"), "{text}");
+    assert!(text.contains("3 inconclusive runs, such as seed 0x"), "{text}");
+    assert!(text.lines().last().unwrap().contains("  0 findings in 6 runs"), "{text}");
+    assert!(!text.contains("Most often by") && fuzz("--verbose").contains("Most often by"));
+}

@@ -44,7 +44,7 @@ fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
     fs::create_dir(&copied).unwrap();
     fs::copy(Path::new(&first).join(results), Path::new(&copied).join(results)).unwrap();
     let (exit, written, stderr) = interregnum(&["report", &copied, "--out", &rewritten]);
-    assert_eq!((exit, stderr.as_str()), (Exit::Passed, ""));
+    assert!(exit == Exit::Passed && stderr.starts_with("the stored verdict: "), "{stderr}");
     let mut expected = read_files(Path::new(&first));
     let is_made =
         |name: &str| !name.starts_with("regressions") && ![results, FILE_LIST].contains(&name);
@@ -70,12 +70,17 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
     let (failing_scenario, planted, panics) =
         (path_of("found.json"), path_of("planted.json"), path_of("panics.json"));
     let paxos = "paxos/ignores-reported-value";
-    let run = ["run", &failing_scenario, &planted, &panics, paxos, "--seeds", "0..4"];
-    let made = check_rewritten(&run, "results.json");
-    let page = &made["index.html"];
+    let page = &check_rewritten(&["run", paxos], "results.json")["index.html"];
     for shown in ["id=\"step1", "without the planted bug", "id=\"e", "To repeat this run"] {
         assert!(page.contains(shown), "{shown}");
     }
+    let folder = tempfile::tempdir().unwrap();
+    for copy in 0..4 {
+        fs::copy(&failing_scenario, folder.path().join(format!("{copy}.json"))).unwrap();
+    }
+    let run = ["run", &planted, &panics, paxos, folder.path().to_str().unwrap(), "--seeds", "0..4"];
+    let made = check_rewritten(&run, "results.json");
+    assert!(!made["index.html"].contains("id=\"s2\""), "a caught bug is only a row");
     let runs = made.keys().filter(|name| name.starts_with("runs/")).count();
     assert!(runs >= 1, "runs that do not fit on the main page have their own: {:?}", made.keys());
 
@@ -260,9 +265,12 @@ fn sample_results() -> Value {
     let scenario = format!("{}/tests/transcripts/run.in/found.json", env!("CARGO_MANIFEST_DIR"));
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().display().to_string();
-    interregnum(&["run", &scenario, "paxos/ignores-reported-value", "--out", &out]);
-    let text = fs::read_to_string(folder.path().join("results.json")).unwrap();
-    let mut results: Value = serde_json::from_str(&text).unwrap();
+    let [mut results, caught] = [&scenario, "paxos/ignores-reported-value"].map(|scenario| {
+        interregnum(&["run", scenario, "--out", &out]);
+        let text = fs::read_to_string(folder.path().join("results.json")).unwrap();
+        serde_json::from_str::<Value>(&text).unwrap()
+    });
+    results["scenarios"].as_array_mut().unwrap().push(caught["scenarios"][0].clone());
     for scenario in results["scenarios"].as_array_mut().unwrap() {
         let kept = ["kept", "example"].map(|name| scenario[name].take());
         let one = kept

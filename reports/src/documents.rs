@@ -4,7 +4,7 @@
 use crate::audit::AuditResults;
 use crate::export::chrome::chrome_trace;
 use crate::export::shiviz::shiviz_log;
-use crate::fuzz::CampaignResults;
+use crate::fuzz::{CampaignResults, Course};
 use crate::json::CommandResults;
 use crate::{KeptRun, github, html, junit, size_limits};
 use std::io;
@@ -37,12 +37,23 @@ pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<Rep
 /// # Errors
 /// Never fails, because all content can be written.
 pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<ReportFile>> {
-    of_scenarios(&campaign.command_results(&campaign.doubts()), Some(campaign), version)
+    of_campaign((campaign, &Course::default()), version)
+}
+
+/// Like [`of_fuzz`], with the course of the campaign.
+///
+/// # Errors
+/// Fails only if the XML of JUnit cannot be made.
+pub fn of_campaign(
+    (campaign, course): (&CampaignResults, &Course),
+    version: &str,
+) -> io::Result<Vec<ReportFile>> {
+    of_scenarios(&campaign.command_results(&campaign.doubts()), Some((campaign, course)), version)
 }
 
 fn of_scenarios(
     results: &CommandResults<'_>,
-    campaign: Option<&CampaignResults>,
+    campaign: Option<(&CampaignResults, &Course)>,
     version: &str,
 ) -> io::Result<Vec<ReportFile>> {
     let summaries = size_limits::limit_summaries(results.summaries);
@@ -51,7 +62,7 @@ fn of_scenarios(
         ReportFile::new("junit.xml", junit::of_run(&results, version)?),
         ReportFile::new(
             "summary.md",
-            github::summary(&results, version, github::MAX_SUMMARY_BYTES),
+            github::summary_of(&results, campaign, version, github::MAX_SUMMARY_BYTES),
         ),
     ];
     files.extend(html::of_run(&results, campaign, version));

@@ -18,9 +18,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+mod course;
 mod further_finding;
 mod merge;
 
+pub use course::Course;
 pub use further_finding::FurtherFinding;
 pub use merge::merge_campaign;
 
@@ -415,6 +417,18 @@ impl CampaignResults {
         &self,
         chaos_scenarios: Option<&[usize]>,
     ) -> serde_json::Result<String> {
+        self.document_with_course(chaos_scenarios, None)
+    }
+
+    /// Like [`Self::document_with_chaos`], and adds the field `course`.
+    ///
+    /// # Errors
+    /// Fails only if `serde_json` does.
+    pub fn document_with_course(
+        &self,
+        chaos_scenarios: Option<&[usize]>,
+        course: Option<&Course>,
+    ) -> serde_json::Result<String> {
         let chaos_events = chaos_scenarios.map(|indices| {
             let mut sums = BTreeMap::<_, u64>::new();
             for summary in indices.iter().filter_map(|index| self.scenarios.get(*index)) {
@@ -433,6 +447,7 @@ impl CampaignResults {
             never_exercised,
             doubts,
             chaos_events,
+            course,
             results: self,
         };
         serde_json::to_string(&document).map(|text| text + "\n")
@@ -469,6 +484,9 @@ pub(crate) struct CampaignDocument<'f> {
     /// does not have it.
     #[serde(skip_serializing_if = "Option::is_none")]
     chaos_events: Option<BTreeMap<&'f str, u64>>,
+    /// When the campaign reached new things. Like `seconds`, it depends on the computer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    course: Option<&'f Course>,
     #[serde(flatten)]
     results: &'f CampaignResults,
 }
@@ -479,10 +497,9 @@ fn describe_undecided(summary: &ScenarioSummary) -> Option<String> {
     if undecided <= summary.runs / 2 {
         return None;
     }
-    let reasons =
-        summary.kept.iter().filter(|kept| kept.judgement.verdict == Verdict::Inconclusive);
-    let reason = reasons.flat_map(|kept| &kept.judgement.reasons).next();
-    let why = reason.map_or(String::new(), |reason| format!(", for example because {reason}"));
+    let why = summary.first_inconclusive.as_ref().map_or(String::new(), |run| {
+        format!(", for example seed {:#x}, because {}", run.seed, run.reason)
+    });
     let (path, runs) = (&summary.case.path, summary.runs);
     Some(format!("{path}: {undecided} of {runs} runs were inconclusive{why}"))
 }

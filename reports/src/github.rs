@@ -7,12 +7,16 @@
 //! line says so.
 
 use crate::audit::{AuditResults, AuditedBug};
-use crate::formatting::{format_count, format_number};
-use crate::json::{CommandResults, CommandVerdict};
+use crate::formatting::format_count;
+use crate::fuzz::{CampaignResults, Course};
+use crate::json::CommandResults;
+use crate::model::overview::Overview;
+use crate::model::{Section, Text, Tone, tables};
 use crate::terminal::{TerminalStyle, failure, failure_in};
 use crate::{ScenarioSummary, reasons};
 use interregnum_sim::run::verdict::Verdict;
 use std::cmp::Reverse;
+use std::path::Path;
 
 mod escape;
 
@@ -31,23 +35,63 @@ const TABLE_SHARE: usize = 4;
 /// Returns the summary of a command's results, in at most `max_bytes` bytes.
 #[must_use]
 pub fn summary(results: &CommandResults<'_>, version: &str, max_bytes: usize) -> String {
-    let worst_first = worst_first(results.summaries);
+    summary_of(results, None, version, max_bytes)
+}
+
+/// Like [`summary`], for the results of a campaign.
+#[must_use]
+pub fn campaign_summary(
+    (campaign, course): (&CampaignResults, &Course),
+    version: &str,
+    max_bytes: usize,
+) -> String {
+    summary_of(
+        &campaign.command_results(&campaign.doubts()),
+        Some((campaign, course)),
+        version,
+        max_bytes,
+    )
+}
+
+/// The order is that of the page.
+pub(crate) fn summary_of(
+    results: &CommandResults<'_>,
+    campaign: Option<(&CampaignResults, &Course)>,
+    version: &str,
+    max_bytes: usize,
+) -> String {
+    let (command, overview) = match campaign {
+        Some(campaign) => ("fuzz", Overview::of_campaign(results, campaign, Path::new(""))),
+        None => ("run", Overview::of(results, &|_| None)),
+    };
     let mut page = SummaryPage::new(max_bytes);
-    let runs = results.summaries.iter().map(|s| s.runs).fold(0, u64::saturating_add);
-    let scenarios = format_count(results.summaries.len() as u64, "scenario");
-    let totals = format!("{} of {scenarios}", format_count(runs, "run"));
-    page.add_head("run", command_badge(results.command_verdict()), &totals, version);
-    page.add_problems(results.interrupted, results.error, results.doubts);
-    let has_caught_bugs = results.summaries.iter().any(|summary| summary.caught() > 0);
-    let (caught, line) = if has_caught_bugs { (" Caught |", " ---: |") } else { ("", "") };
-    let header = format!(
-        "| Verdict | Scenario | System | Runs | Passed |{caught} Failed | Inconclusive |\n\
-        | --- | --- | --- | ---: | ---: |{line} ---: | ---: |\n"
+    page.add_head(
+        command,
+        &overview.verdict,
+        &format!("{}; {}", overview.totals, overview.effort),
+        version,
     );
-    let rows = worst_first.iter().map(|summary| scenario_row(summary, has_caught_bugs));
-    page.add_table(&header, rows, "scenarios");
-    for summary in &worst_first {
-        page.add_section_with(|| scenario_section(summary));
+    page.add_section(&sentences(&overview.doubts));
+    let is_alone = results.summaries.len() == 1 && campaign.is_none();
+    let room = page.max_bytes / TABLE_SHARE;
+    for section in
+        [&overview.failures, &overview.systems].into_iter().filter(|it| !is_alone && !it.is_empty())
+    {
+        page.add_section(&format!("### {}\n\n{}", section.title, table(section, room)));
+    }
+    let explained = worst_first(results.summaries).into_iter();
+    for summary in explained.filter(|summary| is_alone || summary.is_explained(campaign.is_some()))
+    {
+        page.add_section_with(|| scenario_section(summary, room));
+    }
+    for section in overview.details.iter().filter(|it| !is_alone && !it.is_empty()) {
+        page.add_section_with(|| {
+            format!(
+                "<details><summary>{}</summary>\n\n{}</details>\n\n",
+                section.title,
+                table(section, room)
+            )
+        });
     }
     page.finish()
 }
@@ -58,12 +102,20 @@ pub fn audit_summary(audit: &AuditResults, max_bytes: usize) -> String {
     let mut rows: Vec<_> = audit.rows.iter().collect();
     rows.sort_by_key(|row| Reverse(row.verdict()));
     let mut page = SummaryPage::new(max_bytes);
-    let bugs = format_count(rows.len() as u64, "planted bug");
-    page.add_head("audit", command_badge(audit.command_verdict()), &bugs, &audit.of);
-    page.add_problems(audit.interrupted, audit.error.as_deref(), &[]);
-    let header = "| Verdict | Planted bug | Spec name | Caught by | Seeds | Had effect | Without the bug |\n\
-        | --- | --- | --- | --- | ---: | ---: | --- |\n";
-    page.add_table(header, rows.iter().map(|row| bug_row(row)), "planted bugs");
+    page.add_head(
+        "audit",
+        &Text::command_verdict(audit.command_verdict()),
+        &tables::count_bugs(audit),
+        &audit.of,
+    );
+    let interrupted =
+        audit.interrupted.then(|| Text::toned(Tone::Doubtful, "Interrupted: rows may be missing"));
+    let error = audit.error.as_ref().map(|error| Text::toned(Tone::Bad, error));
+    page.add_section(&sentences(interrupted.iter().chain(&error)));
+    page.add_section(&table(
+        &tables::planted_bugs(rows.iter().copied(), |_, _| None),
+        page.max_bytes / TABLE_SHARE,
+    ));
     for row in rows.iter().filter(|row| row.verdict() != Verdict::Passed) {
         page.add_section_with(|| bug_section(row));
     }
@@ -137,116 +189,66 @@ fn join_annotations(annotations: impl Iterator<Item = String>) -> String {
     text
 }
 
-const fn badge(verdict: Option<Verdict>) -> &'static str {
-    match verdict {
-        Some(Verdict::Passed) => "✅ passed",
-        Some(Verdict::Failed) => "❌ failed",
-        Some(Verdict::Inconclusive) => "⚠️ inconclusive",
-        None => "⚠️ nothing ran",
-    }
-}
-
-/// Returns the badge for a scenario. A planted bug that was found as expected is `caught`.
-fn scenario_badge(summary: &ScenarioSummary) -> &'static str {
-    if summary.is_bug_caught() { "✅ caught" } else { badge(summary.verdict()) }
-}
-
-/// Returns the badge for a whole command, which may have ended with an error.
-const fn command_badge(verdict: CommandVerdict) -> &'static str {
-    match verdict {
-        CommandVerdict::Passed => badge(Some(Verdict::Passed)),
-        CommandVerdict::Failed => badge(Some(Verdict::Failed)),
-        CommandVerdict::Inconclusive => badge(Some(Verdict::Inconclusive)),
-        CommandVerdict::NothingRan => badge(None),
-        CommandVerdict::Error => "❌ error",
-    }
-}
-
-fn scenario_row(summary: &ScenarioSummary, has_caught_bugs: bool) -> String {
-    let scenario = &summary.case;
-    let (title, path) = (escape_inline(&scenario.title), escape_inline(&scenario.path));
-    let system = escape_inline(scenario.mutant.as_ref().unwrap_or(&scenario.system));
-    let verdict = scenario_badge(summary);
-    let mut counts = vec![summary.runs, summary.passed - summary.caught()];
-    counts.extend(has_caught_bugs.then(|| summary.caught()));
-    let [failed, inconclusive, silent] = summary.not_passed_counts();
-    counts.extend([failed, inconclusive.saturating_add(silent)]);
-    let counts = counts.into_iter().map(format_number).collect::<Vec<_>>().join(" | ");
-    format!("| {verdict} | {title}<br>{path} | {system} | {counts} |\n")
-}
-
-/// Describes one scenario: its properties, its faults and its failures. It is folded away if it passed.
-fn scenario_section(summary: &ScenarioSummary) -> String {
-    let scenario = &summary.case;
-    let verdict = summary.verdict();
-    let heading = format!("{} · {}", scenario_badge(summary), escape_inline(&scenario.title));
-    let mut text = if verdict == Some(Verdict::Passed) {
-        format!("<details><summary>{heading}</summary>\n\n")
-    } else {
-        format!("### {heading}\n\n")
+fn text(text: &Text) -> String {
+    let sign = match text.tone {
+        Some(Tone::Good) => "✅ ",
+        Some(Tone::Bad) => "❌ ",
+        Some(Tone::Doubtful) => "⚠️ ",
+        Some(Tone::Untested) => "➖ ",
+        None => "",
     };
-    let seeds = escape_inline(&summary.describe_seeds());
-    let expected = escape_inline(&scenario.expectation);
-    text.push_str(&format!(
-        "File {}, {seeds}; expected: {expected}.\n\n",
-        escape_inline(&scenario.path)
-    ));
-    if !summary.properties.is_empty() {
-        text.push_str("| Property | Verdict | Checked | Exercised | Violated |\n");
-        text.push_str("| --- | --- | ---: | ---: | ---: |\n");
-        for sum in &summary.properties {
-            let total = &sum.total;
-            let name = escape_inline(&format!("{} {}", total.id, total.name));
-            let finding = crate::formatting::finding_text(total.verdict);
-            let counts =
-                [total.checked, total.exercised, total.violated].map(format_number).join(" | ");
-            text.push_str(&format!("| {name} | {finding} | {counts} |\n"));
+    format!("{sign}{}", escape_inline(&text.text))
+}
+
+/// Each sentence has a sign or begins with our own words, so users' text never begins a line.
+fn sentences<'t>(texts: impl IntoIterator<Item = &'t Text>) -> String {
+    let sentence = |whole: &Text| {
+        // Each item of a list has its own limit of length.
+        let mut items = whole.text.splitn(100, ", ");
+        let first = text(&Text { tone: whole.tone, ..items.next().unwrap_or_default().into() });
+        items.fold(first, |list, item| list + ", " + &escape_inline(item)) + "\n\n"
+    };
+    texts.into_iter().map(sentence).collect()
+}
+
+/// Returns the table of a section in at most `max_bytes`, and its sentences.
+fn table(section: &Section, max_bytes: usize) -> String {
+    let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
+    let names = section.columns.iter().map(|name| escape_inline(name.trim_start_matches('>')));
+    let rules = section
+        .columns
+        .iter()
+        .map(|name| if name.starts_with('>') { "---:" } else { "---" }.to_owned());
+    let mut table = line(names.collect()) + &line(rules.collect());
+    for (shown, row) in section.rows.iter().enumerate() {
+        let row = line(row.iter().map(text).collect());
+        if table.len() + row.len() > max_bytes {
+            table += &format!("\n{} more rows are not listed here.\n", section.rows.len() - shown);
+            break;
         }
-        text.push('\n');
+        table += &row;
     }
-    if !summary.faults.is_empty() {
-        text.push_str("| Fault | Planned | Began | Had effect |\n| --- | ---: | ---: | ---: |\n");
-        for (kind, sum) in &summary.faults {
-            let counts = [sum.offered, sum.fired, sum.bit].map(format_number).join(" | ");
-            text.push_str(&format!("| {} | {counts} |\n", escape_inline(kind)));
+    (if section.rows.is_empty() { String::new() } else { table + "\n" })
+        + &sentences(&section.notes)
+}
+
+/// Describes one scenario: its failures, its properties and its faults.
+fn scenario_section(summary: &ScenarioSummary, max_table_bytes: usize) -> String {
+    let (scenario, seeds) = (&summary.case, summary.describe_seeds());
+    let [title, path, seeds, expected] =
+        [&scenario.title, &scenario.path, &seeds, &scenario.expectation]
+            .map(|text| escape_inline(text));
+    let verdict = text(&Text::scenario_verdict(summary));
+    let mut text =
+        format!("### {verdict} · {title}\n\nFile {path}, {seeds}; expected: {expected}.\n\n");
+    if summary.verdict() != Some(Verdict::Passed) {
+        text.push_str(&format!("Why: {}\n\n", escape_inline(&reasons::of_scenario(summary))));
+        for run in summary.runs_to_explain().take(MAX_FAILURES) {
+            text.push_str(&code_block(&failure_in(TerminalStyle::PLAIN, summary, run)));
         }
-        text.push('\n');
     }
-    for caveat in summary.caveat_lines() {
-        text.push_str(&format!("Note: {}\n\n", escape_inline(&caveat)));
-    }
-    if verdict == Some(Verdict::Passed) {
-        text.push_str("</details>\n\n");
-        return text;
-    }
-    text.push_str(&format!("Why: {}\n\n", escape_inline(&reasons::of_scenario(summary))));
-    for run in summary.runs_to_explain().take(MAX_FAILURES) {
-        text.push_str(&code_block(&failure_in(TerminalStyle::PLAIN, summary, run)));
-    }
+    text.extend(tables::of_scenario(summary).iter().map(|section| table(section, max_table_bytes)));
     text
-}
-
-fn bug_row(row: &AuditedBug) -> String {
-    let caught_by = row.caught_by().map_or("–".to_owned(), escape_inline);
-    let caught_by = if row.caught_by() == Some(&row.bug.expected) {
-        caught_by
-    } else {
-        format!("{caught_by} (must: {})", escape_inline(&row.bug.expected))
-    };
-    let seeds = row.catch.map_or("–".to_owned(), |_| format_number(row.seeds));
-    let deviated = row.deviations.map_or("–".to_owned(), format_number);
-    let twin = row.twin.as_ref().map_or("–".to_owned(), |twin| {
-        let held = || format!("{} held", format_number(twin.seeds));
-        reasons::of_twin(twin).map_or_else(held, |why| escape_inline(&why))
-    });
-    let sign = match row.verdict() {
-        Verdict::Passed => "✅",
-        Verdict::Failed => "❌",
-        Verdict::Inconclusive => "⚠️",
-    };
-    let verdict = row.result_text();
-    let (id, spec) = (escape_inline(&row.bug.id), escape_inline(&row.bug.spec));
-    format!("| {sign} {verdict} | {id} | {spec} | {caught_by} | {seeds} | {deviated} | {twin} |\n")
 }
 
 fn bug_section(row: &AuditedBug) -> String {
@@ -289,50 +291,11 @@ impl SummaryPage {
         }
     }
 
-    fn add_head(&mut self, command: &str, badge: &str, totals: &str, version: &str) {
-        let version = escape_inline(version);
+    fn add_head(&mut self, command: &str, verdict: &Text, totals: &str, version: &str) {
+        let (verdict, version) = (text(verdict), escape_inline(version));
         self.add_section(&format!(
-            "## Interregnum {command}: {badge}\n\nCommand {version}: {totals}.\n\n"
+            "## Interregnum {command}: {verdict}\n\nCommand {version}: {totals}.\n\n"
         ));
-    }
-
-    fn add_problems(&mut self, interrupted: bool, error: Option<&str>, doubts: &[String]) {
-        if interrupted {
-            self.add_section("⚠️ Interrupted: not all requested runs were made.\n\n");
-        }
-        if let Some(error) = error {
-            self.add_section(&format!("❌ {}\n\n", escape_inline(error)));
-        }
-        for doubt in doubts {
-            self.add_section(&format!("⚠️ {}\n\n", escape_inline(doubt)));
-        }
-    }
-
-    /// Adds a table. It may use only a part of the room, so that some is left for the sections.
-    fn add_table(
-        &mut self,
-        header: &str,
-        rows: impl ExactSizeIterator<Item = String>,
-        row_name: &str,
-    ) {
-        let total = rows.len();
-        if total == 0 {
-            return;
-        }
-        let mut table = header.to_owned();
-        let mut shown = 0;
-        for row in rows {
-            if table.len() + row.len() > self.max_bytes / TABLE_SHARE {
-                break;
-            }
-            table.push_str(&row);
-            shown += 1;
-        }
-        table.push('\n');
-        if shown < total {
-            table.push_str(&format!("{} more {row_name} are not listed here.\n\n", total - shown));
-        }
-        self.add_section(&table);
     }
 
     fn add_section(&mut self, text: &str) {

@@ -214,6 +214,7 @@ mod tests {
             (results(&[], Some("it broke")), "error"),
         ] {
             for text in verdict_texts(&results) {
+                let text = text.split(" · ").next().unwrap();
                 assert!(text.contains(word), "{word}: {text}");
                 assert!(word == "passed" || !text.contains("passed"), "{word}: {text}");
             }

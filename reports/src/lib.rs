@@ -7,7 +7,7 @@
 //!                                                 |--> junit     test cases for pipelines
 //!                                                 \--> github    a step summary and annotations
 //! ```
-//! Summaries and audits are plain data and are stored as JSON. [`documents`] makes all other files of a report from
+//! `model` has the tables and sentences that the terminal, pages and GitHub share. Summaries and audits are plain data and are stored as JSON. [`documents`] makes all other files of a report from
 //! them. This crate knows no protocol and decides nothing: verdicts come from `interregnum_sim`.
 //!
 //! This crate uses no files, no terminal and no clock. Every function returns text or writes to a given writer.
@@ -31,6 +31,7 @@ pub mod json;
 pub mod junit;
 mod kept_run;
 pub mod listing;
+mod model;
 mod reasons;
 mod run_record;
 pub mod schema;

@@ -8,7 +8,8 @@
 
 use crate::audit::AuditResults;
 use crate::explanation::Explanation;
-use crate::formatting::{format_count, format_number, shortened};
+use crate::formatting::{format_number, shortened};
+use crate::model::counted;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::run::outcome::{Outcome, TraceLine};
@@ -66,18 +67,17 @@ fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
 }
 
 fn shorten_scenario(scenario: &mut ScenarioInfo) {
-    let mut omitted = OmittedData::default();
     for text in
         [&mut scenario.path, &mut scenario.title, &mut scenario.system, &mut scenario.expectation]
     {
-        omitted.cut_text(text, MAX_SENTENCE_CHARS);
+        cut_text(text, MAX_SENTENCE_CHARS);
     }
-    omitted.cut_text(&mut scenario.why, MAX_TEXT_CHARS);
-    scenario.mutant.iter_mut().for_each(|mutant| omitted.cut_text(mutant, MAX_SENTENCE_CHARS));
+    cut_text(&mut scenario.why, MAX_TEXT_CHARS);
+    scenario.mutant.iter_mut().for_each(|mutant| cut_text(mutant, MAX_SENTENCE_CHARS));
     scenario.notation.truncate(MAX_NOTATIONS);
     for (name, what) in &mut scenario.notation {
         shorten_name(name);
-        omitted.cut_text(what, MAX_SENTENCE_CHARS);
+        cut_text(what, MAX_SENTENCE_CHARS);
     }
 }
 
@@ -91,7 +91,7 @@ fn shorten_explanation(explanation: &mut Explanation) {
         [&mut step.process, &mut step.what, &mut step.change].into_iter().chain(&mut step.evidence)
     });
     let texts = faults.iter_mut().chain(leads).chain([sentence, processes]).chain(steps);
-    texts.for_each(|text| OmittedData::default().cut_text(text, MAX_SENTENCE_CHARS));
+    texts.for_each(|text| cut_text(text, MAX_SENTENCE_CHARS));
 }
 
 fn shorten_run(run: &mut KeptRun) {
@@ -106,7 +106,6 @@ fn shorten_run(run: &mut KeptRun) {
 struct OmittedData {
     lines: u64,
     facts: u64,
-    texts: u64,
 }
 
 impl OmittedData {
@@ -127,9 +126,9 @@ impl OmittedData {
             violation
                 .evidence
                 .iter_mut()
-                .for_each(|fact| self.cut_text(&mut fact.what, MAX_SENTENCE_CHARS));
+                .for_each(|fact| cut_text(&mut fact.what, MAX_SENTENCE_CHARS));
             for text in [&mut violation.name, &mut violation.formula, &mut violation.what] {
-                self.cut_text(text, MAX_TEXT_CHARS);
+                cut_text(text, MAX_TEXT_CHARS);
             }
         }
     }
@@ -138,46 +137,38 @@ impl OmittedData {
         let removed = recording.lines.len().saturating_sub(MAX_LINES);
         self.lines += removed as u64;
         recording.lines.drain(..removed);
-        recording.lines.iter_mut().for_each(|line| self.limit_line(line));
+        recording.lines.iter_mut().for_each(Self::limit_line);
         if let Some(neighbour) = &mut recording.neighbour {
             for lines in [&mut neighbour.here, &mut neighbour.there, &mut neighbour.meanwhile] {
                 self.lines += lines.len().saturating_sub(MAX_COMPARED_LINES) as u64;
                 lines.truncate(MAX_COMPARED_LINES);
-                lines.iter_mut().for_each(|line| self.limit_line(line));
+                lines.iter_mut().for_each(Self::limit_line);
             }
         }
     }
 
-    fn limit_line(&mut self, line: &mut TraceLine) {
+    fn limit_line(line: &mut TraceLine) {
         shorten_name(&mut line.kind);
         line.process.iter_mut().chain(&mut line.peer).for_each(shorten_name);
-        self.cut_text(&mut line.what, MAX_TEXT_CHARS);
-        line.state.iter_mut().for_each(|state| self.cut_text(state, MAX_TEXT_CHARS));
-    }
-
-    /// Cuts a text that is too long, and says so at its end.
-    fn cut_text(&mut self, text: &mut String, max_chars: usize) {
-        if let Some(short) = shortened(text, max_chars) {
-            let removed = format_number(text[short.len()..].chars().count() as u64);
-            *text = format!("{short}… ({removed} more characters are not part of this report)");
-            self.texts += 1;
-        }
+        cut_text(&mut line.what, MAX_TEXT_CHARS);
+        line.state.iter_mut().for_each(|state| cut_text(state, MAX_TEXT_CHARS));
     }
 
     /// Describes the data that was left out, or returns None if nothing was.
     fn describe(&self) -> Option<String> {
-        let counts =
-            [(self.lines, "recorded line"), (self.facts, "fact"), (self.texts, "end of a text")];
-        let counts: Vec<_> = counts
-            .into_iter()
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, name)| {
-                format_count(count, name).replace("end of a texts", "ends of texts")
-            })
-            .collect();
-        let omitted = counts.join(", ");
-        (!omitted.is_empty())
-            .then(|| format!("left out because the report would become too long: {omitted}"))
+        let omitted = counted([
+            (self.lines, "of its recorded lines"),
+            (self.facts, "of the facts in its evidence"),
+        ]);
+        (!omitted.is_empty()).then(|| format!("to keep this report short, it leaves out {omitted}"))
+    }
+}
+
+/// Cuts a text that is too long, and says so at its end.
+fn cut_text(text: &mut String, max_chars: usize) {
+    if let Some(short) = shortened(text, max_chars) {
+        let removed = format_number(text[short.len()..].chars().count() as u64);
+        *text = format!("{short}… ({removed} more characters are not part of this report)");
     }
 }
 

@@ -3,13 +3,18 @@
 use crate::explanation::Explanation;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::check::{Finding, PropertyKind};
+use interregnum_sim::check::PropertyKind;
 use interregnum_sim::run::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
 use interregnum_sim::run::verdict::{Verdict, VerdictTally};
 use interregnum_sim::scenario::Scenario;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use sums::{add_counts, add_property};
+
+mod sums;
+
+pub(crate) use sums::combine_properties;
 
 /// The highest number of complete runs that are kept because they did not pass.
 const MAX_KEPT: usize = 12;
@@ -62,11 +67,26 @@ pub struct ScenarioSummary {
     /// The explanations of some of the kept runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) explanations: Vec<Explanation>,
+    /// The probes that the system lists for this scenario and for no earlier one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) probes: BTreeSet<String>,
+    /// The first inconclusive run of a campaign, which keeps no runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) first_inconclusive: Option<InconclusiveRun>,
     /// The counts on which the verdict is based.
     tally: VerdictTally,
     /// True if the runs had real processes, so that their times are real.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     live: bool,
+}
+
+/// A run that could not be judged.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct InconclusiveRun {
+    #[serde(with = "as_hex")]
+    #[schemars(with = "String")]
+    pub(crate) seed: u64,
+    pub(crate) reason: String,
 }
 
 /// The number of runs with a certain caveat.
@@ -142,9 +162,23 @@ impl ScenarioSummary {
             lines: Vec::new(),
             findings: BTreeSet::new(),
             explanations: Vec::new(),
+            probes: BTreeSet::new(),
+            first_inconclusive: None,
             tally: VerdictTally::new(scenario),
             live: false,
         }
+    }
+
+    /// Lists the probes that runs of the scenario can reach, so that reports can name those that none did.
+    #[must_use]
+    pub fn with_probes(self, probes: &[&str], earlier: &[Self]) -> Self {
+        let listing: Vec<_> = earlier
+            .iter()
+            .filter(|it| !it.probes.is_empty() && it.case.system == self.case.system)
+            .collect();
+        let new =
+            probes.iter().filter(|probe| listing.iter().all(|it| !it.probes.contains(**probe)));
+        Self { probes: new.map(|probe| (*probe).to_owned()).collect(), ..self }
     }
 
     /// Marks the runs as those of real processes.
@@ -261,6 +295,9 @@ impl ScenarioSummary {
     pub fn add_campaign_run(&mut self, record: &RunRecord<'_>) {
         if record.judgement.verdict != Verdict::Inconclusive {
             self.tally.add(record.outcome, record.judgement);
+        } else if self.first_inconclusive.is_none() {
+            let reason = record.judgement.reasons.first().cloned().unwrap_or_default();
+            self.first_inconclusive = Some(InconclusiveRun { seed: record.outcome.seed, reason });
         }
         self.add_to_sums(record);
         self.seeds.count = self.runs;
@@ -329,6 +366,10 @@ impl ScenarioSummary {
             add_property(&mut self.properties, property.clone());
         }
         self.findings.extend(other.findings.iter().cloned());
+        let inconclusive =
+            self.first_inconclusive.take().into_iter().chain(other.first_inconclusive.clone());
+        self.first_inconclusive =
+            inconclusive.min_by_key(|run| run.seed.wrapping_sub(self.seeds.first));
     }
 
     /// Keeps the run if it is one of the first that did not pass, ordered from the worst verdict, or the first that
@@ -383,6 +424,15 @@ impl ScenarioSummary {
         chosen
     }
 
+    /// Returns true if a report on several scenarios gives this one a section. In a campaign it needs a finding.
+    pub(crate) fn is_explained(&self, is_campaign: bool) -> bool {
+        if is_campaign {
+            !self.findings.is_empty() || !self.kept.is_empty()
+        } else {
+            self.verdict() != Some(Verdict::Passed)
+        }
+    }
+
     /// Adds the explanations of kept runs.
     pub fn add_explanations(&mut self, explanations: impl IntoIterator<Item = Explanation>) {
         self.explanations.extend(explanations);
@@ -397,60 +447,7 @@ impl ScenarioSummary {
     pub fn properties_of_kind(&self, kind: PropertyKind) -> impl Iterator<Item = &PropertySum> {
         self.properties.iter().filter(move |sum| sum.total.kind == kind)
     }
-}
 
-/// Combines the properties of several scenarios of one system.
-pub(crate) fn combine_properties<'s>(
-    properties: impl Iterator<Item = &'s PropertySum>,
-) -> Vec<PropertySum> {
-    let mut sums = Vec::new();
-    properties.for_each(|property| add_property(&mut sums, property.clone()));
-    sums
-}
-
-/// Adds the counts of other runs.
-fn add_counts(counts: &mut BTreeMap<String, u64>, others: &BTreeMap<String, u64>) {
-    for (name, other) in others {
-        let Some(count) = counts.get_mut(name) else {
-            counts.insert(name.clone(), *other);
-            continue;
-        };
-        *count = if name.starts_with("max_") {
-            (*count).max(*other)
-        } else {
-            count.saturating_add(*other)
-        };
-    }
-}
-
-/// Adds the results of a property to those of other runs. If some runs did not judge the property, their counts are
-/// dropped as soon as any run has judged it.
-fn add_property(sums: &mut Vec<PropertySum>, added: PropertySum) {
-    let is_judged = |property: &PropertyOutcome| property.verdict != Finding::NotJudged;
-    let Some(sum) = sums.iter_mut().find(|sum| sum.total.id == added.total.id) else {
-        sums.push(added);
-        return;
-    };
-    if is_judged(&sum.total) != is_judged(&added.total) {
-        if is_judged(&added.total) {
-            *sum = added;
-        }
-        return;
-    }
-    let (total, property) = (&mut sum.total, &added.total);
-    total.checked = total.checked.saturating_add(property.checked);
-    total.exercised = total.exercised.saturating_add(property.exercised);
-    total.violated = total.violated.saturating_add(property.violated);
-    total.last_exercised_ns = total.last_exercised_ns.max(property.last_exercised_ns);
-    total.took_ns = total.took_ns.max(property.took_ns);
-    total.bound_ns = total.bound_ns.max(property.bound_ns);
-    total.verdict = more_important_finding(total.verdict, property.verdict);
-    total.undecided = total.undecided.take().max(property.undecided.clone());
-    sum.exercised_runs += added.exercised_runs;
-    sum.violated_runs += added.violated_runs;
-}
-
-impl ScenarioSummary {
     /// Describes the caveats, one sentence each.
     pub fn caveat_lines(&self) -> impl Iterator<Item = String> {
         self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
@@ -466,40 +463,12 @@ impl ScenarioSummary {
     }
 }
 
-impl FaultSum {
-    const fn add(&mut self, added: Self) {
-        self.offered = self.offered.saturating_add(added.offered);
-        self.fired = self.fired.saturating_add(added.fired);
-        self.bit = self.bit.saturating_add(added.bit);
-    }
-}
-
-impl PropertySum {
-    fn of(property: &PropertyOutcome) -> Self {
-        let failed = matches!(property.verdict, Finding::Violated | Finding::InconsistentEvidence);
-        Self {
-            total: property.clone(),
-            exercised_runs: u64::from(property.exercised > 0),
-            violated_runs: u64::from(failed),
-        }
-    }
-}
-
-/// Returns the more important of two findings. A property that was exercised in one run counts as held.
-fn more_important_finding(one: Finding, other: Finding) -> Finding {
-    match (one, other) {
-        (Finding::NotExercised, Finding::Held) | (Finding::Held, Finding::NotExercised) => {
-            Finding::Held
-        }
-        _ => one.max(other),
-    }
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
     use crate::test_data;
     use interregnum_core::Fingerprint;
+    use interregnum_sim::check::Finding;
     use interregnum_sim::run::verdict::judge;
 
     /// Returns the summary of a scenario that expects its planted bug to violate a property, with a run for each result.

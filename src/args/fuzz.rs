@@ -46,6 +46,10 @@ pub(crate) struct FuzzArgs {
     /// Print only results that did not pass.
     #[arg(long, short)]
     pub(crate) quiet: bool,
+    /// Also print each property, kind of fault, unreached probe and scenario. In a log, print the progress every 10
+    /// seconds instead of eight times.
+    #[arg(long, short, conflicts_with = "quiet")]
+    pub(crate) verbose: bool,
 }
 
 fn parse_seed_budget(text: &str) -> Result<u64, &'static str> {

@@ -17,6 +17,7 @@ use crate::setting_values::SettingValues;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
+use interregnum_reports::terminal::Verbosity;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::scenario::Duration;
 use std::path::PathBuf;
@@ -356,6 +357,14 @@ pub(crate) struct ReportArgs {
     /// Write the documents into this folder. Default: the folder of the results.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+}
+
+pub(crate) const fn verbosity(quiet: bool, verbose: bool) -> Verbosity {
+    match (quiet, verbose) {
+        (true, _) => Verbosity::Quiet,
+        (_, true) => Verbosity::Verbose,
+        _ => Verbosity::Normal,
+    }
 }
 
 fn parse_jobs(text: &str) -> Result<u16, &'static str> {

@@ -6,7 +6,7 @@
 use crate::report_files::{persist, write_error, write_temporary_file};
 use interregnum_core::Fingerprint;
 use interregnum_reports::format_count;
-use interregnum_reports::fuzz::CampaignResults;
+use interregnum_reports::fuzz::{CampaignResults, Course};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fs::File;
@@ -19,6 +19,8 @@ pub(super) const FILE_NAME: &str = "journal";
 /// The most lines of a journal. A longer one is replaced by its last line. Earlier lines are needed only if the last
 /// one is damaged.
 const MAX_LINES: u64 = 16;
+/// A journal is also replaced beyond this size. Each scenario adds about 10 kB to a line.
+const MAX_BYTES: u64 = 2 << 20;
 
 /// The part of a campaign's state that its results do not contain. Both lists have indices of scenarios.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -28,6 +30,8 @@ pub(super) struct Schedule {
     /// The remaining runs of the current round, if the budget is a time.
     #[serde(default)]
     pub(super) round: VecDeque<usize>,
+    #[serde(default)]
+    pub(super) course: Course,
 }
 
 /// The content of a line.
@@ -67,7 +71,8 @@ impl Journal {
     /// Adds a line and syncs the file. If the journal is too long or the disk is full, the new line replaces all
     /// earlier ones.
     pub(super) fn add_line(&mut self, entry: &Entry<'_>) -> Result<(), String> {
-        if self.line_count >= MAX_LINES || self.append(entry).is_err() {
+        let is_large = self.file.metadata().is_ok_and(|it| it.len() > MAX_BYTES);
+        if self.line_count >= MAX_LINES || is_large || self.append(entry).is_err() {
             *self = Self::create(self.path.parent().unwrap_or(Path::new("")), entry)?;
         }
         Ok(())

@@ -14,6 +14,7 @@ use crate::io::Io;
 use crate::report_files::write_error;
 use crate::report_folder::LIST_FILE;
 use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
+use interregnum_reports::terminal::Verbosity;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -32,7 +33,8 @@ pub(crate) fn merge(program: &Program, paths: &[PathBuf], out: Option<&Path>, io
     };
     match merge_parts(paths, out, io) {
         Ok((_lock, campaign, schedule)) => {
-            let options = ReportOptions { out, format: ResultFormat::Human, quiet: false };
+            let options =
+                ReportOptions { out, format: ResultFormat::Human, verbosity: Verbosity::Normal };
             report_results(program, &campaign, &schedule, &options, io)
         }
         Err(error) => {
@@ -54,17 +56,18 @@ fn merge_parts(
         let out = out.display();
         return Err(format!("{out}: this folder is one of the parts; use --out with another one"));
     }
-    let (mut parts, mut chaos_by_campaign) = (Vec::new(), BTreeMap::new());
+    let (mut parts, mut schedules) = (Vec::new(), BTreeMap::new());
     for path in paths {
         let Some((part, schedule)) = read_part(path, io)? else { continue };
-        chaos_by_campaign.insert(part.campaign, schedule.chaos_scenarios);
+        schedules.insert(path.display().to_string(), schedule);
         parts.push((path.clone(), part));
     }
     if parts.is_empty() {
         return Err("there is nothing to report: no journal can be read".to_owned());
     }
     for path in remove_other_campaigns(&mut parts) {
-        let path = path.display();
+        let path = path.display().to_string();
+        schedules.remove(&path);
         io.print_note_line(&format!(
             "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of parts differ"
         ));
@@ -72,10 +75,17 @@ fn merge_parts(
     let named = parts.iter().map(|(path, part)| (path.display().to_string(), part.clone()));
     let (mut campaign, duplicates) = merge_campaign(named.collect())?;
     for path in duplicates {
+        // A folder that was named twice counts once.
+        if parts.iter().filter(|(other, _)| other.display().to_string() == path).count() == 1 {
+            schedules.remove(&path);
+        }
         io.print_note_line(&format!("{path}: left out, because another folder has the same part"));
     }
-    let chaos_scenarios = chaos_by_campaign.remove(&campaign.campaign).flatten();
-    let schedule = Schedule { chaos_scenarios, ..Schedule::default() };
+    let mut schedule = Schedule::default();
+    for part in schedules.into_values() {
+        schedule.chaos_scenarios = part.chaos_scenarios;
+        schedule.course.merge(&part.course);
+    }
     let lock = folder::claim(out)?;
     if is_separate_report {
         for finding in &campaign.findings {

@@ -64,7 +64,8 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> Exit {
     };
     match run_campaign(&mut plan, io) {
         Ok((_lock, (state, schedule))) => {
-            let options = ReportOptions { out: &args.out, format: args.format, quiet: args.quiet };
+            let verbosity = crate::args::verbosity(args.quiet, args.verbose);
+            let options = ReportOptions { out: &args.out, format: args.format, verbosity };
             report_results(program, &state, &schedule, &options, io)
         }
         Err(error) => {
@@ -214,6 +215,11 @@ impl<'s> CampaignPlan<'s> {
                 "{}: the journal is damaged: {damage}; {next}",
                 journal.display()
             ));
+        } else if let Some((state, _)) = continued.as_ref().filter(|_| !quiet) {
+            let runs = format_count(state.runs, "run");
+            io.print_note_line(&format!(
+                "resuming the campaign in this folder, which has made {runs}"
+            ));
         }
         Ok(continued)
     }
@@ -242,6 +248,13 @@ impl<'s> CampaignPlan<'s> {
             let seeds = Seeds { first: own_seed.map_or(self.first_seed, |seed| seed.0), count: 0 };
             ScenarioSummary::new(case.with_notation(notation), &loaded.scenario, seeds)
         };
+        let mut scenarios = Vec::new();
+        for (number, (path, loaded)) in self.paths.iter().zip(&self.scenarios).enumerate() {
+            scenarios.push(
+                to_summary((number, (path, loaded)))
+                    .with_probes(&loaded.prepared.probes(), &scenarios),
+            );
+        }
         CampaignResults {
             of: self.program.version.clone(),
             campaign: self.identity(),
@@ -255,7 +268,7 @@ impl<'s> CampaignPlan<'s> {
             further: 0,
             further_file: None,
             further_findings: 0,
-            scenarios: self.paths.iter().zip(&self.scenarios).enumerate().map(to_summary).collect(),
+            scenarios,
             known: self.scenarios.len() - self.given_count,
             merged: false,
             interrupted: true,

@@ -9,7 +9,8 @@ use crate::github_summary;
 use crate::io::Io;
 use crate::report_files::{write_error, write_temporary_file};
 use crate::report_folder;
-use interregnum_reports::fuzz::CampaignResults;
+use interregnum_reports::fuzz::{CampaignResults, Course};
+use interregnum_reports::terminal::Verbosity;
 use interregnum_reports::{documents, github, junit, terminal};
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,7 @@ use std::path::{Path, PathBuf};
 pub(super) struct ReportOptions<'s> {
     pub(super) out: &'s Path,
     pub(super) format: ResultFormat,
-    pub(super) quiet: bool,
+    pub(super) verbosity: Verbosity,
 }
 
 /// Prints and stores the results of a campaign.
@@ -30,14 +31,12 @@ pub(super) fn report_results(
 ) -> Exit {
     let results = with_stored_runs(state, options.out);
     let mut exit = Exit::of_verdict(results.verdict());
-    let json = results.document_with_chaos(schedule.chaos_scenarios.as_deref()).unwrap_or_default();
-    let printed = print_results(program, &results, &json, options, io);
-    if let Err(error) = printed {
-        io.print_error(&error);
-        exit = exit.or_worse(Exit::Usage);
-    }
-    match write_report(program, &results, &json, options.out, io) {
-        Ok(page) if options.quiet => drop(page),
+    let (chaos_scenarios, campaign) =
+        (schedule.chaos_scenarios.as_deref(), (&results, &schedule.course));
+    let json =
+        results.document_with_course(chaos_scenarios, Some(&schedule.course)).unwrap_or_default();
+    match write_report(program, campaign, &json, options.out, io) {
+        Ok(page) if options.verbosity == Verbosity::Quiet => drop(page),
         Ok(page) => io.print_report_path(&page),
         // If the disk is full, the report may fail, too. That is not bad usage.
         Err(error) => {
@@ -48,6 +47,10 @@ pub(super) fn report_results(
                 Exit::Inconclusive
             });
         }
+    }
+    if let Err(error) = print_results(program, campaign, &json, options, io) {
+        io.print_error(&error);
+        exit = exit.or_worse(Exit::Usage);
     }
     if results.interrupted {
         let reason = results.stopped.first().map_or("interrupted", String::as_str);
@@ -82,7 +85,7 @@ fn with_stored_runs(state: &CampaignResults, out: &Path) -> CampaignResults {
 /// Prints the results in the chosen format.
 fn print_results(
     program: &Program,
-    results: &CampaignResults,
+    campaign @ (results, _): (&CampaignResults, &Course),
     json: &str,
     options: &ReportOptions<'_>,
     io: &mut Io,
@@ -90,12 +93,14 @@ fn print_results(
     let (doubts, version) = (results.doubts(), &program.version);
     let command_results = results.command_results(&doubts);
     let text = match options.format {
-        ResultFormat::Human => terminal::fuzz(io.style(), results, options.out, options.quiet),
+        ResultFormat::Human => {
+            terminal::campaign(io.style(), campaign, options.out, options.verbosity)
+        }
         ResultFormat::Json => json.to_owned(),
         ResultFormat::Junit => junit::of_run(&command_results, version).unwrap_or_default(),
         ResultFormat::Github => {
             let summary =
-                |remaining_bytes| github::summary(&command_results, version, remaining_bytes);
+                |remaining_bytes| github::campaign_summary(campaign, version, remaining_bytes);
             return github_summary::publish(io, summary, &github::annotations(&command_results));
         }
     };
@@ -106,14 +111,14 @@ fn print_results(
 /// Writes the report. Returns the path of its page.
 fn write_report(
     program: &Program,
-    results: &CampaignResults,
+    campaign: (&CampaignResults, &Course),
     json: &str,
     out: &Path,
     io: &mut Io,
 ) -> Result<PathBuf, String> {
     let with_path = |error| write_error(out, &error);
     let results_file = write_temporary_file(out, json).map_err(with_path)?;
-    let documents = documents::of_fuzz(results, &program.version).map_err(with_path)?;
+    let documents = documents::of_campaign(campaign, &program.version).map_err(with_path)?;
     let results_file = Some((results_file, "fuzz.json"));
     let written = report_folder::replace_report(out, results_file, &documents, &[], io)?;
     Ok(report_folder::main_page(out, &written))

@@ -242,6 +242,8 @@ impl<'s> CampaignSession<'s> {
     /// Counts a run, and stores a finding if the run shows one.
     fn record_run(&mut self, run: JudgedRun) -> Result<(), String> {
         let PlannedRun { scenario, verified, .. } = run.turn;
+        let (second, system) = (self.status.seconds(), &self.state.scenarios[scenario].case.system);
+        self.schedule.course.add_run((second, self.state.runs + 1), system, &run.outcome);
         let is_new_finding = if run.judgement.verdict == Verdict::Failed {
             self.record_failure(run)?
         } else {
@@ -288,6 +290,7 @@ impl<'s> CampaignSession<'s> {
             return Ok(false);
         }
         finding.known = is_known;
+        self.schedule.course.findings.insert(finding.id.clone(), self.status.seconds());
         if scenario >= self.plan.given_count {
             // An earlier campaign has already shrunk this finding.
             finding.smallest = findings::read_finding(&self.plan.args.out, &finding.id)

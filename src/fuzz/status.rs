@@ -28,6 +28,8 @@ pub(super) struct CampaignStatus {
     /// The number of runs before this command.
     earlier_runs: u64,
     last_shown: Instant,
+    /// The number of eighths of the budget that were spent at the last line of a log. `None` with `--verbose`.
+    shown_eighths: Option<u64>,
 }
 
 impl CampaignStatus {
@@ -54,6 +56,7 @@ impl CampaignStatus {
                 .map(|seeds| seeds.div_ceil(shard_count).saturating_mul(scenario_count as u64)),
             earlier_runs: state.runs,
             last_shown: Instant::now(),
+            shown_eighths: (!args.verbose).then_some(0),
         }
     }
 
@@ -78,6 +81,19 @@ impl CampaignStatus {
     pub(super) fn show(&mut self, state: &CampaignResults) {
         let interval = if self.bar.is_some() { BAR_INTERVAL } else { LINE_INTERVAL };
         if !(self.prints_lines || self.bar.is_some()) || self.last_shown.elapsed() < interval {
+            return;
+        }
+        let (spent, budget) = match self.time_budget {
+            Some(budget) => (self.seconds(), budget.as_secs()),
+            None => (state.runs, self.total_runs.unwrap_or(0)),
+        };
+        let eighths = (spent.saturating_mul(8) / budget.max(1)).min(8);
+        if self.bar.is_none()
+            && self
+                .shown_eighths
+                .as_mut()
+                .is_some_and(|shown| std::mem::replace(shown, eighths) == eighths)
+        {
             return;
         }
         self.last_shown = Instant::now();

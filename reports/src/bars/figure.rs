@@ -190,8 +190,8 @@ impl<'a> Figure<'a> {
         html! {
             figure.timeline data-times={ (start) " " (end) } data-axis={ (LEFT) " " (AXIS_WIDTH) } {
                 figcaption { (caption) }
-                .scroll { (picture) }
                 p.legend { @for paint in distinct(paints, |paint| paint.name) { span { (swatch(paint)) (paint.name) } } }
+                .scroll { (picture) }
             }
         }
     }

@@ -54,15 +54,15 @@ fn a_planted_bug_that_was_found_is_caught() {
     ];
     let text = summary(&results(&summaries), "1.0.0", MAX_SUMMARY_BYTES);
     for expected in [
-        "| Runs | Passed | Caught | Failed | Inconclusive |\n",
-        "| ✅ caught | planted<br>planted.json | none/bug | 1 | 0 | 1 | 0 | 0 |\n",
-        "| ✅ passed | sound<br>folder/a,b&#58;c.json | none | 1 | 1 | 0 | 0 | 0 |\n",
-        "<details><summary>✅ caught · planted</summary>",
+        "2 scenarios: 1 passed, 1 caught; 2 runs",
+        "✅ 1 of 1 planted bugs caught in 1 scenario",
+        "| ✅ caught | planted.json | none/bug | 1 | as expected, ",
+        "| ✅ passed | folder/a,b&#58;c.json | none | 1 | 1 of 2 properties held |\n",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
     let text = summary(&results(&summaries[1..]), "1.0.0", MAX_SUMMARY_BYTES);
-    assert!(text.contains("| Runs | Passed | Failed | Inconclusive |\n"), "{text}");
+    assert!(!text.contains("caught"), "{text}");
 }
 
 /// If the bug was caught but its sound twin did not hold, both must be said together.

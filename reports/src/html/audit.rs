@@ -1,14 +1,12 @@
 //! Creates the pages for an audit: a table of all planted bugs, and a page for each run that failed.
 
-use super::{
-    KeptRun, ReportFile, bug_file_name, command_badge, finding_badge, footer, html_page, run,
-};
-use crate::audit::{AuditResults, AuditedBug, result_label};
-use crate::formatting::{format_count, format_number};
-use crate::reasons;
-use interregnum_sim::check::Finding;
-use interregnum_sim::run::verdict::Verdict;
+use super::{KeptRun, ReportFile, bug_file_name, footer, html_page, run, table};
+use crate::audit::{AuditResults, AuditedBug};
+use crate::formatting::format_count;
+use crate::model::{Text, tables};
+use crate::{FaultSum, reasons};
 use maud::{Markup, html};
+use std::cmp::Reverse;
 
 pub(super) fn pages(audit: &AuditResults) -> Vec<ReportFile> {
     let mut pages: Vec<_> = audit
@@ -32,20 +30,10 @@ fn page_path(row: &AuditedBug, suffix: &str) -> String {
 }
 
 fn header(audit: &AuditResults) -> Markup {
-    let counts: Vec<_> = audit
-        .result_counts()
-        .into_iter()
-        .filter(|(_, count)| *count > 0)
-        .map(|(id, count)| format!("{} {}", format_number(count), result_label(id)))
-        .collect();
     html! {
         header {
             p.soft { "Interregnum " (audit.of) }
-            h1 {
-                (command_badge(audit.command_verdict())) " · Audit of "
-                (format_count(audit.rows.len() as u64, "planted bug"))
-            }
-            p { (counts.join(", ")) "." }
+            h1 { (table::text(&Text::command_verdict(audit.command_verdict()))) " · Audit of " (tables::count_bugs(audit)) }
             p.soft {
                 "An audit plants one bug at a time. The property named in the bug's row must catch it. "
                 "The sound twin is the same scenario without the bug. It must pass with the same seeds."
@@ -57,56 +45,15 @@ fn header(audit: &AuditResults) -> Markup {
 }
 
 fn bugs_table(audit: &AuditResults) -> Markup {
+    let mut rows: Vec<_> = audit.rows.iter().collect();
+    rows.sort_by_key(|row| Reverse(row.verdict()));
+    let link =
+        |row: &AuditedBug, is_sound| Some(page_path(row, if is_sound { "-sound" } else { "" }));
     html! {
         section.scenario {
-            div.scroll { table {
-                thead { tr {
-                    th { "Verdict" } th { "Planted bug" } th { "Spec name" } th { "Caught by" } th.n { "Seeds" }
-                    th.n { "Had effect" } th { "Without the bug" }
-                } }
-                tbody { @for row in &audit.rows { (bug_row(row)) } }
-            } }
+            (table::section(&tables::planted_bugs(rows.into_iter(), link)))
             p.soft { "Had effect: how often the planted bug changed the behaviour of a machine in these seeds." }
         }
-    }
-}
-
-fn bug_row(row: &AuditedBug) -> Markup {
-    let expected = &row.bug.expected;
-    html! {
-        tr {
-            td { (result_badge(row)) }
-            td {
-                @if row.failed.is_some() { a href=(page_path(row, "")) { (row.bug.id) } }
-                @else { (row.bug.id) }
-                span.formula { (row.bug.defect) }
-            }
-            td { (row.bug.spec) }
-            td {
-                (row.caught_by().unwrap_or("–"))
-                @if row.caught_by() != Some(expected) { " (" (expected) " must catch it)" }
-            }
-            td.n { (format_number(row.seeds)) }
-            td.n { (row.deviations.map_or("–".to_owned(), format_number)) }
-            td {
-                @match (&row.twin, row.failed_twin_run()) {
-                    (_, Some(_)) => a href=(page_path(row, "-sound")) { "✘ failed" },
-                    (Some(twin), None) => (
-                        reasons::of_twin(twin).unwrap_or_else(|| format!("✔ {} held", format_number(twin.seeds)))
-                    ),
-                    (None, None) => "–",
-                }
-            }
-        }
-    }
-}
-
-fn result_badge(row: &AuditedBug) -> Markup {
-    let text = row.result_text();
-    match row.verdict() {
-        Verdict::Passed => html! { span.badge.passed { "✔ " (text) } },
-        Verdict::Inconclusive => html! { span.badge.inconclusive { "? " (text) } },
-        Verdict::Failed => html! { span.badge.failed { "✘ " (text) } },
     }
 }
 
@@ -162,28 +109,16 @@ fn bug_page(row: &AuditedBug, run: &KeptRun, suffix: &str, version: &str) -> Rep
     ReportFile { path: page_path(row, suffix), text: html_page(&title, &body) }
 }
 
-/// Shows every property that was exercised in this run.
 fn checked_properties(run: &KeptRun) -> Markup {
+    let faults = run
+        .outcome
+        .faults
+        .iter()
+        .map(|it| (&*it.kind, FaultSum { offered: it.offered, fired: it.fired, bit: it.bit }));
     html! {
         section.scenario {
-            h2 { "Properties checked in this run" }
-            div.scroll { table {
-                thead { tr {
-                    th { "Id" } th { "Property" } th { "Verdict" } th.n { "Exercised" } th.n { "Last exercised" }
-                } }
-                tbody { @for property in &run.outcome.properties {
-                    @if property.verdict != Finding::NotExercised { tr {
-                        td { (property.id) }
-                        td { (property.name) span.formula { (property.formula) } }
-                        td { (finding_badge(property.verdict)) }
-                        td.n { (format_number(property.exercised)) }
-                        td.n { (property.last_exercised_ns.map_or("–".to_owned(), crate::formatting::format_time)) }
-                    } }
-                } }
-            } }
-            (super::scenario::faults_table(run.outcome.faults.iter().map(|fault| {
-                (fault.kind.as_str(), fault.offered, fault.fired, fault.bit)
-            })))
+            @for section in &tables::properties(run.outcome.properties.iter()) { (table::section(section)) }
+            (table::section(&tables::faults(faults)))
         }
     }
 }

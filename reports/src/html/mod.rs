@@ -1,7 +1,7 @@
 //! Creates HTML pages that explain runs to readers who know nothing about them.
 //!
 //! Each page is a single file that loads nothing else, as its content security policy requires. It also works without
-//! scripts. The only script adds a copy button. Maud escapes all text
+//! scripts. The only script adds filters, zoom and a copy button. Maud escapes all text
 //! from scenarios and machines. The size of a page is limited: runs that did not pass are shown first, and further
 //! recorded runs get their own pages.
 //!
@@ -14,22 +14,21 @@
 //! ```
 
 mod audit;
-mod campaign;
 mod index;
 mod run;
 mod scenario;
 mod spacetime;
+mod table;
 mod timeline;
 
 use crate::documents::{ReportFile, trace_files};
 use crate::explanation::Explanation;
 use crate::formatting::printable;
-use crate::fuzz::CampaignResults;
-use crate::json::{CommandResults, CommandVerdict};
+use crate::fuzz::{CampaignResults, Course};
+use crate::json::CommandResults;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
-use interregnum_sim::check::Finding;
-use interregnum_sim::run::verdict::Verdict;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+pub(crate) use timeline::round_times;
 
 /// The highest number of runs that one page shows in detail.
 const MAX_RUNS: usize = 40;
@@ -43,7 +42,7 @@ const MAX_TABLE_ROWS: usize = 5_000;
 const STYLE: &str = concat!(include_str!("style.css"), include_str!("timeline/style.css"));
 const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("timeline/zoom.js"));
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-DrbSQuvo03rV3Df/Lgi46TMqzgp78xeaBrGbmR44dq4=";
+const SCRIPT_DIGEST: &str = "sha256-eCkS0PaAH9NtsHLgnG2FkP0T+kNXEv7wiROoX5Tb5tk=";
 
 /// A run on a page. Without an explanation, one is made from its recording.
 #[derive(Clone, Copy)]
@@ -62,15 +61,10 @@ impl<'r> ShownRun<'r> {
 /// Returns the pages for the results of a command. `index.html` comes last.
 pub(crate) fn of_run(
     results: &CommandResults<'_>,
-    campaign: Option<&CampaignResults>,
+    campaign: Option<(&CampaignResults, &Course)>,
     version: &str,
 ) -> Vec<ReportFile> {
     index::pages(results, campaign, version)
-}
-
-/// Returns between four and ten round times up to `end`, for the time axis of a picture.
-pub(crate) fn round_times(end: u64) -> Vec<u64> {
-    timeline::round_times(end)
 }
 
 /// Returns the pages for an audit. `index.html` comes last.
@@ -120,14 +114,11 @@ pub(crate) fn html_page(title: &str, body: &Markup) -> String {
     markup.into_string().chars().map(|c| if c == '\n' { c } else { printable(c) }).collect()
 }
 
-/// Returns the head of arrows, and the stripes that mark paused processes without depending on colour.
+/// Returns the head of arrows.
 fn shared_shapes() -> Markup {
     html! {
         svg.unseen aria-hidden="true" {
             defs {
-                pattern id="stripes" width="6" height="6" patternUnits="userSpaceOnUse" patternTransform="rotate(45)" {
-                    line.stripe x1="0" y1="0" x2="0" y2="6" {}
-                }
                 marker id="head" markerWidth="13" markerHeight="6" refX="13" refY="3" orient="auto" markerUnits="userSpaceOnUse" {
                     path.head d="M0 0L8 3L0 6z" {}
                 }
@@ -145,6 +136,7 @@ fn footer(results_file: &str) -> Markup {
                 "Planned: the fault was listed in the scenario file or chosen at random. "
                 "Began: the fault found a target. "
                 "Had effect: the fault changed the run, for example by losing a message or stopping a running process. "
+                "Probe: a rare branch that the protocol marks in its code. "
                 "The same results as JSON: " a href=(results_file) { (results_file) } "."
             }
         }
@@ -228,44 +220,6 @@ enum StepsLocation {
     OtherPage(String),
     /// The run was not recorded.
     NotRecorded,
-}
-
-/// Returns the badge of a planted bug that was found.
-fn caught_badge() -> Markup {
-    html! { span.badge.passed { "✔ caught" } }
-}
-
-/// Shows a verdict as a sign and a word, so that it does not depend on colour alone.
-fn verdict_badge(verdict: Option<Verdict>) -> Markup {
-    match verdict {
-        Some(Verdict::Passed) => html! { span.badge.passed { "✔ passed" } },
-        Some(Verdict::Failed) => html! { span.badge.failed { "✘ failed" } },
-        Some(Verdict::Inconclusive) => html! { span.badge.inconclusive { "? inconclusive" } },
-        None => html! { span.badge.inconclusive { "– nothing ran" } },
-    }
-}
-
-/// Shows the result of a whole command, which may be an error.
-fn command_badge(verdict: CommandVerdict) -> Markup {
-    match verdict {
-        CommandVerdict::Passed => verdict_badge(Some(Verdict::Passed)),
-        CommandVerdict::Failed => verdict_badge(Some(Verdict::Failed)),
-        CommandVerdict::Inconclusive => verdict_badge(Some(Verdict::Inconclusive)),
-        CommandVerdict::NothingRan => verdict_badge(None),
-        CommandVerdict::Error => html! { span.badge.failed { "✘ " (verdict.label()) } },
-    }
-}
-
-fn finding_badge(finding: Finding) -> Markup {
-    let text = crate::formatting::finding_text(finding);
-    match finding {
-        Finding::Held => html! { span.badge.held { "✔ " (text) } },
-        Finding::NotExercised => html! { span.badge.unexercised { "– " (text) } },
-        Finding::NotJudged => html! { span.badge.unexercised { "– " (text) } },
-        Finding::Unknown => html! { span.badge.unknown { "? " (text) } },
-        Finding::InconsistentEvidence => html! { span.badge.inconsistent { "✘ " (text) } },
-        Finding::Violated => html! { span.badge.violated { "✘ " (text) } },
-    }
 }
 
 #[cfg(test)]

@@ -1,10 +1,9 @@
 //! Shows one run: the failure, its evidence, and how to repeat it.
 
-use super::{
-    ShownRun, StepsLocation, caught_badge, footer, html_page, spacetime, timeline, verdict_badge,
-};
+use super::{ShownRun, StepsLocation, footer, html_page, spacetime, table, timeline};
 use crate::explanation::Explanation;
 use crate::formatting::{format_count, format_number, format_time, highlight_text, observed_text};
+use crate::model::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo, reasons};
 use interregnum_sim::check::Highlight;
 use interregnum_sim::run::outcome::{Outcome, PropertyOutcome, Violation};
@@ -92,8 +91,11 @@ pub(super) fn article(
                     (details(run, nodes, scenario, &StepsLocation::NotRecorded))
                 }
             } @else {
-                (command("To repeat this run", &run.replay))
+                // Without a failure, the time line is the answer and comes first.
+                @let repeat = command("To repeat this run", &run.replay);
+                @if outcome.violation.is_some() { (repeat) }
                 (details(run, nodes, scenario, steps))
+                @if outcome.violation.is_none() { (repeat) }
             }
         }
     }
@@ -140,8 +142,13 @@ fn details(
                 a href={ (traces) ".shiviz.log" } { "a log" } " for ShiViz."
             }
         }
+        @if !outcome.drawn.is_empty() {
+            details {
+                summary { "Random choices" }
+                dl { @for (name, value) in &outcome.drawn { dt { (name) } dd { (value) } } }
+            }
+        }
         dl {
-            @if !outcome.drawn.is_empty() { dt { "Random choices" } dd { (random_choices(outcome)) } }
             dt { "Length" }
             dd { (format_count(outcome.events, "event")) ", " (format_time(outcome.virtual_ns)) }
             dt { "Fingerprint" } dd { code { (outcome.fingerprint) } }
@@ -152,10 +159,12 @@ fn details(
 /// Returns the badge of a run. If a scenario with a planted bug passes with a violation, it expects this violation.
 fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Markup {
     let has_planted_bug = scenario.is_some_and(|scenario| scenario.mutant.is_some());
-    match run.judgement.verdict {
-        Verdict::Passed if has_planted_bug && run.outcome.violation.is_some() => caught_badge(),
-        verdict => verdict_badge(Some(verdict)),
-    }
+    table::text(&match run.judgement.verdict {
+        Verdict::Passed if has_planted_bug && run.outcome.violation.is_some() => {
+            Text::toned(Tone::Good, "caught")
+        }
+        verdict => Text::verdict(Some(verdict)),
+    })
 }
 
 /// Shows a command line that can be copied.
@@ -177,12 +186,6 @@ fn command_words(command: &str) -> Markup {
             @if word.contains('-') && !word.contains('/') { span.word { (word) } } @else { (word) }
         }
     }
-}
-
-fn random_choices(outcome: &Outcome) -> String {
-    let options: Vec<_> =
-        outcome.drawn.iter().map(|(name, value)| format!("{name}: {value}")).collect();
-    options.join("; ")
 }
 
 /// Returns the other properties that the definition of the violated one mentions, such as `RI1`.

@@ -1,10 +1,9 @@
 //! Shows the results of one scenario.
 
-use super::index::scenario_badge;
-use super::{PageBudget, ShownRun, campaign, finding_badge, run};
+use super::{PageBudget, ShownRun, run, table};
 use crate::formatting::{format_count, format_number, format_time};
+use crate::model::{Section, Text, tables};
 use crate::{KeptRun, ScenarioSummary};
-use interregnum_sim::check::{Finding, PropertyKind};
 use interregnum_sim::run::verdict::Verdict;
 use maud::{Markup, html};
 
@@ -21,13 +20,14 @@ pub(super) fn section(
 ) -> Markup {
     let scenario = &summary.case;
     let runs = runs_section(index, summary, version, budget);
-    let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
+    let runs_come_first =
+        summary.runs == 1 || summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     html! {
         section.scenario id={ "s" (index) } {
             // The title of the page is that of its only scenario.
-            @if !is_only || summary.verdict().is_none() { h2 { (scenario_badge(summary)) " · " (scenario.title) } }
+            @if !is_only || summary.verdict().is_none() { h2 { (table::text(&Text::scenario_verdict(summary))) " · " (scenario.title) } }
             @if !scenario.why.is_empty() { p.why { (scenario.why) } }
-            @if has_violation { (runs) }
+            @if runs_come_first { (runs) }
             dl {
                 dt { "File" } dd { code { (scenario.path) } }
                 dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
@@ -38,121 +38,16 @@ pub(super) fn section(
                     (summary.describe_seeds()) ", " (format_count(summary.events, "event")) ", "
                     (format_time(summary.virtual_ns)) " of " (summary.kind_of_time())
                 }
-                @if summary.runs > 1 { dt { "Result" } dd { (result_text(summary)) } }
+                @if summary.runs > 1 { dt { "Result" } dd { (tables::describe_runs(summary)) } }
                 @if !summary.findings.is_empty() {
                     dt { "Findings" }
-                    dd { @for id in &summary.findings { (campaign::finding_link(id)) " " } }
+                    dd { @for id in &summary.findings { a href={ "findings/" (id) "/index.html" } { (id) } " " } }
                 }
             }
-            // If there is only one run, it comes before the tables.
-            @if summary.runs == 1 && !has_violation { (runs) }
-            (properties_section(summary))
-            (faults_table(summary.faults.iter().map(|(kind, sum)| {
-                (kind.as_str(), sum.offered, sum.fired, sum.bit)
-            })))
+            @for section in &tables::of_scenario(summary) { (table::section(section)) }
             (counts_table(summary))
-            @if summary.runs != 1 && !has_violation { (runs) }
+            @if !runs_come_first { (runs) }
             (runs_table(summary, budget))
-        }
-    }
-}
-
-fn result_text(summary: &ScenarioSummary) -> String {
-    let observed: Vec<_> = summary
-        .observed
-        .iter()
-        .map(|(observed, count)| format!("{observed} in {}", format_number(*count)))
-        .collect();
-    let [failed, inconclusive, silent] = summary.not_passed_counts();
-    let silent = match silent {
-        0 => String::new(),
-        silent => format!(", {} without the expected failure", format_number(silent)),
-    };
-    format!(
-        "{} passed, {} failed, {} inconclusive{silent} ({})",
-        format_number(summary.passed),
-        format_number(failed),
-        format_number(inconclusive),
-        observed.join(", ")
-    )
-}
-
-fn properties_section(summary: &ScenarioSummary) -> Markup {
-    let has_liveness = summary.properties_of_kind(PropertyKind::Liveness).next().is_some();
-    html! {
-        h3 { "Invariants: these must hold at all times" }
-        div.scroll { table {
-            thead { tr {
-                th { "Id" } th { "Invariant" } th { "Verdict" } th.n { "Checked" }
-                th.n { "Exercised" } th.n { "Violated" } th.n { "Last exercised" }
-            } }
-            tbody { @for sum in summary.properties_of_kind(PropertyKind::Invariant) { tr {
-                td { (sum.total.id) }
-                td { (sum.total.name) span.formula { (sum.total.formula) } }
-                td { (finding_badge(sum.total.verdict)) }
-                td.n { (format_number(sum.total.checked)) } td.n { (format_number(sum.total.exercised)) }
-                td.n { (format_number(sum.total.violated)) }
-                td.n { (sum.total.last_exercised_ns.map_or("–".to_owned(), format_time)) }
-            } } }
-        } }
-        @if has_liveness {
-            h3 { "Liveness: this must happen in time after the faults" }
-            div.scroll { table {
-                thead { tr {
-                    th { "Id" } th { "Property" } th { "Verdict" } th.n { "Exercised" }
-                    th.n { "Missed" } th.n { "Longest time" } th.n { "Limit" }
-                } }
-                tbody { @for sum in summary.properties_of_kind(PropertyKind::Liveness) { tr {
-                    td { (sum.total.id) }
-                    td { (sum.total.name) span.formula { (sum.total.formula) } }
-                    td { (finding_badge(sum.total.verdict)) }
-                    td.n { (format_number(sum.total.exercised)) } td.n { (format_number(sum.total.violated)) }
-                    td.n { (sum.total.took_ns.map_or("–".to_owned(), format_time)) }
-                    td.n { (sum.total.bound_ns.map_or("–".to_owned(), format_time)) }
-                } } }
-            } }
-        }
-        (not_exercised(summary))
-        @for line in summary.caveat_lines() {
-            p { b { "Not fully judged: " } (line) "." }
-        }
-    }
-}
-
-fn not_exercised(summary: &ScenarioSummary) -> Markup {
-    let ids: Vec<_> = summary
-        .properties
-        .iter()
-        .filter(|sum| sum.total.verdict == Finding::NotExercised)
-        .map(|sum| sum.total.id.as_str())
-        .collect();
-    html! {
-        @if !ids.is_empty() {
-            p { "Not exercised, so nothing is known about these properties: " b { (ids.join(", ")) } "." }
-        }
-    }
-}
-
-/// Shows the number of faults of each kind: planned, begun, and with an effect.
-pub(super) fn faults_table<'f>(
-    faults: impl ExactSizeIterator<Item = (&'f str, u64, u64, u64)>,
-) -> Markup {
-    html! {
-        h3 { "Injected faults" }
-        @if faults.len() == 0 {
-            p.soft { "None was planned. If an exhaustive search found this run, its steps include the faults." }
-        } @else {
-            div.scroll { table {
-                thead { tr {
-                    th { "Kind" } th.n { "Planned" } th.n { "Began" } th.n { "Had effect" }
-                    th { span.unseen { "Remark" } }
-                } }
-                tbody { @for (kind, offered, fired, bit) in faults { tr {
-                    td { code { (kind) } }
-                    td.n { (format_number(offered)) } td.n { (format_number(fired)) } td.n { (format_number(bit)) }
-                    td { @if offered > 0 && bit == 0 { span.badge.unknown { "? had no effect" } } }
-                } } }
-            } }
         }
     }
 }
@@ -229,7 +124,7 @@ fn runs_section(
             } }
         }
         @if let Some(article) = example {
-            h3 { @if summary.runs == 1 { "The run" } @else { "A run that passed" } }
+            @if summary.runs > 1 { h3 { "A run that passed" } }
             (article)
         }
     }
@@ -241,23 +136,18 @@ fn runs_table(summary: &ScenarioSummary, budget: &mut PageBudget) -> Markup {
     }
     let shown = summary.lines.len().min(budget.table_rows);
     budget.table_rows -= shown;
+    let rows = summary.lines[..shown].iter().map(|line| {
+        let seed = Text { value: Some(line.seed), ..format!("{:#x}", line.seed).into() };
+        let (time, events) = (Text::time(Some(line.virtual_ns)), Text::number(line.events));
+        vec![seed, Text::verdict(Some(line.verdict)), Text::from(&line.observed), time, events]
+    });
     html! {
         details {
             summary {
                 "All runs"
                 @if (shown as u64) < summary.runs { ": the first " (format_number(shown as u64)) }
             }
-            div.scroll { table {
-                thead { tr {
-                    th.n { "Seed" } th { "Verdict" } th { "Result" } th.n { "Virtual time" }
-                    th.n { "Events" }
-                } }
-                tbody { @for line in &summary.lines[..shown] { tr {
-                    td.n { (format!("{:#x}", line.seed)) } td { (line.verdict) }
-                    td { (line.observed) } td.n { (format_time(line.virtual_ns)) }
-                    td.n { (format_number(line.events)) }
-                } } }
-            } }
+            (table::section(&Section::new("", &[">Seed", "Verdict", "Result", ">Virtual time", ">Events"], rows)))
         }
     }
 }

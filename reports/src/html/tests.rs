@@ -3,7 +3,8 @@ use crate::{RunRecord, ScenarioInfo, test_data};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{
-    Curve, Highlight, HighlightKind, HolderTerm, LanePeriod, PropertyKind, ReportTable, RoleLane,
+    Curve, Finding, Highlight, HighlightKind, HolderTerm, LanePeriod, PropertyKind, ReportTable,
+    RoleLane,
 };
 use interregnum_sim::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use interregnum_sim::run::verdict::judge;
@@ -220,10 +221,10 @@ fn no_link_is_broken() {
         CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
     let files = crate::documents::of_run(&results, "1.0.0").unwrap();
     let index = &files.last().unwrap().text;
-    assert!(index.contains("200 of the scenarios are explained below"));
+    assert!(index.contains("5 more scenarios did not pass"));
     let section = index.split("href=\"#s").skip(1).map(|rest| rest.split('"').next().unwrap());
     let sections: Vec<_> = section.filter(|number| number.parse::<usize>().is_ok()).collect();
-    assert_eq!(sections.len(), MAX_SCENARIOS);
+    assert_eq!(sections.iter().collect::<BTreeSet<_>>().len(), MAX_SCENARIOS);
     let pages = || files.iter().filter(|file| file.path.ends_with(".html"));
     let quoted = pages().flat_map(|page| page.text.split('"'));
     let attributes: BTreeSet<&str> = quoted.map(|text| text.trim_start_matches("../")).collect();
@@ -236,7 +237,7 @@ fn no_link_is_broken() {
 }
 
 /// Returns the page for runs of a scenario that expects a failure.
-fn page_on(observed: &[Observed]) -> String {
+fn page_on(observed: &[Observed], scenarios: usize) -> String {
     let text = r#"{"version": 1, "title": "t", "system": "none",
         "expect": {"observed": "violated"}}"#;
     let scenario: Scenario = serde_json::from_str(text).unwrap();
@@ -255,7 +256,7 @@ fn page_on(observed: &[Observed]) -> String {
             replay: "r",
         });
     }
-    let summaries = [summary.clone(), summary];
+    let summaries = vec![summary; scenarios];
     let results =
         CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
     of_run(&results, None, "1.0.0").pop().unwrap().text
@@ -265,7 +266,7 @@ fn page_on(observed: &[Observed]) -> String {
 #[test]
 fn passed_runs_have_their_own_heading() {
     let panicked = Observed::Panicked("no such node".to_owned());
-    let page = page_on(&[Observed::Violated, panicked]);
+    let page = page_on(&[Observed::Violated, panicked], 2);
     let position_of = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}: {page}"));
     let not_passed = position_of(">The run that did not pass</h3>");
     let expected_failure = position_of(">The expected failure</h3>");
@@ -276,16 +277,12 @@ fn passed_runs_have_their_own_heading() {
     assert!(expected_failure < position_of("seed 0x0, violated"));
 }
 
-/// Each run is counted in exactly one column.
+/// Each run is counted exactly once.
 #[test]
 fn runs_without_the_expected_failure_are_counted() {
-    let page = page_on(&[vec![Observed::Held; 9], vec![Observed::Violated]].concat());
-    assert!(page.contains("<th class=\"n\">Without expected failure</th>"));
-    let row = page.split("href=\"#s0\"").nth(1).unwrap().split("</tr>").next().unwrap();
-    let cells = row.split("<td class=\"n\">").skip(1);
-    let counts: Vec<_> = cells.map(|cell| cell.split('<').next().unwrap()).collect();
-    assert_eq!(counts, ["10", "1", "0", "0", "9"], "{row}");
-    assert!(!page_on(&[Observed::Violated]).contains("Without expected failure"));
+    let page = page_on(&[vec![Observed::Held; 9], vec![Observed::Violated]].concat(), 1);
+    assert!(page.contains(": 1 passed, 9 without the expected failure."), "{page}");
+    assert!(!page_on(&[Observed::Violated], 1).contains("without the expected failure"));
 }
 
 /// This applies to the terminal, every page and every picture.

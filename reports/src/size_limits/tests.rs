@@ -40,10 +40,8 @@ fn files_of(run: &KeptRun) -> Vec<ReportFile> {
 fn size_of(run: &KeptRun) -> (usize, String) {
     let files = files_of(run);
     let page = &files.last().unwrap().text;
-    let note = page
-        .split("<p>left out because the report would become too long: ")
-        .nth(1)
-        .unwrap_or_default();
+    let note =
+        page.split("<p>to keep this report short, it leaves out ").nth(1).unwrap_or_default();
     let note = note.split("</p>").next().unwrap().to_owned();
     (files.iter().map(|file| file.text.len()).sum(), note)
 }
@@ -61,9 +59,9 @@ fn reports_stay_in_proportion_to_the_results() {
     let mut long_names = run_with_lines(660, |number| format!("n{number}{}", "x".repeat(2_000)));
     long_names.outcome.violation = None;
     for (run, left_out, max_bytes) in [
-        (many_processes, "2,300 recorded lines", 8_000_000),
-        (many_facts, "5,700 facts", 8_000_000),
-        (large_state, "1 end of a text", 8_000_000),
+        (many_processes, "2,300 of its recorded lines", 8_000_000),
+        (many_facts, "5,700 of the facts in its evidence", 8_000_000),
+        (large_state, "", 8_000_000),
         (long_names, "", 40_000_000),
     ] {
         let (size, note) = size_of(&run);

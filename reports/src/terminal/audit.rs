@@ -1,8 +1,9 @@
 //! Prints the results of an audit.
 
-use super::{TerminalStyle, failure, table};
-use crate::audit::{AuditResults, AuditedBug, result_label};
-use crate::formatting::{format_count, format_number};
+use super::table::section;
+use super::{TerminalStyle, failure};
+use crate::audit::{AuditResults, AuditedBug};
+use crate::model::tables;
 use interregnum_sim::campaign::audit::CatchResult;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
@@ -18,17 +19,7 @@ pub fn audit(style: TerminalStyle, audit: &AuditResults, quiet: bool) -> String 
     let rows: Vec<_> = audit.rows.iter().filter(is_shown).collect();
     let mut text = String::new();
     if !rows.is_empty() {
-        let cells: Vec<_> = rows.iter().map(|row| row_cells(style, row)).collect();
-        let columns = [
-            "Planted bug",
-            "Spec name",
-            "Verdict",
-            "Caught by",
-            ">Seeds",
-            ">Had effect",
-            "Without the bug",
-        ];
-        let _ = writeln!(text, "{}", table(style, &columns, &cells));
+        text += &section(style, &tables::planted_bugs(rows.iter().copied(), |_, _| None));
         for line in
             rows.iter().flat_map(|row| row.replay.as_deref().into_iter().chain(row.twin_replay()))
         {
@@ -45,42 +36,9 @@ pub fn audit(style: TerminalStyle, audit: &AuditResults, quiet: bool) -> String 
         let _ = writeln!(text, "  {id} ({bug}) does not apply: {}\n", exempt.why);
     }
     if !(quiet && audit.verdict() == Some(Verdict::Passed)) {
-        text.push_str(&totals_line(style, audit));
+        let _ = writeln!(text, "{}  {}", style.verdict(audit.verdict()), tables::count_bugs(audit));
     }
     text
-}
-
-fn row_cells(style: TerminalStyle, row: &AuditedBug) -> Vec<String> {
-    let sign = match row.verdict() {
-        Verdict::Passed => "✔",
-        Verdict::Inconclusive => "?",
-        Verdict::Failed => "✘",
-    };
-    let expected = &row.bug.expected;
-    let caught_by = match row.caught_by() {
-        Some(caught_by) if caught_by == expected => caught_by.to_owned(),
-        Some(caught_by) => format!("{caught_by} (must: {expected})"),
-        None => format!("– (must: {expected})"),
-    };
-    let deviated = row.deviations.map_or("–".to_owned(), format_number);
-    let twin = row.twin.as_ref().map_or("–".to_owned(), |twin| match twin {
-        twin if twin.failed.is_some() => "✘ failed".to_owned(),
-        twin if twin.is_sound() => format!("✔ {} held", format_number(twin.seeds)),
-        twin => format!(
-            "? {} of {} undecided",
-            format_number(twin.undecided),
-            format_number(twin.seeds)
-        ),
-    });
-    vec![
-        row.bug.id.clone(),
-        row.bug.spec.clone(),
-        style.verdict_color(row.verdict(), format!("{sign} {}", row.result_text())),
-        caught_by,
-        row.catch.map_or("–".to_owned(), |_| format_number(row.seeds)),
-        deviated,
-        twin,
-    ]
 }
 
 /// Prints the defect and the runs that did not end as required.
@@ -95,16 +53,4 @@ fn write_details(style: TerminalStyle, row: &AuditedBug, text: &mut String) {
         text.push_str(&failure(style, run));
     }
     text.push('\n');
-}
-
-fn totals_line(style: TerminalStyle, audit: &AuditResults) -> String {
-    let result_counts = audit.result_counts();
-    let counts: Vec<_> = result_counts
-        .iter()
-        .filter(|(_, count)| **count > 0)
-        .map(|(id, count)| format!("{} {}", format_number(*count), result_label(id)))
-        .collect();
-    let bugs = format_count(audit.rows.len() as u64, "planted bug");
-    let counts = if counts.is_empty() { String::new() } else { format!(": {}", counts.join(", ")) };
-    format!("{}  {bugs}{counts}\n", style.verdict(audit.verdict()))
 }

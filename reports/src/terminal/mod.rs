@@ -2,7 +2,7 @@
 
 mod audit;
 mod failure;
-mod fuzz;
+mod overview;
 mod run;
 mod table;
 mod trace;
@@ -10,14 +10,14 @@ mod trace;
 pub use audit::audit;
 pub(crate) use failure::failure_in;
 pub use failure::{explained_failure, explanation, failure, short_failure};
-pub use fuzz::fuzz;
-pub use run::{brief_summary, overview, short_summary, summary};
+pub use overview::{Verbosity, campaign, fuzz, overview, overview_parts};
+pub use run::{brief_summary, short_summary, summary};
 pub use table::table;
 pub use trace::{trace_header, trace_line};
 
 use crate::formatting::printable;
+use crate::model::{Text, Tone};
 use anstyle::{AnsiColor, Style};
-use interregnum_sim::check::Finding;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Display;
 
@@ -58,37 +58,29 @@ impl TerminalStyle {
 
     /// Formats a verdict as a sign and a word.
     pub(crate) fn verdict(self, verdict: Option<Verdict>) -> String {
-        match verdict {
-            Some(Verdict::Passed) => self.paint(AnsiColor::Green.on_default().bold(), "✔ passed"),
-            Some(Verdict::Failed) => self.paint(AnsiColor::Red.on_default().bold(), "✘ failed"),
-            Some(Verdict::Inconclusive) => {
-                self.paint(AnsiColor::Yellow.on_default().bold(), "? inconclusive")
-            }
-            None => self.paint(AnsiColor::Yellow.on_default().bold(), "– nothing ran"),
-        }
+        self.bold(self.signed(&Text::verdict(verdict)))
     }
 
     /// Formats a text in the colour of its verdict.
     pub(crate) fn verdict_color(self, verdict: Verdict, text: impl Display) -> String {
-        let color = match verdict {
-            Verdict::Passed => AnsiColor::Green,
-            Verdict::Failed => AnsiColor::Red,
-            Verdict::Inconclusive => AnsiColor::Yellow,
-        };
-        self.paint(color.on_default(), text)
+        self.toned(Tone::of(verdict), text)
     }
 
-    /// Formats a finding as a sign and a word.
-    pub(crate) fn finding(self, finding: Finding) -> String {
-        let text = crate::formatting::finding_text(finding);
-        match finding {
-            Finding::Held => self.paint(AnsiColor::Green.on_default(), format!("✔ {text}")),
-            Finding::NotExercised | Finding::NotJudged => self.dim(format!("– {text}")),
-            Finding::Unknown => self.paint(AnsiColor::Yellow.on_default(), format!("? {text}")),
-            Finding::InconsistentEvidence | Finding::Violated => {
-                self.paint(AnsiColor::Red.on_default(), format!("✘ {text}"))
-            }
-        }
+    fn toned(self, tone: Tone, text: impl Display) -> String {
+        let style = match tone {
+            Tone::Good => AnsiColor::Green.on_default(),
+            Tone::Bad => AnsiColor::Red.on_default(),
+            Tone::Doubtful => AnsiColor::Yellow.on_default(),
+            Tone::Untested => Style::new().dimmed(),
+        };
+        self.paint(style, text)
+    }
+
+    pub(crate) fn signed(self, text: &Text) -> String {
+        let printable = self.printable(&text.text);
+        text.tone.map_or(printable.clone(), |tone| {
+            self.toned(tone, format!("{} {printable}", tone.sign()))
+        })
     }
 
     /// Replaces characters that could control the terminal, and breaks up `##[`, which begins a command for GitHub's

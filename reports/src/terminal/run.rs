@@ -1,20 +1,19 @@
 //! Prints the results of a scenario.
 
 use super::failure::verdict_and_commands;
+use super::table::section;
 use super::{TerminalStyle, failure_in, table};
 use crate::explanation::Explanation;
 use crate::formatting::{describe_unheld_time, format_count, format_number, format_time};
+use crate::model::overview::describe_held;
+use crate::model::{Text, tables};
 use crate::{KeptRun, PropertySum, ScenarioSummary};
-use interregnum_sim::check::{Finding, PropertyKind};
+use interregnum_sim::check::Finding;
 use interregnum_sim::cluster::seen::EventKind;
 use interregnum_sim::run::latency::Latency;
 use interregnum_sim::run::outcome::ListedFault;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
-
-mod overview;
-
-pub use overview::overview;
 
 /// The highest number of failures that are printed in full.
 const MAX_FAILURES: usize = 3;
@@ -30,14 +29,11 @@ const MAX_LISTED_FAULTS: usize = 20;
 pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     let mut text = heading_lines(style, summary, true);
     if summary.runs > 0 {
-        write_property_tables(style, summary, &mut text);
-        write_fault_table(style, summary, &mut text);
+        text.extend(tables::of_scenario(summary).iter().map(|table| section(style, table)));
         if summary.runs == 1 {
             write_listed_faults(style, summary, &mut text);
         }
         write_counts(style, summary, &mut text);
-        write_not_exercised(style, summary, &mut text);
-        write_caveats(style, summary, &mut text);
         if summary.runs == 1 {
             write_unheld_lanes(style, summary, &mut text);
             write_system_tables(style, summary, &mut text);
@@ -47,6 +43,10 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
         }
     }
     write_failures(style, summary, &mut text);
+    if summary.runs_to_explain().next().is_none() {
+        let (verdict, runs) = (scenario_verdict(style, summary), format_count(summary.runs, "run"));
+        let _ = writeln!(text, "{verdict}  {} in {runs}", describe_held(&summary.properties));
+    }
     text
 }
 
@@ -83,13 +83,8 @@ pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary, quiet: boo
     format!("{verdict}  {path}  {}{note}\n", style.dim(format_count(summary.runs, "run")))
 }
 
-/// Formats the verdict on a scenario. A planted bug that was found as expected is `caught`.
 fn scenario_verdict(style: TerminalStyle, summary: &ScenarioSummary) -> String {
-    if summary.is_bug_caught() {
-        style.bold(style.verdict_color(Verdict::Passed, "✔ caught"))
-    } else {
-        style.verdict(summary.verdict())
-    }
+    style.bold(style.signed(&Text::scenario_verdict(summary)))
 }
 
 fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary, with_service: bool) -> String {
@@ -144,54 +139,6 @@ fn describe_service(summary: &ScenarioSummary) -> Option<String> {
     })
 }
 
-fn write_property_tables(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let first_cells = |sum: &PropertySum| {
-        let total = &sum.total;
-        vec![total.id.clone(), style.printable(&total.name), style.finding(total.verdict)]
-    };
-    let invariant_row = |sum: &PropertySum| {
-        let total = &sum.total;
-        let counts = [total.checked, total.exercised, total.violated].map(format_number);
-        [first_cells(sum), counts.to_vec()].concat()
-    };
-    let rows: Vec<_> =
-        summary.properties_of_kind(PropertyKind::Invariant).map(invariant_row).collect();
-    if !rows.is_empty() {
-        let columns = ["Invariant", "Name", "Verdict", ">Checked", ">Exercised", ">Violated"];
-        let _ = writeln!(text, "{}", table(style, &columns, &rows));
-    }
-    let liveness_row = |sum: &PropertySum| {
-        let total = &sum.total;
-        let times =
-            [total.took_ns, total.bound_ns].map(|ns| ns.map_or("–".to_owned(), format_time));
-        let counts = [total.exercised, total.violated].map(format_number);
-        [first_cells(sum), counts.to_vec(), times.to_vec()].concat()
-    };
-    let rows: Vec<_> =
-        summary.properties_of_kind(PropertyKind::Liveness).map(liveness_row).collect();
-    if !rows.is_empty() {
-        let columns =
-            ["Liveness", "Name", "Verdict", ">Exercised", ">Missed", ">Longest time", ">Limit"];
-        let _ = writeln!(text, "{}", table(style, &columns, &rows));
-    }
-}
-
-fn write_fault_table(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let row = |(kind, sum): (&String, &crate::FaultSum)| {
-        vec![
-            kind.clone(),
-            format_number(sum.offered),
-            format_number(sum.fired),
-            format_number(sum.bit),
-        ]
-    };
-    let rows: Vec<_> = summary.faults.iter().map(row).collect();
-    if !rows.is_empty() {
-        let columns = ["Fault", ">Planned", ">Began", ">Had effect"];
-        let _ = writeln!(text, "{}", table(style, &columns, &rows));
-    }
-}
-
 /// Prints the targets that the faults in the file hit in the only run.
 fn write_listed_faults(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
     let Some(run) = only_run(summary) else { return };
@@ -244,24 +191,6 @@ fn write_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut Stri
 
 fn unexercised(summary: &ScenarioSummary) -> impl Iterator<Item = &PropertySum> {
     summary.properties.iter().filter(|sum| sum.total.verdict == Finding::NotExercised)
-}
-
-fn write_not_exercised(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let mut names: Vec<_> = unexercised(summary)
-        .map(|sum| format!("{} ({})", sum.total.id, style.printable(&sum.total.name)))
-        .collect();
-    let without_effect = summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0);
-    names.extend(without_effect.map(|(kind, _)| format!("fault {kind} (had no effect)")));
-    if !names.is_empty() {
-        let _ = writeln!(text, "  {} {}\n", style.bold("Not exercised:"), names.join(", "));
-    }
-}
-
-fn write_caveats(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    for line in summary.caveat_lines() {
-        let _ =
-            writeln!(text, "  {} {}\n", style.bold("Not fully judged:"), style.printable(&line));
-    }
 }
 
 /// Prints how long no process held each role in the only run.
@@ -332,26 +261,8 @@ fn write_wrapped_list<'n>(
 }
 
 fn write_result_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
-    let (mut verdict_counts, [failed, inconclusive, silent]) =
-        (Vec::new(), summary.not_passed_counts());
-    for (count, label) in [
-        (summary.passed - summary.caught(), "passed"),
-        (summary.caught(), "caught"),
-        (failed, "failed"),
-        (inconclusive, "inconclusive"),
-        (silent, "without the expected failure"),
-    ] {
-        if count > 0 {
-            verdict_counts.push(format!("{} {label}", format_number(count)));
-        }
-    }
-    let observed: Vec<_> = summary
-        .observed
-        .iter()
-        .map(|(observed, count)| format!("{observed} in {}", format_number(*count)))
-        .collect();
-    let observed = style.dim(format!("({})", observed.join(", ")));
-    let _ = writeln!(text, "  {} {} {observed}\n", style.bold("Seeds:"), verdict_counts.join(", "));
+    let runs = style.printable(&tables::describe_runs(summary));
+    let _ = writeln!(text, "  {} {runs}\n", style.bold("Seeds:"));
 }
 
 /// Prints the failures, and explains the first of each property. The last line is a command line.
@@ -448,12 +359,10 @@ mod tests {
             .lines()
             .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))
             .collect();
-        let rows =
-            ["a 1 passed 1 1 of 2 (Z1 not exercised)", "b 2 passed 2 1 of 2 (Z1 not exercised)"];
-        assert_eq!(lines[2..4], rows, "{text}");
-        let caught = "✘ 2 of 3 planted bugs caught in 4 scenarios: ";
-        assert!(lines[5].starts_with(caught), "{text}");
+        assert_eq!(lines[2..4], ["a 1 passed 1 1 of 2 1 of 1 –", "b 2 passed 2 1 of 2 1 of 1 –"]);
+        assert!(lines[5].starts_with("– Never exercised or not judged in a: Z1 ("), "{text}");
+        assert!(lines[7].starts_with("✘ 2 of 3 planted bugs caught in 4 scenarios: "), "{text}");
         let total = "✘ failed 7 scenarios: 3 passed, 3 caught, 1 failed 7 runs, 70 events, ";
-        assert!(lines[6].starts_with(total) && lines.len() == 7, "{text}");
+        assert!(lines[9].starts_with(total) && lines.len() == 10, "{text}");
     }
 }

@@ -1,6 +1,7 @@
 //! Formats tables with a line below the header.
 
 use super::TerminalStyle;
+use crate::model::Section;
 use comfy_table::{
     Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width,
     presets::NOTHING,
@@ -56,6 +57,17 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
         text.push('\n');
     }
     text
+}
+
+/// Formats the table of a section and its sentences, each followed by an empty line.
+pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
+    let columns: Vec<_> = section.columns.iter().map(|name| style.printable(name)).collect();
+    let columns: Vec<_> = columns.iter().map(String::as_str).collect();
+    let rows = section.rows.iter().map(|row| row.iter().map(|cell| style.signed(cell)).collect());
+    let rows: Vec<_> = rows.collect();
+    let table = if rows.is_empty() { String::new() } else { table(style, &columns, &rows) };
+    let notes = section.notes.iter().map(|note| format!("  {}\n", style.signed(note))).collect();
+    [table, notes].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect()
 }
 
 fn longest_word<'a>(texts: impl Iterator<Item = &'a str>) -> u16 {

@@ -447,6 +447,10 @@ where
         warnings
     }
 
+    fn probes(&self) -> Vec<&'static str> {
+        self.system.probes(&self.setup()).unwrap_or_default()
+    }
+
     fn counts(&self) -> Vec<&'static str> {
         let checks = self.system.checks(&self.setup());
         checks.iter().flat_map(|check| check.counts()).map(|(name, _)| name).collect()

@@ -135,6 +135,11 @@ pub trait PreparedScenario: Send + Sync {
         Vec::new()
     }
 
+    /// Returns the probes that the system lists for these settings.
+    fn probes(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// Runs the scenario once.
     fn run(&self, seed: u64) -> Outcome;
 

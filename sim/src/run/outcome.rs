@@ -170,7 +170,8 @@ pub struct Outcome {
     /// The tables that the system's checks produced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tables: Vec<ReportTable>,
-    /// The values that changed during the run, if the system's checks record any.
+    /// The values that changed during the run: those of the system's checks, and then those for the time line,
+    /// whose titles begin with `time line: `.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub curves: Vec<Curve>,
     /// The times that clients waited for answers.

@@ -5,8 +5,12 @@ use crate::formatting::{format_decimal, format_number, format_time};
 use maud::{Markup, html};
 use plotters::prelude::*;
 
-/// Draws a small chart for each named series. Its points are seconds, each with the count from then on.
-pub(super) fn figure(title: &str, end_seconds: u64, series: &[(&str, Vec<(u64, u64)>)]) -> Markup {
+/// Draws a small chart for each named series of a campaign. Its points are seconds, each with the count from then on.
+pub(in crate::html) fn figure(
+    title: &str,
+    end_seconds: u64,
+    series: &[(&str, Vec<(u64, u64)>)],
+) -> Markup {
     let nanos = |seconds: u64| seconds.saturating_mul(1_000_000_000).min(MAX_VALUE);
     let end = nanos(end_seconds.max(1));
     let chart = |name: &str, points: &[(u64, u64)]| {

@@ -14,24 +14,15 @@ use crate::KeptRun;
 use crate::bars::chart::time_axis;
 use crate::bars::figure::Figure;
 use crate::formatting::{format_number, format_time};
+pub(super) use course::figure as course_figure;
 use interregnum_sim::check::ReportTable;
 use maud::{Markup, html};
 pub(super) use odds::odds_section;
 use periods::Periods;
 
 /// Returns up to six round times from 0 to `end`.
-pub(super) fn round_times(end: u64) -> Vec<u64> {
+pub(crate) fn round_times(end: u64) -> Vec<u64> {
     time_axis(&(0..end), 6).bold_points().to_vec()
-}
-
-/// Draws the course of a campaign as small charts side by side, one for each named series of seconds and counts.
-#[cfg_attr(not(test), expect(dead_code, reason = "no page shows it yet"))]
-pub(super) fn course_figure(
-    title: &str,
-    end_seconds: u64,
-    series: &[(&str, Vec<(u64, u64)>)],
-) -> Markup {
-    course::figure(title, end_seconds, series)
 }
 
 /// Draws the whole run and, if it failed, the time around the failure.

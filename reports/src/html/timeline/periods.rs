@@ -84,7 +84,7 @@ impl<'r> Periods<'r> {
     }
 
     fn spans(&self, row: &str, paint: Paint<'r>) -> impl Iterator<Item = Span<'r>> {
-        let partly = Paint { name: "pale: a part of this time", ..paint.pale() };
+        let partly = Paint { name: "pale: only part of the time", ..paint.pale() };
         let periods = self.rows.get(row).into_iter().flatten();
         periods.map(move |(from, to, percent)| {
             if *percent < 95 { partly } else { paint }.span(*from, *to)

@@ -61,7 +61,7 @@ fn a_summary_fills_the_gap_between_the_kept_highlights() {
     assert!(
         has_label(&whole, "pause")
             && has_label(&whole, "n4")
-            && whole.contains("a part of this time")
+            && whole.contains("only part of the time")
     );
 }
 

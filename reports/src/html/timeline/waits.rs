@@ -66,7 +66,9 @@ pub(super) fn waits_summary(outcome: &Outcome) -> Markup {
     let refused = refusals(outcome).fold(0_u64, |sum, (.., count)| sum.saturating_add(count));
     let total =
         latency.buckets.iter().fold(LatencyBucket::default(), |sum, waits| add_bucket(sum, *waits));
-    let Some(mean) = total.total_ns.checked_div(total.answered) else { return html! {} };
+    let Some(mean) = total.total_ns.checked_div(total.answered) else {
+        return html! { @if refused > 0 { p.soft { "No call was served. Refused or redirected calls: " (format_number(refused)) "." } } };
+    };
     let buckets_in_row = latency.buckets.len().div_ceil(MAX_ROWS).max(1);
     let rows = latency.buckets.chunks(buckets_in_row).map(|chunk| {
         chunk.iter().fold(LatencyBucket::default(), |sum, waits| add_bucket(sum, *waits))

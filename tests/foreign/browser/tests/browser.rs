@@ -1,6 +1,6 @@
 //! What people see: reports, opened from the disk in a browser without a window.
 //!
-//! `INTERREGNUM_CHROMIUM` names the browser if it is not on the path. `INTERREGNUM_REPORT=FILE` tests another report,
+//! `INTERREGNUM_CHROMIUM` names the browser if it is not on the path. `INTERREGNUM_REPORT=FILE` adds another report,
 //! such as that on all scenarios.
 
 mod page;
@@ -12,6 +12,7 @@ use std::io::sink;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../..");
 const PLANTED: &str = "paxos/ignores-reported-value";
 
 /// What a page must not fall for, in the words of a scenario and in the names of files.
@@ -26,32 +27,43 @@ fn interregnum(args: &[&str]) -> Exit {
     run_program_with_args(&program, ["interregnum"].iter().chain(args), &mut io)
 }
 
-/// A report on a planted bug and on a scenario that holds, or the one that is named.
-fn report() -> (TempDir, PathBuf) {
+/// Writes the report of a command, and returns its first page.
+fn report_of(args: &[&str], exit: Exit) -> (TempDir, PathBuf) {
     let folder = tempfile::tempdir().unwrap();
-    if let Some(named) = std::env::var_os("INTERREGNUM_REPORT") {
-        return (folder, fs::canonicalize(named).unwrap());
-    }
     let out = folder.path().join("out");
-    let quiet =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../scenarios/paxos/leader-crashes.json");
-    let args = ["run", PLANTED, &quiet.display().to_string(), "--out", &out.display().to_string()];
-    assert_eq!(interregnum(&args), Exit::Passed);
+    assert_eq!(interregnum(&[args, &["--out", out.to_str().unwrap()]].concat()), exit);
     (folder, out.join("index.html"))
+}
+
+/// A report on a failure, a planted bug and a scenario that holds.
+fn report() -> (TempDir, PathBuf) {
+    let quiet = format!("{ROOT}/scenarios/paxos/leader-crashes.json");
+    let failure = format!("{ROOT}/docs/examples/random-failure.json");
+    report_of(&["run", &failure, PLANTED, &quiet], Exit::Failed)
+}
+
+/// The pages of a suite and of a campaign, and the one that is named.
+fn all_reports() -> Vec<(Option<TempDir>, PathBuf)> {
+    let swarm = format!("{ROOT}/scenarios/register/swarm.json");
+    let made = [report(), report_of(&["fuzz", &swarm, "--seeds", "20"], Exit::Passed)];
+    let named = std::env::var_os("INTERREGNUM_REPORT").map(|it| fs::canonicalize(it).unwrap());
+    let made = made.into_iter().map(|(folder, file)| (Some(folder), file));
+    made.chain(named.map(|file| (None, file))).collect()
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_report_asks_for_nothing_and_is_seen_in_every_light() {
     let chromium = Chromium::start();
-    let (_folder, file) = report();
+    let reports = all_reports();
     let mut backgrounds = Vec::new();
     for (scheme, scripts) in
         [(Scheme::Light, true), (Scheme::Dark, true), (Scheme::Light, false), (Scheme::Dark, false)]
     {
-        for (width, height) in [(1200, 900), (400, 800)] {
+        let sizes = |file| [(file, 1200, 900), (file, 400, 800)];
+        for (file, width, height) in reports.iter().flat_map(|(_, file)| sizes(file)) {
             let view = View { scheme, scripts, width, height };
-            let page = chromium.open(&file, "", view);
+            let page = chromium.open(file, "", view);
             assert_eq!(page.requests(), Vec::<String>::new(), "{view:?}");
             assert_eq!(page.complaints(), Vec::<String>::new(), "{view:?}");
             let picture = page.picture();
@@ -82,7 +94,6 @@ fn those_who_do_not_see_are_told() {
         ("h1", "1"),
         ("svg:not([role=img][aria-label]):not([aria-hidden])", "0"),
         ("th:empty:not([aria-hidden])", "0"),
-        ("input:not([id])", "0"),
         ("img, iframe, link, object, embed, [onclick], [onerror], [onload]", "0"),
         ("script", "1"),
     ] {
@@ -99,7 +110,7 @@ fn those_who_do_not_see_are_told() {
 #[ignore = "needs Chromium"]
 fn the_address_of_an_event_opens_the_recording_with_and_without_scripts() {
     let chromium = Chromium::start();
-    let (_folder, file) = report();
+    let (_folder, file) = report_of(&["run", PLANTED], Exit::Passed);
     for scripts in [true, false] {
         let view = View { scripts, ..View::default() };
         let page = chromium.open(&file, "", view);
@@ -121,12 +132,9 @@ fn is_on_screen(page: &Page, selector: &str) -> bool {
 #[ignore = "needs Chromium"]
 fn the_first_screen_explains_a_random_failure() {
     let chromium = Chromium::start();
-    let folder = tempfile::tempdir().unwrap();
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/examples/random-failure.json");
-    let out = folder.path().join("out").display().to_string();
-    assert_eq!(interregnum(&["run", file, "--out", &out]), Exit::Failed);
-    let view = View { width: 1400, height: 900, ..View::default() };
-    let page = chromium.open(&Path::new(&out).join("index.html"), "", view);
+    let file = format!("{ROOT}/docs/examples/random-failure.json");
+    let (_folder, file) = report_of(&["run", &file], Exit::Failed);
+    let page = chromium.open(&file, "", View { width: 1400, height: 900, ..View::default() });
     for selector in [".sentence", ".faults", "#step1", "#step3"] {
         assert!(is_on_screen(&page, selector), "{selector}");
     }
@@ -134,9 +142,39 @@ fn the_first_screen_explains_a_random_failure() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn rows_can_be_filtered_and_sorted() {
+    let chromium = Chromium::start();
+    let (_folder, file) = report_of(&["run", &format!("{ROOT}/scenarios/register")], Exit::Passed);
+    let page = chromium.open(&file, "", View::default());
+    let table = "label.filter + .scroll table";
+    let column = |number: usize| {
+        let rows = format!("[...document.querySelector('{table}').tBodies[0].rows]");
+        let cells = format!("{rows}.filter(r => r.offsetHeight).map(r => r.cells[{number}])");
+        let text =
+            page.text(&format!("{cells}.map(c => c.dataset.value ?? c.textContent).join('|')"));
+        text.split('|').map(str::to_owned).collect::<Vec<_>>()
+    };
+    let exercised = || column(3).iter().map(|it| it.parse().unwrap()).collect::<Vec<u64>>();
+    assert!(exercised().len() > 10 && !exercised().is_sorted());
+    page.click(&format!("{table} th:nth-child(4) button"));
+    assert!(exercised().is_sorted());
+    page.click(&format!("{table} th:nth-child(4) button"));
+    assert!(exercised().iter().rev().is_sorted());
+    page.text(
+        "(input => { input.value = 'LINEARIZ held'; input.dispatchEvent(new Event('input')); })\
+         (document.querySelector('label.filter input'))",
+    );
+    let left = column(1);
+    assert!(left.len() < 3 && left.iter().all(|it| it.contains("lineariz")), "{left:?}");
+    let page = chromium.open(&file, "", View { scripts: false, ..View::default() });
+    assert_eq!(page.text("document.querySelectorAll('input, th button, tr[hidden]').length"), "0");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_command_line_can_be_copied() {
     let chromium = Chromium::start();
-    let (_folder, file) = report();
+    let (_folder, file) = report_of(&["run", PLANTED], Exit::Passed);
     let page = chromium.open(&file, "", View::default());
     page.text(
         "Object.defineProperty(navigator, 'clipboard', \
@@ -159,8 +197,7 @@ fn hostile_words_stay_words() {
     let folder = tempfile::tempdir().unwrap();
     let below = folder.path().join(HOSTILE_NAME);
     fs::create_dir(&below).unwrap();
-    let planted = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../../scenarios/audit/paxos/ignores-reported-value.json");
+    let planted = format!("{ROOT}/scenarios/audit/{PLANTED}.json");
     let text = fs::read_to_string(planted).unwrap();
     let mut scenario: serde_json::Value = serde_json::from_str(&text).unwrap();
     for field in ["title", "why"] {
@@ -175,7 +212,15 @@ fn hostile_words_stay_words() {
     let audit_name = audit.display().to_string();
     assert_eq!(interregnum(&["audit", "--mutant", PLANTED, "--out", &audit_name]), Exit::Passed);
     let of_bug = audit.join("runs/paxos-ignores-reported-value.html");
-    for file in [out.join("index.html"), audit.join("index.html"), of_bug] {
+    scenario["expect"] = serde_json::json!({});
+    fs::write(&file, scenario.to_string()).unwrap();
+    let (_suite, of_suite) = report_of(&["run", &file, PLANTED], Exit::Failed);
+    let (_campaign, of_campaign) = report_of(&["fuzz", &file, "--seeds", "3"], Exit::Failed);
+    for file in [&of_suite, &of_campaign] {
+        let page = chromium.open(file, "", View::default());
+        assert!(page.text("document.querySelector('table').textContent").contains(HOSTILE_NAME));
+    }
+    for file in [out.join("index.html"), audit.join("index.html"), of_bug, of_suite, of_campaign] {
         let page = chromium.open(&file, "", View::default());
         assert!(!page.text("document.title").contains("pwned'") || file.starts_with(&out));
         assert_ne!(page.text("document.title"), "pwned");
@@ -185,7 +230,9 @@ fn hostile_words_stay_words() {
         assert_eq!(page.complaints(), Vec::<String>::new());
     }
     let page = chromium.open(&out.join("index.html"), "", View::default());
-    for (place, words) in [("h1", HOSTILE), (".why", HOSTILE), ("dd code", HOSTILE_NAME)] {
+    for (place, words) in
+        [("h1", HOSTILE), (".why", HOSTILE), (".scenario > dl code", HOSTILE_NAME)]
+    {
         let text = page.text(&format!("document.querySelector('{place}').textContent"));
         assert!(text.contains(words), "{place}: {text}");
     }
