@@ -42,7 +42,7 @@ const MAX_TABLE_ROWS: usize = 5_000;
 const STYLE: &str = concat!(include_str!("style.css"), include_str!("timeline/style.css"));
 const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("timeline/zoom.js"));
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-eCkS0PaAH9NtsHLgnG2FkP0T+kNXEv7wiROoX5Tb5tk=";
+const SCRIPT_DIGEST: &str = "sha256-Tp4Mdrc2TJOSCqZ+YaxQybX9rCPtF1mJcVaA9KknVT0=";
 
 /// A run on a page. Without an explanation, one is made from its recording.
 #[derive(Clone, Copy)]

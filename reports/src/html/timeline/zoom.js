@@ -1,7 +1,7 @@
 // Zooms the time axis of a figure: by dragging over it, or with buttons. See bars/figure.rs for its structure.
 for (const figure of document.querySelectorAll('figure.timeline')) {
   const MAX_ZOOM = 64;
-  const svg = figure.querySelector('svg');
+  const svg = figure.querySelector('.scroll svg');
   const [first, last] = figure.dataset.times.split(' ').map(Number);
   const [left, width] = figure.dataset.axis.split(' ').map(Number);
   const right = left + width, all = selector => [...svg.querySelectorAll(selector)];
