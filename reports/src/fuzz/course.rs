@@ -104,7 +104,7 @@ impl Course {
             format_count(all, "run"),
         );
         Some(format!(
-            "The last new thing came in the first {} of {all} ({time}), {advice}: {kind} {name}",
+            "The last new thing came after about {} of {all} ({time}), {advice}: {kind} {name}",
             format_number(runs)
         ))
     }
