@@ -86,7 +86,7 @@ fn a_run_without_a_failure_is_not_recorded() {
 }
 
 /// A monitor that cancels after it was asked this many times.
-struct CancelledAfter(AtomicU64);
+pub(super) struct CancelledAfter(pub(super) AtomicU64);
 
 impl Monitor for CancelledAfter {
     fn is_cancelled(&self) -> bool {

@@ -1,18 +1,19 @@
 //! Tests that a plan with random faults can be written out as a scenario with the same run, and that failing runs can
 //! be shrunk.
 
+use super::recording::CancelledAfter;
 use super::runs::random_faults;
 use interregnum_paxos::register;
 use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun, count_failing_seeds, shrink_run};
 use interregnum_sim::check::Finding;
 use interregnum_sim::registry::Registry;
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
-use interregnum_sim::run::monitor::{Monitor, NoMonitor};
+use interregnum_sim::run::monitor::NoMonitor;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::{self, Scenario};
 use serde_json::{Value, json};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::AtomicU64;
 
 fn registry() -> Registry {
     Registry::new().with(register())
@@ -137,25 +138,17 @@ fn listed_faults_and_settings_that_are_not_needed_go_and_the_result_is_repeatabl
     assert_eq!(count(&ShrunkRun { scenario: fixed, ..shrunk }), (0, 20));
 }
 
-/// Cancels once it has been asked this number of times.
-struct CancelsAfter(AtomicU32);
-
-impl Monitor for CancelsAfter {
-    fn is_cancelled(&self) -> bool {
-        self.0
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
-            .is_err()
-    }
-
-    fn finished(&self, _: &Outcome) {}
-}
-
 #[test]
 fn a_cancelled_reduction_says_so_and_has_no_fault_after_the_failure() {
     let scenario = load(&scenario_with_bug().to_string());
     let failed = find_failure(&scenario);
     let cancelled = |after| {
-        shrink_run(&*register(), &scenario.scenario, &failed, &CancelsAfter(AtomicU32::new(after)))
+        shrink_run(
+            &*register(),
+            &scenario.scenario,
+            &failed,
+            &CancelledAfter(AtomicU64::new(after)),
+        )
     };
     assert_eq!(cancelled(0).err(), Some(ShrinkError::Cancelled));
     let shrunk = (1..1000).find_map(|after| cancelled(after).ok()).expect("the first run ends");
