@@ -12,12 +12,12 @@ mod args;
 mod audit;
 mod built_in;
 mod compare;
+mod compat;
 mod exit;
 mod explore;
 mod field_tables;
 mod files;
 mod format_scenarios;
-mod former_names;
 mod fuzz;
 mod github_summary;
 mod io;
@@ -37,9 +37,9 @@ mod seeds;
 mod setting_values;
 mod trace_printer;
 
-pub use exit::Exit;
 #[expect(deprecated, reason = "programs may still use the former names")]
-pub use former_names::{command, command_from, command_of};
+pub use compat::{command, command_from, command_of};
+pub use exit::Exit;
 pub use io::Io;
 
 use args::{Args, Command};

@@ -319,7 +319,7 @@ pub trait Consensus<A: App>: Machine {
     fn app(&self) -> &A;
 }
 
-pub use crate::former_names::consensus::*;
+pub use crate::compat::consensus::*;
 
 #[cfg(test)]
 mod tests {

@@ -127,7 +127,7 @@ impl<R: Clone> MirroredRecord<R> {
     }
 }
 
-pub use crate::former_names::copies::*;
+pub use crate::compat::copies::*;
 
 #[cfg(test)]
 mod tests {

@@ -232,7 +232,7 @@ pub enum DiskError {
     Full,
 }
 
-pub use crate::former_names::disk::*;
+pub use crate::compat::disk::*;
 
 #[cfg(test)]
 mod tests {

@@ -77,4 +77,4 @@ pub(crate) fn ask_layer<L: Machine, U: Layered<L>>(
     predicate(layer, &PendingMessage { from, message, sender, senders, receivers })
 }
 
-pub use crate::former_names::explore::*;
+pub use crate::compat::explore::*;

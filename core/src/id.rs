@@ -313,7 +313,7 @@ impl<T> IndexMut<NodeId> for NodeMap<T> {
     }
 }
 
-pub use crate::former_names::id::*;
+pub use crate::compat::id::*;
 
 #[cfg(test)]
 mod tests {

@@ -30,6 +30,7 @@ extern crate alloc;
 // The derive macro refers to this crate by its external name, also inside the crate.
 extern crate self as interregnum_core;
 
+mod compat;
 pub mod consensus;
 pub mod copies;
 pub mod disk;
@@ -39,7 +40,6 @@ pub mod election;
 pub mod encoded;
 pub mod explore;
 pub mod fingerprint;
-mod former_names;
 pub mod id;
 pub mod kv;
 pub mod layers;
@@ -73,5 +73,5 @@ pub use storage::{Storage, Stored};
 pub use time::{ClockRate, Deadline, LocalTime, Ppm, Span, WallTime};
 
 // Deprecated names, so that existing programs still compile.
-pub use former_names::root::*;
-pub use former_names::{fold, lens, tally};
+pub use compat::root::*;
+pub use compat::{fold, lens, tally};

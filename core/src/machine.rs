@@ -557,4 +557,4 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 }
 
-pub use crate::former_names::machine::*;
+pub use crate::compat::machine::*;

@@ -453,4 +453,4 @@ impl<R: OpaqueValue> DiskProcess<R> {
     }
 }
 
-pub use crate::former_names::networked::*;
+pub use crate::compat::networked::*;

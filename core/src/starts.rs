@@ -178,4 +178,4 @@ fn last_start<M: CountsStarts>(image: &DiskImage<M::Record>) -> Option<StartNumb
     last
 }
 
-pub use crate::former_names::starts::*;
+pub use crate::compat::starts::*;

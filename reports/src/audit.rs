@@ -352,4 +352,4 @@ pub(crate) struct AuditDocument {
     verdict: CommandVerdict,
 }
 
-pub use crate::former_names::audit::*;
+pub use crate::compat::audit::*;

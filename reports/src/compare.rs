@@ -397,4 +397,4 @@ fn results_table(compared: &ComparisonResults) -> Markup {
     }
 }
 
-pub use crate::former_names::compare::*;
+pub use crate::compat::compare::*;

@@ -208,7 +208,7 @@ impl Diagnostic for ProblemDiagnostic<'_> {
     }
 }
 
-pub use crate::former_names::diagnostic::*;
+pub use crate::compat::diagnostic::*;
 
 #[cfg(test)]
 mod tests {

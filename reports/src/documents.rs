@@ -101,4 +101,4 @@ pub(crate) fn trace_files(name: &str, run: &KeptRun) -> Vec<ReportFile> {
     ]
 }
 
-pub use crate::former_names::documents::*;
+pub use crate::compat::documents::*;

@@ -197,4 +197,4 @@ fn write_details(style: TerminalStyle, searched: &SearchedScenario, text: &mut S
     text.push('\n');
 }
 
-pub use crate::former_names::explore::*;
+pub use crate::compat::explore::*;

@@ -504,7 +504,7 @@ fn describe_undecided(summary: &ScenarioSummary) -> Option<String> {
     Some(format!("{path}: {undecided} of {runs} runs were inconclusive{why}"))
 }
 
-pub use crate::former_names::fuzz::*;
+pub use crate::compat::fuzz::*;
 
 #[cfg(test)]
 mod tests {

@@ -325,7 +325,7 @@ impl SummaryPage {
     }
 }
 
-pub use crate::former_names::github::*;
+pub use crate::compat::github::*;
 
 #[cfg(test)]
 mod tests;

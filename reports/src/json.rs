@@ -177,7 +177,7 @@ impl StoredRunResults {
     }
 }
 
-pub use crate::former_names::json::*;
+pub use crate::compat::json::*;
 
 #[cfg(test)]
 mod tests {

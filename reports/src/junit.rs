@@ -311,7 +311,7 @@ fn xml_text(text: &str) -> String {
     text.chars().map(printable).map(|c| if is_char(c) { c } else { '·' }).collect()
 }
 
-pub use crate::former_names::junit::*;
+pub use crate::compat::junit::*;
 
 #[cfg(test)]
 mod tests;

@@ -17,13 +17,13 @@
 pub mod audit;
 mod bars;
 pub mod compare;
+mod compat;
 pub mod diagnostic;
 pub mod documents;
 pub mod explanation;
 pub mod explore;
 pub mod export;
 mod formatting;
-mod former_names;
 pub mod fuzz;
 pub mod github;
 pub mod html;
@@ -49,4 +49,4 @@ pub use kept_run::{KeptRun, ShrunkScenario};
 pub use run_record::{RunRecord, ScenarioInfo};
 pub use summary::{CaveatSum, FaultSum, PropertySum, RunLine, ScenarioSummary};
 
-pub use former_names::root::*;
+pub use compat::root::*;

@@ -244,7 +244,7 @@ pub fn check_document(files: &[CheckedFile]) -> serde_json::Result<String> {
     Ok(serde_json::to_string_pretty(&document)? + "\n")
 }
 
-pub use crate::former_names::listing::*;
+pub use crate::compat::listing::*;
 
 #[cfg(test)]
 mod tests {

@@ -73,7 +73,7 @@ fn parse<R: Read, T: DeserializeOwned>(open: impl Fn() -> io::Result<R>) -> Resu
     })
 }
 
-pub use crate::former_names::stored::*;
+pub use crate::compat::stored::*;
 
 #[cfg(test)]
 mod tests {

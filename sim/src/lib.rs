@@ -21,8 +21,8 @@
 pub mod campaign;
 pub mod check;
 pub mod cluster;
+mod compat;
 pub mod explore;
-mod former_names;
 pub mod prelude;
 pub mod registry;
 pub mod run;

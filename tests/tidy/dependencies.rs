@@ -41,7 +41,7 @@ const SIM_FOLDERS: [&str; 8] =
     ["scenario", "cluster", "check", "system", "run", "explore", "registry", "campaign"];
 
 /// The folder with the former names of public items. Every folder exports its own from there.
-const FORMER_NAMES: &str = "former_names";
+const COMPAT: &str = "compat";
 
 /// The dependencies of the core. The encoding is optional.
 const CORE_DEPENDENCIES: [&str; 5] =
@@ -167,7 +167,7 @@ fn folders_of_the_simulator_import_only_from_earlier_ones() {
                 // Groups of imports and the prelude are refused, because they could hide the folder.
                 let is_no_folder = !SIM_FOLDERS.contains(&&*module);
                 let is_later = SIM_FOLDERS[rank + 1..].contains(&&*module);
-                if module != FORMER_NAMES && (is_no_folder || is_later) {
+                if module != COMPAT && (is_no_folder || is_later) {
                     problems.push(format!("{}:{line}: {folder} imports {module}", file.path));
                 }
             }
@@ -178,7 +178,7 @@ fn folders_of_the_simulator_import_only_from_earlier_ones() {
         &problems,
     );
     let mut folders = tree::folders_of("sim/src");
-    folders.retain(|folder| !SIM_FOLDERS.contains(folder) && *folder != FORMER_NAMES);
+    folders.retain(|folder| !SIM_FOLDERS.contains(folder) && *folder != COMPAT);
     assert!(folders.is_empty(), "add these folders to `FOLDERS`: {folders:?}");
 }
 

@@ -13,7 +13,7 @@ const GENERIC_FOLDERS: [&str; 5] =
     ["sim/src", "sim/scenario/src", "reports/src", "testkit/src", "src"];
 
 /// The folders of the core that contain no protocol.
-const NOT_PROTOCOLS: [&str; 1] = ["former_names"];
+const NOT_PROTOCOLS: [&str; 1] = ["compat"];
 
 /// Protocols that this project does not contain, or only as a foreign crate.
 const OTHER_PROTOCOLS: [&str; 5] = ["raft", "zab", "vsr", "omnipaxos", "multipaxos"];

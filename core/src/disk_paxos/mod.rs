@@ -197,4 +197,4 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     }
 }
 
-pub use crate::former_names::disk_paxos::*;
+pub use crate::compat::disk_paxos::*;

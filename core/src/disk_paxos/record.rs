@@ -115,7 +115,7 @@ pub fn initial_record<V>(disk: NodeId) -> (DiskPlace, Record<V>) {
     (place(disk, SlotPurpose::Format, 1), Record::Format)
 }
 
-pub use crate::former_names::disk_paxos::record::*;
+pub use crate::compat::disk_paxos::record::*;
 
 #[cfg(test)]
 mod tests {

@@ -218,4 +218,4 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     }
 }
 
-pub use crate::former_names::disk_paxos::rules::*;
+pub use crate::compat::disk_paxos::rules::*;

@@ -161,4 +161,4 @@ impl<D: DecreeService + StableHash, R: Rules> StableHash for ElectionProcess<D, 
     }
 }
 
-pub use crate::former_names::election::{rules::*, *};
+pub use crate::compat::election::{rules::*, *};

@@ -138,4 +138,4 @@ pub trait Rules: Clone + Debug + Send + Sync + 'static {
     }
 }
 
-pub use crate::former_names::election::rules::*;
+pub use crate::compat::election::rules::*;

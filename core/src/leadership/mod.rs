@@ -196,4 +196,4 @@ impl<R: Rules, N: RoleKey> CountsStarts for LeadershipProcess<R, N> {
     }
 }
 
-pub use crate::former_names::leadership::*;
+pub use crate::compat::leadership::*;

@@ -71,4 +71,4 @@ pub enum Damage {
     Snapshot,
 }
 
-pub use crate::former_names::paxos::fact::*;
+pub use crate::compat::paxos::fact::*;

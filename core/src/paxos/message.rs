@@ -392,7 +392,7 @@ pub enum Reply<A: App> {
     },
 }
 
-pub use crate::former_names::paxos::message::*;
+pub use crate::compat::paxos::message::*;
 
 #[cfg(test)]
 mod tests {

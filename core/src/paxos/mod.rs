@@ -343,4 +343,4 @@ impl<A: App, R: Rules> Paxos<A, R> {
     }
 }
 
-pub use crate::former_names::paxos::{fact::*, message::*, rules::*};
+pub use crate::compat::paxos::{fact::*, message::*, rules::*};

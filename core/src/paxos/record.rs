@@ -216,7 +216,7 @@ pub fn initial_records<A: App>(cluster: ClusterId, node: NodeId) -> [(DiskPlace,
     ]
 }
 
-pub use crate::former_names::paxos::record::*;
+pub use crate::compat::paxos::record::*;
 
 #[cfg(test)]
 mod tests {

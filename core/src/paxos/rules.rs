@@ -393,7 +393,7 @@ pub trait ReaderRules {
     }
 }
 
-pub use crate::former_names::paxos::rules::*;
+pub use crate::compat::paxos::rules::*;
 
 #[cfg(test)]
 mod tests {

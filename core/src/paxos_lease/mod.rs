@@ -270,4 +270,4 @@ impl<R: Rules> PaxosLease<R> {
     }
 }
 
-pub use crate::former_names::paxos_lease::*;
+pub use crate::compat::paxos_lease::*;

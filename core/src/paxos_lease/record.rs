@@ -73,4 +73,4 @@ pub(super) fn saved_terms(image: &DiskImage<Record>) -> Result<Option<Terms>, Un
     }
 }
 
-pub use crate::former_names::paxos_lease::record::*;
+pub use crate::compat::paxos_lease::record::*;

@@ -208,4 +208,4 @@ pub trait ProposerRules {
     }
 }
 
-pub use crate::former_names::paxos_lease::rules::*;
+pub use crate::compat::paxos_lease::rules::*;

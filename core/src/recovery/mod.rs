@@ -345,4 +345,4 @@ impl PeriodicTimer {
     }
 }
 
-pub use crate::former_names::recovery::{rules::*, *};
+pub use crate::compat::recovery::{rules::*, *};

@@ -338,7 +338,7 @@ pub trait ProgramRules {
     }
 }
 
-pub use crate::former_names::recovery::rules::*;
+pub use crate::compat::recovery::rules::*;
 
 #[cfg(test)]
 mod tests {

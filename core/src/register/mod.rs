@@ -237,4 +237,4 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     }
 }
 
-pub use crate::former_names::register::*;
+pub use crate::compat::register::*;

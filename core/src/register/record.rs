@@ -59,4 +59,4 @@ pub fn initial_record<V: OpaqueValue>() -> (DiskPlace, Record<V>) {
     starts::initial_record::<Register<V, CorrectRules>>()
 }
 
-pub use crate::former_names::register::record::*;
+pub use crate::compat::register::record::*;

@@ -142,4 +142,4 @@ pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
     }
 }
 
-pub use crate::former_names::register::rules::*;
+pub use crate::compat::register::rules::*;

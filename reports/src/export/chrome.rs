@@ -294,4 +294,4 @@ pub fn chrome_trace(lines: &[TraceLine], outcome: &Outcome) -> String {
     String::from_utf8(text).unwrap_or_default()
 }
 
-pub use crate::former_names::chrome::*;
+pub use crate::compat::chrome::*;

@@ -127,4 +127,4 @@ pub fn shiviz_log(lines: &[TraceLine]) -> String {
     String::from_utf8(text).unwrap_or_default()
 }
 
-pub use crate::former_names::shiviz::*;
+pub use crate::compat::shiviz::*;

@@ -91,4 +91,4 @@ impl TerminalStyle {
     }
 }
 
-pub use crate::former_names::terminal::*;
+pub use crate::compat::terminal::*;

@@ -10,12 +10,12 @@
 //!
 //! The crate does not read files or print diagnostics, and it knows no notation besides JSON.
 
+mod compat;
 mod constructors;
 mod decode;
 mod decode_error;
 mod document;
 mod fault;
-mod former_names;
 mod hash;
 mod layout;
 mod located_mistake;
@@ -56,4 +56,4 @@ pub fn path_step(name: &str) -> String {
     if path.starts_with('[') { path } else { format!(".{path}") }
 }
 
-pub use crate::former_names::root::*;
+pub use crate::compat::root::*;

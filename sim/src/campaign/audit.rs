@@ -252,4 +252,4 @@ fn is_expected(bug: &PreparedBug, failed: &Outcome) -> bool {
         && expects_contradiction == failed.is_inconsistent()
 }
 
-pub use crate::former_names::campaign::audit::*;
+pub use crate::compat::campaign::audit::*;

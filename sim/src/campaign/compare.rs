@@ -400,7 +400,7 @@ fn fault_times(outcome: &Outcome) -> Vec<(u64, u64, String)> {
     faults
 }
 
-pub use crate::former_names::campaign::compare::*;
+pub use crate::compat::campaign::compare::*;
 
 #[cfg(test)]
 mod tests {

@@ -207,7 +207,7 @@ impl FuzzCampaign<'_> {
     }
 }
 
-pub use crate::former_names::campaign::fuzz::*;
+pub use crate::compat::campaign::fuzz::*;
 
 #[cfg(test)]
 mod tests {

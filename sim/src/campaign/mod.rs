@@ -310,7 +310,7 @@ pub fn run_once(
     result.map(Result::ok).map_err(|panic| SimulatorFailure { seed, what: describe_panic(&*panic) })
 }
 
-pub use crate::former_names::campaign::root::*;
+pub use crate::compat::campaign::root::*;
 
 #[cfg(test)]
 mod tests {

@@ -85,7 +85,7 @@ pub fn steepest_rise(odds: &[FailureOdds]) -> Option<usize> {
     (1..odds.len()).max_by_key(rise)
 }
 
-pub use crate::former_names::campaign::odds::*;
+pub use crate::compat::campaign::odds::*;
 
 #[cfg(test)]
 mod tests {

@@ -120,4 +120,4 @@ fn to_index(number: u64) -> usize {
     usize::try_from(number).unwrap_or_default()
 }
 
-pub use crate::former_names::campaign::proof::*;
+pub use crate::compat::campaign::proof::*;

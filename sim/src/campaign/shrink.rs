@@ -272,4 +272,4 @@ fn describe_healed(smallest: &Scenario) -> String {
     format!(" The calm phase heals {only}{}{}.", nodes.join(", "), links.unwrap_or_default())
 }
 
-pub use crate::former_names::campaign::shrink::*;
+pub use crate::compat::campaign::shrink::*;

@@ -31,4 +31,4 @@ pub fn is_common_property(id: &str) -> bool {
     common_properties().iter().any(|property| property.id == id)
 }
 
-pub use crate::former_names::check::common::*;
+pub use crate::compat::check::common::*;

@@ -321,4 +321,4 @@ pub(crate) fn finding(counts: &PropertyCounts, failure: Option<&Failure>) -> Fin
     }
 }
 
-pub use crate::former_names::check::*;
+pub use crate::compat::check::*;

@@ -323,4 +323,4 @@ impl<M: Machine> Check<M> for DeviationCounter<M> {
     }
 }
 
-pub use crate::former_names::check::planted_bugs::*;
+pub use crate::compat::check::planted_bugs::*;

@@ -480,4 +480,4 @@ fn to_u32(index: usize) -> u32 {
 }
 
 #[expect(deprecated, reason = "programs may still use the former names")]
-pub use crate::former_names::cluster::{Misdeed, dice};
+pub use crate::compat::cluster::{Misdeed, dice};

@@ -313,7 +313,7 @@ const QUANTILES: [u32; 257] = [
     227_130, 235_882, 245_984, 257_933, 272_557, 291_410, 317_983, 363_409, 363_409,
 ];
 
-pub use crate::former_names::cluster::rng::*;
+pub use crate::compat::cluster::rng::*;
 
 #[cfg(test)]
 mod tests {

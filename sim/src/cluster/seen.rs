@@ -326,4 +326,4 @@ const fn packed_ends(from: ProcessId, to: ProcessId) -> u64 {
         | to.part.0 as u64
 }
 
-pub use crate::former_names::cluster::seen::*;
+pub use crate::compat::cluster::seen::*;

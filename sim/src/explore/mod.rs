@@ -152,4 +152,4 @@ impl<'a, M: Model> Search<'a, M> {
     }
 }
 
-pub use crate::former_names::explore::root::*;
+pub use crate::compat::explore::root::*;

@@ -280,4 +280,4 @@ impl fmt::Debug for Registry {
     }
 }
 
-pub use crate::former_names::registry::*;
+pub use crate::compat::registry::*;

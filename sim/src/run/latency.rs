@@ -265,7 +265,7 @@ fn merge_pairs(buckets: &mut Vec<LatencyBucket>) {
     buckets.truncate(half);
 }
 
-pub use crate::former_names::run::latency::*;
+pub use crate::compat::run::latency::*;
 
 #[cfg(test)]
 mod tests {

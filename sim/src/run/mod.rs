@@ -455,4 +455,4 @@ impl<'r, S: System> Run<'r, S> {
 }
 
 #[expect(deprecated, reason = "programs may still use the former names")]
-pub use crate::former_names::run::duration;
+pub use crate::compat::run::duration;

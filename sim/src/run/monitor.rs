@@ -32,4 +32,4 @@ pub struct Cancelled {
     pub events: u64,
 }
 
-pub use crate::former_names::run::monitor::*;
+pub use crate::compat::run::monitor::*;

@@ -318,4 +318,4 @@ pub mod as_hex {
     }
 }
 
-pub use crate::former_names::run::outcome::*;
+pub use crate::compat::run::outcome::*;

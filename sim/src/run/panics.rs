@@ -73,4 +73,4 @@ pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
         .unwrap_or("no message")
 }
 
-pub use crate::former_names::run::panics::*;
+pub use crate::compat::run::panics::*;

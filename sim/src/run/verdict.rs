@@ -449,4 +449,4 @@ impl VerdictTally {
     }
 }
 
-pub use crate::former_names::run::verdict::*;
+pub use crate::compat::run::verdict::*;

@@ -410,4 +410,4 @@ pub enum Chunk {
 #[serde(deny_unknown_fields)]
 pub struct NoOptions {}
 
-pub use crate::former_names::system::*;
+pub use crate::compat::system::*;

@@ -56,4 +56,4 @@ fn has_every_block<M: Machine>(disk: NodeId, processors: u8, view: View<'_, M>) 
     })
 }
 
-pub use crate::former_names::disks::*;
+pub use crate::compat::disks::*;

@@ -15,7 +15,7 @@
 //! | `disks` | the effects of damaged disks |
 //! | `stack` | functions for systems that contain Disk Paxos as a layer |
 //! | `planted_bugs` | the planted bugs |
-//! | `former_names` | the former names of public items |
+//! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
 //!
 //! The shared disks are numbered as nodes after those of the cluster. Processors send no messages to each other, so
@@ -25,10 +25,10 @@ mod blocks;
 mod calls;
 mod clients;
 mod committed_values;
+mod compat;
 mod decisions;
 pub mod disks;
 mod explore;
-mod former_names;
 mod good_copies;
 mod latest_answers;
 mod phases;

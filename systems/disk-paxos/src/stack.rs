@@ -58,4 +58,4 @@ pub fn healable_disks<M: Machine>(
     SufficientSets::majority_of(disks::intact_disks(processors, disks, view), disks)
 }
 
-pub use crate::former_names::stack::*;
+pub use crate::compat::stack::*;

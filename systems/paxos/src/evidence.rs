@@ -318,4 +318,4 @@ const fn fact_event<'a, A: App>(node: NodeId, fact: &Fact) -> Option<PaxosEvent<
     })
 }
 
-pub use crate::former_names::evidence::*;
+pub use crate::compat::evidence::*;

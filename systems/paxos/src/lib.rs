@@ -18,7 +18,7 @@
 //! | `fault_targets` | classes of messages, kinds of records, and seams (moments at which a fault can begin) |
 //! | `stack` | functions for systems that contain Paxos as a layer |
 //! | `planted_bugs` | the planted bugs |
-//! | `former_names` | the former names of public items |
+//! | `compat` | the former names of public items |
 //!
 //! Scenarios must meet two conditions: checksums reveal all damage to disks, and, if leases are on, clock rates stay
 //! within their bound. Everything else may fail at any number of nodes at once. Safety must hold under all
@@ -32,11 +32,11 @@ mod ballots;
 mod catch_up;
 mod claims;
 mod clients;
+mod compat;
 mod damage;
 pub mod evidence;
 mod explore;
 mod fault_targets;
-mod former_names;
 mod leases;
 mod ledger;
 mod losses;
@@ -64,7 +64,7 @@ pub use progress::LivenessBounds;
 pub use settings::{Heartbeat, LeaseSettings, PaxosSettings};
 pub use workload::KvLoad;
 
-pub use former_names::root::*;
+pub use compat::root::*;
 
 /// Items that only the tests of this crate use. They are not part of its interface.
 #[doc(hidden)]

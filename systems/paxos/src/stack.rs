@@ -155,4 +155,4 @@ pub(super) fn leader_among<A: App, R: Rules>(view: View<'_, Paxos<A, R>>) -> Opt
     leaders.max_by_key(|(ballot, _)| *ballot).map(|(_, process)| process)
 }
 
-pub use crate::former_names::stack::*;
+pub use crate::compat::stack::*;

@@ -40,7 +40,7 @@
 //! | `checkpoint_interval`, `formulas` | formulas for planning a job, and measured values to compare with them |
 //! | `fault_targets` | the classes of messages and records, and the points at which faults can begin |
 //! | `planted_bugs` | the planted bugs |
-//! | `former_names` | the former names of methods |
+//! | `compat` | the former names of methods |
 //!
 //! The checks of Paxos judge the replicated log.
 //!
@@ -52,10 +52,10 @@ mod agreed_epochs;
 mod assignments;
 mod checkpoint_interval;
 mod clients;
+mod compat;
 mod directors;
 mod evidence;
 mod fault_targets;
-mod former_names;
 mod formulas;
 mod growth;
 mod idle_programs;

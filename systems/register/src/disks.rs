@@ -73,4 +73,4 @@ pub const fn end_of_claims<M: Machine>(event: &Event<'_, M>) -> Option<EndOfClai
     Some(EndOfClaims { why: "a disk lied in a way that the register cannot detect", kinds })
 }
 
-pub use crate::former_names::disks::*;
+pub use crate::compat::disks::*;

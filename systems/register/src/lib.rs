@@ -15,7 +15,7 @@
 //! | `counts` | the counters of a run |
 //! | `stack` | functions for systems that contain the register as a layer |
 //! | `planted_bugs` | the planted bugs |
-//! | `former_names` | the former names of public items |
+//! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
 //!
 //! Scenarios must meet one condition. For each block, a brick keeps one of its two copies intact, except on a minority
@@ -25,10 +25,10 @@ mod brick_answers;
 mod bricks;
 mod calls;
 mod clients;
+mod compat;
 mod counts;
 pub mod disks;
 mod explore;
-mod former_names;
 mod good_copies;
 mod planted_bugs;
 pub mod properties;

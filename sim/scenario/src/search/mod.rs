@@ -266,4 +266,4 @@ impl Default for Reductions {
     }
 }
 
-pub use crate::former_names::search::*;
+pub use crate::compat::search::*;

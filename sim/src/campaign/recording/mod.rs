@@ -121,4 +121,4 @@ fn upper_half(fingerprint: Fingerprint) -> u64 {
     u64::try_from(fingerprint.0 >> 64).unwrap_or_default()
 }
 
-pub use crate::former_names::campaign::recording::*;
+pub use crate::compat::campaign::recording::*;

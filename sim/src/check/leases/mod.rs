@@ -581,4 +581,4 @@ impl<M: Machine, B: Ballot> CopyableCheck<M> for LeaseCheck<M, B> {
     }
 }
 
-pub use crate::former_names::check::leases::*;
+pub use crate::compat::check::leases::*;

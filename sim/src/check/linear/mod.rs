@@ -331,4 +331,4 @@ impl<S: Sequential> Checker<S> {
     }
 }
 
-pub use crate::former_names::check::linear::*;
+pub use crate::compat::check::linear::*;

@@ -314,4 +314,4 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
     }
 }
 
-pub use crate::former_names::explore::cluster::*;
+pub use crate::compat::explore::cluster::*;

@@ -52,7 +52,7 @@ pub(crate) mod rules {
     pub use crate::paxos::rules::CorrectRules as Sound;
 
     #[expect(deprecated, reason = "programs may still use the former names")]
-    pub use crate::former_names::tally::Tally;
+    pub use crate::compat::tally::Tally;
 }
 
 impl<R> Config<R> {

@@ -6,7 +6,7 @@ use crate::{Deadline, LocalTime};
 pub use crate::paxos_lease::{CorrectRules as Sound, StartNumber as Restart};
 
 #[expect(deprecated, reason = "programs may still use the former names")]
-pub use crate::former_names::tally::Tally;
+pub use crate::compat::tally::Tally;
 
 /// The former name of [`LossReason`].
 #[doc(hidden)]
