@@ -176,11 +176,11 @@ impl<B> Hash for BugSwitch<B> {
 /// - `Planted`, the rules with one bug or none.
 ///
 /// A new variant would break programs that match on a released `Bug`. So rows can also follow the word `added`, before
-/// `exempt`. They have no variant, and their rules call
-/// [`answer_added`](crate::check::planted_bugs::BugSwitch::answer_added).
+/// `exempt`. They have no variant, and are named by their id.
 ///
-/// The system then implements the machine's rules for `Planted`. A rule that a bug changes calls
-/// [`answer`](crate::check::planted_bugs::BugSwitch::answer).
+/// If the machine has a trait of rules, [`planted_rules!`](crate::planted_rules) implements it for `Planted`. Otherwise
+/// the machine calls [`answer`](crate::check::planted_bugs::BugSwitch::answer) or
+/// [`answer_added`](crate::check::planted_bugs::BugSwitch::answer_added) where a bug changes a decision.
 #[macro_export]
 macro_rules! planted_bugs {
     (@also) => { &[] };
@@ -254,6 +254,53 @@ macro_rules! planted_bugs {
             }
         }
     };
+}
+
+/// Implements traits of rules for the `Planted` of [`planted_bugs!`](crate::planted_bugs). Each row is a rule, without
+/// `&self`, and the wrong answer of each bug that changes it. Other rules keep their default bodies.
+///
+/// ```text
+/// interregnum_sim::planted_rules! {
+///     impl Rules from CorrectRules;
+///
+///     fn is_quorum(votes: u32, members: u32) -> bool:
+///         MinorityQuorum => (votes + 1) * 2 > members,
+///         AnyVoteCounts(correct) => correct || votes > 0;
+///     fn may_lead_with(promises: u32, members: u32) -> bool, like is_quorum:
+///         "P42" => true;
+/// }
+/// ```
+///
+/// A bug is a variant of `Bug`, or the id of an `added` one. A name in parentheses after it receives the correct
+/// answer. Each wrong answer that differs from the correct one counts as a deviation.
+///
+/// Without one of its bugs, a rule answers as the value after `from` does. A rule that is `like` another one passes its
+/// arguments to that rule of `Planted` instead, and so has the bugs of both.
+#[macro_export]
+macro_rules! planted_rules {
+    (@base $planted:ident, $correct_rules:ident, $rule:ident $args:tt) => { $correct_rules.$rule $args };
+    (@base $planted:ident, $correct_rules:ident, $rule:ident $args:tt $like:ident) => { $planted.$like $args };
+    (@answer $planted:ident, $bug:ident, $($answers:tt)*) => { $planted.answer(Bug::$bug, $($answers)*) };
+    (@answer $planted:ident, $id:literal, $($answers:tt)*) => { $planted.answer_added($id, $($answers)*) };
+    ($(
+        impl $rules:ident from $correct_rules:ident;
+        $(
+            fn $rule:ident $(<$param:ident $(: $bound:path)?>)? ($($arg:ident: $arg_type:ty),*) -> $answer_type:ty
+                $(, like $like:ident)?:
+                $($bug:tt $(($correct:ident))? => $wrong:expr),+;
+        )*
+    )*) => {$(
+        impl $rules for Planted {$(
+            fn $rule $(<$param $(: $bound)?>)? (&self, $($arg: $arg_type),*) -> $answer_type {
+                let answer = $crate::planted_rules!(@base self, $correct_rules, $rule ($($arg),*) $($like)?);
+                $(
+                    $(let $correct = answer;)?
+                    let answer = $crate::planted_rules!(@answer self, $bug, answer, || $wrong);
+                )+
+                answer
+            }
+        )*}
+    )*};
 }
 
 /// Returns the counter of a process's rules from its configuration, if there is one.

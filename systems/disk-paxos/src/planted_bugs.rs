@@ -1,8 +1,5 @@
 //! The planted bugs of Disk Paxos: a table with one row for each bug, and the rules that deviate where a bug is
 //! planted.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::disk_paxos::{
     Ballot, Block, CorrectRules, Decision, DiskPaxos, InstanceNumber, Phase, Proposal, Rules,
@@ -135,123 +132,59 @@ const _: fn(&<DiskPaxos<Proposal, CorrectRules> as Machine>::Notice) -> ! =
     |notice| match *notice {};
 const _: fn(&<DiskPaxos<Proposal, CorrectRules> as Machine>::Fact) -> ! = |fact| match *fact {};
 
-impl Rules for Planted {
-    fn recovers(&self) -> bool {
-        self.answer(Bug::NoRecovery, CorrectRules.recovers(), || false)
-    }
+interregnum_sim::planted_rules! {
+    impl Rules from CorrectRules;
 
-    fn next_ballot(&self, highest_seen: Ballot, me: NodeId) -> Ballot {
-        let answer = CorrectRules.next_ballot(highest_seen, me);
-        self.answer(Bug::BallotsTie, answer, || Ballot { node: NodeId(0), ..answer })
-    }
-
-    fn prepared_block<V: OpaqueValue>(&self, block: Block<V>, ballot: Ballot) -> Block<V> {
-        let answer = CorrectRules.prepared_block(block, ballot);
-        let answer = self.answer(Bug::CommitsEarly, answer, || match block.inp {
-            Some(_) => Block { bal: ballot, ..answer },
-            None => answer,
-        });
-        self.answer(Bug::ForgetsCommitted, answer, || Block { mbal: ballot, ..Block::NONE })
-    }
-
-    fn writes_first(&self) -> bool {
-        self.answer(Bug::ReadsFirst, CorrectRules.writes_first(), || false)
-    }
-
-    fn needs_both_copies(&self) -> bool {
-        self.answer(Bug::OneCopyCounts, CorrectRules.needs_both_copies(), || false)
-    }
-
-    fn syncs_after_write(&self) -> bool {
-        self.answer(Bug::SyncsBeforeWriting, CorrectRules.syncs_after_write(), || false)
-    }
-
-    fn writes_worse_copy_first(&self) -> bool {
-        self.answer(Bug::OverwritesGoodCopy, CorrectRules.writes_worse_copy_first(), || false)
-    }
-
-    fn must_give_way(&self, phase: Phase, own_ballot: Ballot, other_ballot: Ballot) -> bool {
-        let answer = CorrectRules.must_give_way(phase, own_ballot, other_ballot);
-        self.answer(Bug::NeverGivesWay, answer, || answer && phase != Phase::Commit)
-    }
-
-    fn may_miss_blocks(&self) -> bool {
-        self.answer(Bug::BadIsAbsent, CorrectRules.may_miss_blocks(), || true)
-    }
-
-    fn counts_disk(&self, is_formatted: bool) -> bool {
-        self.answer(Bug::BlankDiskCounts, CorrectRules.counts_disk(is_formatted), || true)
-    }
-
-    fn is_quorum(&self, phase: Phase, exchange_count: u32, disk_count: u8) -> bool {
-        let answer = CorrectRules.is_quorum(phase, exchange_count, disk_count);
-        let answer = self.answer_added("D30", answer, || {
-            answer || phase == Phase::Prepare && exchange_count > 0
-        });
-        let answer = self.answer(Bug::RecoversFromOne, answer, || {
-            answer || phase == Phase::Recover && exchange_count > 0
-        });
-        self.answer(Bug::MinorityQuorum, answer, || {
-            exchange_count > 0 && (exchange_count + 1) * 2 > u32::from(disk_count)
-        })
-    }
-
-    fn may_adopt(&self, number: InstanceNumber, proposed_in: InstanceNumber) -> bool {
-        let answer = CorrectRules.may_adopt(number, proposed_in);
-        self.answer_added("D29", answer, || true)
-    }
-
-    fn highest_used_ballot<V>(&self, own_block: &Block<V>) -> Ballot {
-        self.answer_added("D32", CorrectRules.highest_used_ballot(own_block), || Ballot::NONE)
-    }
-
-    fn adopts_own_value(&self) -> bool {
-        self.answer_added("D31", CorrectRules.adopts_own_value(), || false)
-    }
-
-    fn records_decision(&self, number: InstanceNumber, latest: Option<InstanceNumber>) -> bool {
-        self.answer_added("D33", CorrectRules.records_decision(number, latest), || true)
-    }
-
-    fn prefers<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {
-        let answer = CorrectRules.prefers(block, other_block);
-        self.answer(Bug::BelievesLatest, answer, || block.mbal >= other_block.mbal)
-    }
-
-    fn decision_to_report<V: OpaqueValue>(&self, committed: V, own_proposal: V) -> V {
-        self.answer(
-            Bug::DecidesOwn,
-            CorrectRules.decision_to_report(committed, own_proposal),
-            || own_proposal,
-        )
-    }
-
-    fn tells_what_it_read(&self) -> bool {
-        self.answer(Bug::TellsNothing, CorrectRules.tells_what_it_read(), || false)
-    }
-
-    fn records_on_all_disks(&self) -> bool {
-        self.answer(Bug::RecordsOnce, CorrectRules.records_on_all_disks(), || false)
-    }
-
-    fn extends_timeouts(&self) -> bool {
-        self.answer(Bug::SameTimeout, CorrectRules.extends_timeouts(), || false)
-    }
-
-    fn known_decision<V: OpaqueValue>(
-        &self,
-        asked: Decision<V>,
-        latest: Option<Decision<V>>,
-    ) -> Decision<V> {
-        let answer = CorrectRules.known_decision(asked, latest);
-        self.answer(Bug::AnswersLatest, answer, || latest.unwrap_or(asked))
-    }
-
-    fn may_tell_from_memory(&self) -> bool {
-        self.answer(Bug::TellsFromMemory, CorrectRules.may_tell_from_memory(), || true)
-    }
-
-    fn is_given_up(&self, has_callers: bool) -> bool {
-        self.answer(Bug::LeavesCallers, CorrectRules.is_given_up(has_callers), || true)
-    }
+    fn recovers() -> bool:
+        NoRecovery => false;
+    fn next_ballot(highest_seen: Ballot, me: NodeId) -> Ballot:
+        BallotsTie(correct) => Ballot { node: NodeId(0), ..correct };
+    fn prepared_block<V: OpaqueValue>(block: Block<V>, ballot: Ballot) -> Block<V>:
+        CommitsEarly(correct) => match block.inp {
+            Some(_) => Block { bal: ballot, ..correct },
+            None => correct,
+        },
+        ForgetsCommitted => Block { mbal: ballot, ..Block::NONE };
+    fn writes_first() -> bool:
+        ReadsFirst => false;
+    fn needs_both_copies() -> bool:
+        OneCopyCounts => false;
+    fn syncs_after_write() -> bool:
+        SyncsBeforeWriting => false;
+    fn writes_worse_copy_first() -> bool:
+        OverwritesGoodCopy => false;
+    fn must_give_way(phase: Phase, own_ballot: Ballot, other_ballot: Ballot) -> bool:
+        NeverGivesWay(correct) => correct && phase != Phase::Commit;
+    fn may_miss_blocks() -> bool:
+        BadIsAbsent => true;
+    fn counts_disk(is_formatted: bool) -> bool:
+        BlankDiskCounts => true;
+    fn is_quorum(phase: Phase, exchange_count: u32, disk_count: u8) -> bool:
+        "D30"(correct) => correct || phase == Phase::Prepare && exchange_count > 0,
+        RecoversFromOne(correct) => correct || phase == Phase::Recover && exchange_count > 0,
+        MinorityQuorum => exchange_count > 0 && (exchange_count + 1) * 2 > u32::from(disk_count);
+    fn may_adopt(number: InstanceNumber, proposed_in: InstanceNumber) -> bool:
+        "D29" => true;
+    fn highest_used_ballot<V>(own_block: &Block<V>) -> Ballot:
+        "D32" => Ballot::NONE;
+    fn adopts_own_value() -> bool:
+        "D31" => false;
+    fn records_decision(number: InstanceNumber, latest: Option<InstanceNumber>) -> bool:
+        "D33" => true;
+    fn prefers<V>(block: &Block<V>, other_block: &Block<V>) -> bool:
+        BelievesLatest => block.mbal >= other_block.mbal;
+    fn decision_to_report<V: OpaqueValue>(committed: V, own_proposal: V) -> V:
+        DecidesOwn => own_proposal;
+    fn tells_what_it_read() -> bool:
+        TellsNothing => false;
+    fn records_on_all_disks() -> bool:
+        RecordsOnce => false;
+    fn extends_timeouts() -> bool:
+        SameTimeout => false;
+    fn known_decision<V: OpaqueValue>(asked: Decision<V>, latest: Option<Decision<V>>) -> Decision<V>:
+        AnswersLatest => latest.unwrap_or(asked);
+    fn may_tell_from_memory() -> bool:
+        TellsFromMemory => true;
+    fn is_given_up(has_callers: bool) -> bool:
+        LeavesCallers => true;
 }

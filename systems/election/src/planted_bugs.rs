@@ -1,7 +1,4 @@
 //! The planted bugs: a table with one row for each bug, and the rules that deviate where a bug is planted.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::election::{CorrectRules, Rules, Terms};
 use interregnum_core::starts::StartNumber;
@@ -78,83 +75,48 @@ interregnum_sim::planted_bugs! {
     "H3" = "host-drops-notices": "the processes of a node exchange no notices";
 }
 
-impl Rules for Planted {
-    fn hold_duration(&self, terms: &Terms) -> Span {
-        let answer =
-            self.answer(Bug::HeldWithoutMargin, CorrectRules.hold_duration(terms), || terms.grant);
-        self.answer(Bug::HeldRoundedUp, answer, || {
+interregnum_sim::planted_rules! {
+    impl Rules from CorrectRules;
+
+    fn hold_duration(terms: &Terms) -> Span:
+        HeldWithoutMargin => terms.grant,
+        HeldRoundedUp(correct) => {
             // A tick is a tenth of the grant.
             let tick = terms.grant.as_nanos().div_ceil(10).max(1);
-            Span::nanos(answer.as_nanos().next_multiple_of(tick))
-        })
-    }
-
-    fn holds_until(&self, from_request: Deadline, now: LocalTime, hold: Span) -> Deadline {
-        let answer = CorrectRules.holds_until(from_request, now, hold);
-        self.answer(Bug::HeldFromAnswer, answer, || Deadline::after(now, hold))
-    }
-
-    fn keeps_attempt(&self) -> bool {
-        self.answer(Bug::CountsFromRepetition, CorrectRules.keeps_attempt(), || false)
-    }
-
-    fn attempt_start_number(&self, start: StartNumber) -> StartNumber {
-        self.answer(Bug::AttemptsAnew, CorrectRules.attempt_start_number(start), || StartNumber(0))
-    }
-
-    fn still_leads(&self, until: Deadline, now: LocalTime) -> bool {
-        let answer = self.answer(Bug::EndsByTimer, CorrectRules.still_leads(until, now), || true);
-        self.answer(Bug::StopsEarly, answer, || until.remaining(now) > Span::millis(500))
-    }
-
-    fn expiry_wait(&self, grant: Span, own_grant: Span) -> Span {
-        self.answer(Bug::WaitsByOwn, CorrectRules.expiry_wait(grant, own_grant), || own_grant)
-    }
-
-    fn waits_after_start(&self) -> bool {
-        self.answer(Bug::NoWait, CorrectRules.waits_after_start(), || false)
-    }
-
-    fn accepts_act(&self, highest_period: u64, period: u64) -> bool {
-        let answer =
-            self.answer(Bug::NoFencing, CorrectRules.accepts_act(highest_period, period), || true);
-        self.answer(Bug::RefusesLatest, answer, || period > highest_period)
-    }
-
-    fn may_answer_act(&self, is_durable: bool) -> bool {
-        self.answer(Bug::TakesBeforeSync, CorrectRules.may_answer_act(is_durable), || true)
-    }
-
-    fn tells_when_sent(&self) -> bool {
-        self.answer(Bug::TellsWhenSent, CorrectRules.tells_when_sent(), || true)
-    }
-
-    fn refuses_sent_acts(&self) -> bool {
-        self.answer(Bug::RefusesSentActs, CorrectRules.refuses_sent_acts(), || true)
-    }
-
-    fn trusts_single_copy(&self) -> bool {
-        self.answer(Bug::TrustsSingleCopy, CorrectRules.trusts_single_copy(), || true)
-    }
-
-    fn copy_to_write_first(&self, worse: u8) -> u8 {
-        let answer = CorrectRules.copy_to_write_first(worse);
-        self.answer(Bug::OverwritesOnlyCopy, answer, || 1 - worse)
-    }
-
-    fn replies_once(&self) -> bool {
-        self.answer(Bug::RepliesTwice, CorrectRules.replies_once(), || false)
-    }
-
-    fn keeps_waiting_acts(&self) -> bool {
-        self.answer(Bug::DropsWaitingActs, CorrectRules.keeps_waiting_acts(), || false)
-    }
-
-    fn renews_early(&self) -> bool {
-        self.answer(Bug::RenewsLate, CorrectRules.renews_early(), || false)
-    }
-
-    fn checks_after_restart(&self) -> bool {
-        self.answer(Bug::IdleAfterRestart, CorrectRules.checks_after_restart(), || false)
-    }
+            Span::nanos(correct.as_nanos().next_multiple_of(tick))
+        };
+    fn holds_until(from_request: Deadline, now: LocalTime, hold: Span) -> Deadline:
+        HeldFromAnswer => Deadline::after(now, hold);
+    fn keeps_attempt() -> bool:
+        CountsFromRepetition => false;
+    fn attempt_start_number(start: StartNumber) -> StartNumber:
+        AttemptsAnew => StartNumber(0);
+    fn still_leads(until: Deadline, now: LocalTime) -> bool:
+        EndsByTimer => true,
+        StopsEarly => until.remaining(now) > Span::millis(500);
+    fn expiry_wait(grant: Span, own_grant: Span) -> Span:
+        WaitsByOwn => own_grant;
+    fn waits_after_start() -> bool:
+        NoWait => false;
+    fn accepts_act(highest_period: u64, period: u64) -> bool:
+        NoFencing => true,
+        RefusesLatest => period > highest_period;
+    fn may_answer_act(is_durable: bool) -> bool:
+        TakesBeforeSync => true;
+    fn tells_when_sent() -> bool:
+        TellsWhenSent => true;
+    fn refuses_sent_acts() -> bool:
+        RefusesSentActs => true;
+    fn trusts_single_copy() -> bool:
+        TrustsSingleCopy => true;
+    fn copy_to_write_first(worse: u8) -> u8:
+        OverwritesOnlyCopy => 1 - worse;
+    fn replies_once() -> bool:
+        RepliesTwice => false;
+    fn keeps_waiting_acts() -> bool:
+        DropsWaitingActs => false;
+    fn renews_early() -> bool:
+        RenewsLate => false;
+    fn checks_after_restart() -> bool:
+        IdleAfterRestart => false;
 }

@@ -1,8 +1,5 @@
 //! The planted bugs: a table with one row for each bug, and the rules that deviate where a bug is planted.
 //!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
-//!
 //! Each command in the log carries the rules by which the table of roles applies it. So `Planted` is part of the
 //! messages and records of the machine.
 
@@ -179,206 +176,97 @@ pub(crate) fn changes_table(bug: &PlantedBug) -> bool {
     Planted::of(Some(bug)).bug().is_some_and(|bug| table_bugs.contains(&bug))
 }
 
-impl Rules for Planted {
-    fn time_begins(&self, sent_at: LocalTime, applied_at: LocalTime) -> LocalTime {
-        self.answer(Bug::TimeFromAnswer, CorrectRules.time_begins(sent_at, applied_at), || {
-            applied_at
-        })
-    }
+interregnum_sim::planted_rules! {
+    impl Rules from CorrectRules;
 
-    fn next_renewal_number(&self, last_renewal: u64) -> u64 {
-        self.answer(Bug::SeqAgain, CorrectRules.next_renewal_number(last_renewal), || {
-            last_renewal.max(1)
-        })
-    }
-
-    fn expiry_wait(&self, duration: Span, own_duration: Span) -> Span {
-        self.answer(Bug::WaitsByOwn, CorrectRules.expiry_wait(duration, own_duration), || {
-            own_duration
-        })
-    }
-
-    fn may_give_back(&self, has_deadline_passed: bool) -> bool {
-        self.answer(Bug::GivesBackEarly, CorrectRules.may_give_back(has_deadline_passed), || true)
-    }
-
-    fn remembers_ends(&self) -> bool {
-        self.answer(Bug::ForgetsEnds, CorrectRules.remembers_ends(), || false)
-    }
-
-    fn gives_back_unwanted(&self) -> bool {
-        self.answer(Bug::KeepsUnwanted, CorrectRules.gives_back_unwanted(), || false)
-    }
-
-    fn heeds_election(&self, has_deadline_passed: bool) -> bool {
-        self.answer(Bug::AnswersLate, CorrectRules.heeds_election(has_deadline_passed), || true)
-    }
-
-    fn reports_act(&self, accepted: bool) -> bool {
-        self.answer(Bug::HidesRefusals, CorrectRules.reports_act(accepted), || true)
-    }
-
-    fn removes_waiting_client(&self, is_gone: bool) -> bool {
-        self.answer(Bug::ElectsTheDead, CorrectRules.removes_waiting_client(is_gone), || false)
-    }
-
-    fn settles_anew(&self) -> bool {
-        self.answer(Bug::SettledForGood, CorrectRules.settles_anew(), || false)
-    }
-
-    fn stays_where_moved(&self, was_moved: bool) -> bool {
-        self.answer(Bug::UndoesMoves, CorrectRules.stays_where_moved(was_moved), || false)
-    }
-
-    fn proposes_again(&self, has_changed: bool) -> bool {
-        self.answer(Bug::KeepsPriority, CorrectRules.proposes_again(has_changed), || false)
-    }
-
-    fn election_priority(&self, priority: Priority) -> Priority {
-        self.answer(Bug::OldestFirst, CorrectRules.election_priority(priority), Priority::default)
-    }
-
-    fn is_left(&self, epoch: Epoch, left_epoch: Epoch) -> bool {
-        self.answer(Bug::ForgetsLeft, CorrectRules.is_left(epoch, left_epoch), || false)
-    }
-
-    fn may_expire(&self, last_renewal: u64, last_seen: u64) -> bool {
-        self.answer(Bug::ExpiresUnseen, CorrectRules.may_expire(last_renewal, last_seen), || true)
-    }
-
-    fn takes_session_over(&self, is_as_long: bool) -> bool {
-        self.answer(Bug::TakesLongerSession, CorrectRules.takes_session_over(is_as_long), || true)
-    }
-
-    fn asks_for_session(&self, is_old_open: bool) -> bool {
-        let answer = CorrectRules.asks_for_session(is_old_open);
-        self.answer(Bug::WaitsForOldSession, answer, || !is_old_open)
-    }
-
-    fn heeds_earlier_deadlines(&self) -> bool {
-        self.answer(Bug::ForgetsDeadlines, CorrectRules.heeds_earlier_deadlines(), || false)
-    }
-
-    fn ends_periods(&self) -> bool {
-        self.answer(Bug::KeepsAfterPeriod, CorrectRules.ends_periods(), || false)
-    }
-
-    fn renewed_until(&self, from_now: Deadline, from_last_end: Deadline) -> Deadline {
-        let answer = CorrectRules.renewed_until(from_now, from_last_end);
-        self.answer(Bug::AddsPeriods, answer, || from_last_end)
-    }
-
-    fn epoch_of_deleted(&self, epoch: Epoch) -> Epoch {
-        self.answer(Bug::EpochsBeginAgain, CorrectRules.epoch_of_deleted(epoch), || Epoch(0))
-    }
-
-    fn deletes_unused(&self) -> bool {
-        self.answer(Bug::KeepsUnused, CorrectRules.deletes_unused(), || false)
-    }
-
-    fn replaces_open(&self) -> bool {
-        self.answer(Bug::OpenFrees, CorrectRules.replaces_open(), || true)
-    }
-
-    fn is_current_epoch(&self, change_epoch: Epoch, current_epoch: Epoch) -> bool {
-        self.answer(
-            Bug::LeavesAnyEpoch,
-            CorrectRules.is_current_epoch(change_epoch, current_epoch),
-            || true,
-        )
-    }
-
-    fn next_epoch(&self, last_epoch: Epoch, is_same_leader: bool) -> Epoch {
-        let answer = CorrectRules.next_epoch(last_epoch, is_same_leader);
-        self.answer(Bug::EpochAgain, answer, || if is_same_leader { last_epoch } else { answer })
-    }
-
-    fn frees_next_role(&self, freed_count: usize) -> bool {
-        self.answer(Bug::FreesOne, CorrectRules.frees_next_role(freed_count), || freed_count == 0)
-    }
-
-    fn ends_wishes(&self) -> bool {
-        self.answer(Bug::WishesStay, CorrectRules.ends_wishes(), || false)
-    }
-
-    fn waits_for_leader(&self) -> bool {
-        self.answer(Bug::MoveOverwrites, CorrectRules.waits_for_leader(), || false)
-    }
-
-    fn has_stopped(&self, has_confirmed: bool) -> bool {
-        self.answer(Bug::LeftBeforeStopped, CorrectRules.has_stopped(has_confirmed), || true)
-    }
-
-    fn may_go_home(&self, is_settled: bool) -> bool {
-        let answer =
-            self.answer(Bug::NeverGoesHome, CorrectRules.may_go_home(is_settled), || false);
-        self.answer(Bug::GoesHomeAtOnce, answer, || true)
-    }
-
-    fn next_news(&self, known_number: u64, latest_number: u64) -> u64 {
-        self.answer(
-            Bug::WatchMissesNews,
-            CorrectRules.next_news(known_number, latest_number),
-            || latest_number,
-        )
-    }
-
-    fn remembers_epochs(&self) -> bool {
-        self.answer(Bug::StoreForgets, CorrectRules.remembers_epochs(), || false)
-    }
-
-    fn becomes_ready(&self, has_records: bool) -> bool {
-        let answer = CorrectRules.becomes_ready(has_records);
-        self.answer(Bug::SilentAfterRestart, answer, || !has_records)
-    }
-
-    fn slot_after(&self, last: DiskSlot) -> DiskSlot {
-        self.answer_added("S68", CorrectRules.slot_after(last), || last)
-    }
-
-    fn accepts_act(&self, highest: Epoch, epoch: Epoch) -> bool {
-        self.answer_added("S69", CorrectRules.accepts_act(highest, epoch), || epoch > highest)
-    }
-
-    fn writes_epoch(&self, is_first: bool) -> bool {
-        self.answer(Bug::WritesFirstEpoch, CorrectRules.writes_epoch(is_first), || is_first)
-    }
-
-    fn stores_change(&self, is_free: bool) -> bool {
-        self.answer(Bug::HidesFreeRoles, CorrectRules.stores_change(is_free), || !is_free)
-    }
-
-    fn answered_calls(&self, waiting_count: usize) -> usize {
-        let answer = CorrectRules.answered_calls(waiting_count);
-        self.answer(Bug::AnswersOneCall, answer, || answer.min(1))
-    }
-
-    fn serves_life(&self, life: Life) -> bool {
-        self.answer(Bug::IgnoresRestarted, CorrectRules.serves_life(life), || life == Life(1))
-    }
-
-    fn own_session_time(&self, usable_time: Span, duration: Span) -> Span {
-        let answer = CorrectRules.own_session_time(usable_time, duration);
-        self.answer(Bug::IgnoresClockErrors, answer, || duration)
-    }
-
-    fn asks_to_give_up(&self, is_repeated: bool) -> bool {
-        let answer = CorrectRules.asks_to_give_up(is_repeated);
-        let answer = self.answer(Bug::AsksOnce, answer, || !is_repeated);
-        self.answer(Bug::NeverAsks, answer, || false)
-    }
-
-    fn keeps_leader(&self, is_silent: bool) -> bool {
-        self.answer(Bug::ExtendsSilent, CorrectRules.keeps_leader(is_silent), || true)
-    }
-
-    fn numbers_session_anew(&self, was_renewed: bool) -> bool {
-        let answer = CorrectRules.numbers_session_anew(was_renewed);
-        self.answer(Bug::ReopensSession, answer, || was_renewed)
-    }
-
-    fn sends_deadline(&self, is_informed: bool) -> bool {
-        let answer = CorrectRules.sends_deadline(is_informed);
-        self.answer(Bug::TellsDeadlineOnce, answer, || !is_informed)
-    }
+    fn time_begins(sent_at: LocalTime, applied_at: LocalTime) -> LocalTime:
+        TimeFromAnswer => applied_at;
+    fn next_renewal_number(last_renewal: u64) -> u64:
+        SeqAgain => last_renewal.max(1);
+    fn expiry_wait(duration: Span, own_duration: Span) -> Span:
+        WaitsByOwn => own_duration;
+    fn may_give_back(has_deadline_passed: bool) -> bool:
+        GivesBackEarly => true;
+    fn remembers_ends() -> bool:
+        ForgetsEnds => false;
+    fn gives_back_unwanted() -> bool:
+        KeepsUnwanted => false;
+    fn heeds_election(has_deadline_passed: bool) -> bool:
+        AnswersLate => true;
+    fn reports_act(accepted: bool) -> bool:
+        HidesRefusals => true;
+    fn removes_waiting_client(is_gone: bool) -> bool:
+        ElectsTheDead => false;
+    fn settles_anew() -> bool:
+        SettledForGood => false;
+    fn stays_where_moved(was_moved: bool) -> bool:
+        UndoesMoves => false;
+    fn proposes_again(has_changed: bool) -> bool:
+        KeepsPriority => false;
+    fn election_priority(priority: Priority) -> Priority:
+        OldestFirst => Priority::default();
+    fn is_left(epoch: Epoch, left_epoch: Epoch) -> bool:
+        ForgetsLeft => false;
+    fn may_expire(last_renewal: u64, last_seen: u64) -> bool:
+        ExpiresUnseen => true;
+    fn takes_session_over(is_as_long: bool) -> bool:
+        TakesLongerSession => true;
+    fn asks_for_session(is_old_open: bool) -> bool:
+        WaitsForOldSession => !is_old_open;
+    fn heeds_earlier_deadlines() -> bool:
+        ForgetsDeadlines => false;
+    fn ends_periods() -> bool:
+        KeepsAfterPeriod => false;
+    fn renewed_until(from_now: Deadline, from_last_end: Deadline) -> Deadline:
+        AddsPeriods => from_last_end;
+    fn epoch_of_deleted(epoch: Epoch) -> Epoch:
+        EpochsBeginAgain => Epoch(0);
+    fn deletes_unused() -> bool:
+        KeepsUnused => false;
+    fn replaces_open() -> bool:
+        OpenFrees => true;
+    fn is_current_epoch(change_epoch: Epoch, current_epoch: Epoch) -> bool:
+        LeavesAnyEpoch => true;
+    fn next_epoch(last_epoch: Epoch, is_same_leader: bool) -> Epoch:
+        EpochAgain(correct) => if is_same_leader { last_epoch } else { correct };
+    fn frees_next_role(freed_count: usize) -> bool:
+        FreesOne => freed_count == 0;
+    fn ends_wishes() -> bool:
+        WishesStay => false;
+    fn waits_for_leader() -> bool:
+        MoveOverwrites => false;
+    fn has_stopped(has_confirmed: bool) -> bool:
+        LeftBeforeStopped => true;
+    fn may_go_home(is_settled: bool) -> bool:
+        NeverGoesHome => false,
+        GoesHomeAtOnce => true;
+    fn next_news(known_number: u64, latest_number: u64) -> u64:
+        WatchMissesNews => latest_number;
+    fn remembers_epochs() -> bool:
+        StoreForgets => false;
+    fn becomes_ready(has_records: bool) -> bool:
+        SilentAfterRestart => !has_records;
+    fn slot_after(last: DiskSlot) -> DiskSlot:
+        "S68" => last;
+    fn accepts_act(highest: Epoch, epoch: Epoch) -> bool:
+        "S69" => epoch > highest;
+    fn writes_epoch(is_first: bool) -> bool:
+        WritesFirstEpoch => is_first;
+    fn stores_change(is_free: bool) -> bool:
+        HidesFreeRoles => !is_free;
+    fn answered_calls(waiting_count: usize) -> usize:
+        AnswersOneCall(correct) => correct.min(1);
+    fn serves_life(life: Life) -> bool:
+        IgnoresRestarted => life == Life(1);
+    fn own_session_time(usable_time: Span, duration: Span) -> Span:
+        IgnoresClockErrors => duration;
+    fn asks_to_give_up(is_repeated: bool) -> bool:
+        AsksOnce => !is_repeated,
+        NeverAsks => false;
+    fn keeps_leader(is_silent: bool) -> bool:
+        ExtendsSilent => true;
+    fn numbers_session_anew(was_renewed: bool) -> bool:
+        ReopensSession => was_renewed;
+    fn sends_deadline(is_informed: bool) -> bool:
+        TellsDeadlineOnce => !is_informed;
 }

@@ -4,9 +4,6 @@
 //! The safety of PaxosLease depends on the host in one respect: the number of starts is durable once its sync
 //! completes. Deadlines are compared with the clock, so a timer that fires early does not end a lease. But an attempt
 //! fails if it ends before any node could answer.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::ReplyCount;
 use interregnum_core::paxos_lease::{
@@ -157,141 +154,68 @@ pub(crate) const fn forged_fact(fact: &Fact) -> Fact {
 
 impl Rules for Planted {}
 
-impl AcceptorRules for Planted {
-    fn may_promise(&self, promised: Ballot, ballot: Ballot) -> bool {
-        let answer =
-            self.answer(Bug::PromiseSinks, CorrectRules.may_promise(promised, ballot), || true);
-        self.answer_added("P6", answer, || ballot.counter >= promised.counter)
-    }
+interregnum_sim::planted_rules! {
+    impl AcceptorRules from CorrectRules;
 
-    fn may_accept(&self, promised: Ballot, ballot: Ballot) -> bool {
-        let answer = CorrectRules.may_accept(promised, ballot);
-        let answer = self.answer(Bug::AcceptIgnoresPromise, answer, || true);
-        self.answer_added("P6", answer, || ballot.counter >= promised.counter)
-    }
+    fn may_promise(promised: Ballot, ballot: Ballot) -> bool:
+        PromiseSinks => true,
+        "P6" => ballot.counter >= promised.counter;
+    fn may_accept(promised: Ballot, ballot: Ballot) -> bool:
+        AcceptIgnoresPromise => true,
+        "P6" => ballot.counter >= promised.counter;
+    fn tells_of_others() -> bool:
+        TellsOfLast => false;
+    fn may_replace(live_ballot: Ballot, ballot: Ballot) -> bool:
+        LateReplaces => true;
+    fn grant_duration(terms: &Terms) -> Span:
+        GrantWithoutMargin => terms.hold();
+    fn may_answer(start_is_durable: bool) -> bool:
+        StartNotDurable => true;
+    fn are_terms_compatible(own_terms: &Terms, other_terms: &Terms) -> bool:
+        HearsAll => true;
+    fn terms_of_earlier_grants(earlier_terms: &Terms, own_terms: &Terms) -> Terms:
+        ForgetsTerms => *own_terms;
+    fn quarantine(terms: &Terms) -> Span:
+        NoSilence => Span::ZERO,
+        ShortSilence => terms.hold() - Span::nanos(1);
+    fn is_released(recorded_ballot: Ballot, released_ballot: Ballot) -> bool:
+        "E37" => true,
+        ReleaseByOwner => recorded_ballot.node == released_ballot.node;
 
-    fn tells_of_others(&self) -> bool {
-        self.answer(Bug::TellsOfLast, CorrectRules.tells_of_others(), || false)
-    }
+    impl ProposerRules from CorrectRules;
 
-    fn may_replace(&self, live_ballot: Ballot, ballot: Ballot) -> bool {
-        self.answer(Bug::LateReplaces, CorrectRules.may_replace(live_ballot, ballot), || true)
-    }
-
-    fn grant_duration(&self, terms: &Terms) -> Span {
-        self.answer(Bug::GrantWithoutMargin, CorrectRules.grant_duration(terms), || terms.hold())
-    }
-
-    fn may_answer(&self, start_is_durable: bool) -> bool {
-        self.answer(Bug::StartNotDurable, CorrectRules.may_answer(start_is_durable), || true)
-    }
-
-    fn are_terms_compatible(&self, own_terms: &Terms, other_terms: &Terms) -> bool {
-        self.answer(
-            Bug::HearsAll,
-            CorrectRules.are_terms_compatible(own_terms, other_terms),
-            || true,
-        )
-    }
-
-    fn terms_of_earlier_grants(&self, earlier_terms: &Terms, own_terms: &Terms) -> Terms {
-        self.answer(
-            Bug::ForgetsTerms,
-            CorrectRules.terms_of_earlier_grants(earlier_terms, own_terms),
-            || *own_terms,
-        )
-    }
-
-    fn quarantine(&self, terms: &Terms) -> Span {
-        let answer = CorrectRules.quarantine(terms);
-        let answer = self.answer(Bug::NoSilence, answer, || Span::ZERO);
-        self.answer(Bug::ShortSilence, answer, || terms.hold() - Span::nanos(1))
-    }
-
-    fn is_released(&self, recorded_ballot: Ballot, released_ballot: Ballot) -> bool {
-        let answer = CorrectRules.is_released(recorded_ballot, released_ballot);
-        let answer = self.answer_added("E37", answer, || true);
-        self.answer(Bug::ReleaseByOwner, answer, || recorded_ballot.node == released_ballot.node)
-    }
-}
-
-impl ProposerRules for Planted {
-    fn may_use_ballot(&self, start_is_durable: bool) -> bool {
-        let answer = self.answer(
-            Bug::StartNotDurable,
-            CorrectRules.may_use_ballot(start_is_durable),
-            || true,
-        );
-        self.answer_added("E39", answer, || true)
-    }
-
-    fn may_propose_after_amnesia(&self) -> bool {
-        self.answer(Bug::AmnesiacAsks, CorrectRules.may_propose_after_amnesia(), || true)
-    }
-
-    fn hold_duration(&self, terms: &Terms) -> Span {
-        let answer = CorrectRules.hold_duration(terms);
-        let answer = self.answer(Bug::HeldRoundedUp, answer, || {
+    fn may_use_ballot(start_is_durable: bool) -> bool:
+        StartNotDurable => true,
+        "E39" => true;
+    fn may_propose_after_amnesia() -> bool:
+        AmnesiacAsks => true;
+    fn hold_duration(terms: &Terms) -> Span:
+        HeldRoundedUp => {
             // Measures in ticks of a tenth of the grant.
             let tick = terms.grant.as_nanos().div_ceil(10).max(1);
             let rate = u64::from(terms.rate.0);
             let hold = terms.grant.mul_div_ceil(1_000_000 - rate, 1_000_000 + rate);
             Span::nanos(hold.as_nanos().next_multiple_of(tick))
-        });
-        let answer = self.answer(Bug::HeldForOneClock, answer, || {
-            terms.grant.mul_div_floor(1_000_000 - u64::from(terms.rate.0), 1_000_000)
-        });
-        self.answer(Bug::HeldWithoutMargin, answer, || terms.grant)
-    }
-
-    fn end_to_request(&self, from_prepare: Deadline, from_accept: Deadline) -> Deadline {
-        let answer = CorrectRules.end_to_request(from_prepare, from_accept);
-        self.answer(Bug::HeldFromAccept, answer, || from_accept)
-    }
-
-    fn deadline(&self, requested: Deadline, now: LocalTime, hold: Span) -> Deadline {
-        let answer = CorrectRules.deadline(requested, now, hold);
-        self.answer(Bug::HeldFromReceipt, answer, || Deadline::after(now, hold))
-    }
-
-    fn is_lease_live(&self, until: Deadline, now: LocalTime) -> bool {
-        self.answer(Bug::EndsByTimer, CorrectRules.is_lease_live(until, now), || true)
-    }
-
-    fn is_open(
-        &self,
-        live_ballot: Option<Ballot>,
-        renewed_ballot: Option<Ballot>,
-        me: NodeId,
-    ) -> bool {
-        self.answer(Bug::OwnIsOpen, CorrectRules.is_open(live_ballot, renewed_ballot, me), || {
-            live_ballot.is_none_or(|live_ballot| live_ballot.node == me)
-        })
-    }
-
-    fn counts_reply(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        self.answer(Bug::LateReplies, CorrectRules.counts_reply(ballot, reply_ballot), || true)
-    }
-
-    fn is_quorum(&self, replies: ReplyCount, members: u8) -> bool {
-        let answer = CorrectRules.is_quorum(replies, members);
-        let answer = self.answer(Bug::MinorityQuorum, answer, || {
-            (replies.voters.len() + 1) * 2 > u32::from(members)
-        });
-        self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(members))
-    }
-
-    fn may_ask_to_record(&self, promises: ReplyCount, members: u8) -> bool {
-        self.answer_added("E38", self.is_quorum(promises, members), || {
-            (promises.voters.len() + 1) * 2 > u32::from(members)
-        })
-    }
-
-    fn renews_before_quorum(&self) -> bool {
-        self.answer(Bug::RenewsEarly, CorrectRules.renews_before_quorum(), || true)
-    }
-
-    fn trusts_wall_clock(&self) -> bool {
-        self.answer(Bug::WallClock, CorrectRules.trusts_wall_clock(), || true)
-    }
+        },
+        HeldForOneClock => terms.grant.mul_div_floor(1_000_000 - u64::from(terms.rate.0), 1_000_000),
+        HeldWithoutMargin => terms.grant;
+    fn end_to_request(from_prepare: Deadline, from_accept: Deadline) -> Deadline:
+        HeldFromAccept => from_accept;
+    fn deadline(requested: Deadline, now: LocalTime, hold: Span) -> Deadline:
+        HeldFromReceipt => Deadline::after(now, hold);
+    fn is_lease_live(until: Deadline, now: LocalTime) -> bool:
+        EndsByTimer => true;
+    fn is_open(live_ballot: Option<Ballot>, renewed_ballot: Option<Ballot>, me: NodeId) -> bool:
+        OwnIsOpen => live_ballot.is_none_or(|live_ballot| live_ballot.node == me);
+    fn counts_reply(ballot: Ballot, reply_ballot: Ballot) -> bool:
+        LateReplies => true;
+    fn is_quorum(replies: ReplyCount, members: u8) -> bool:
+        MinorityQuorum => (replies.voters.len() + 1) * 2 > u32::from(members),
+        VotesByMessage => replies.replies * 2 > u32::from(members);
+    fn may_ask_to_record(promises: ReplyCount, members: u8) -> bool, like is_quorum:
+        "E38" => (promises.voters.len() + 1) * 2 > u32::from(members);
+    fn renews_before_quorum() -> bool:
+        RenewsEarly => true;
+    fn trusts_wall_clock() -> bool:
+        WallClock => true;
 }

@@ -7,9 +7,6 @@
 //! The safety of Paxos depends on the host in one respect: a completed sync means that the data is durable. The only
 //! timer of Paxos begins an election round, and leases compare clock readings. A timer that fires early therefore
 //! cannot break safety. It only ends rounds before all nodes had time to answer.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::consensus::LogSlot;
 use interregnum_core::kv::Kv;
@@ -225,269 +222,127 @@ pub(crate) const fn forged_fact(fact: &Fact) -> Fact {
     }
 }
 
-impl Planted {
-    /// Returns `correct`, which says whether `ballot` may follow `promised`. If the bug `BallotsTie` is planted,
-    /// compares only the rounds of the two ballots.
-    fn may_follow(&self, correct: bool, promised: Ballot, ballot: Ballot) -> bool {
-        self.answer(Bug::BallotsTie, correct, || ballot.round >= promised.round)
-    }
-}
-
 impl Rules for Planted {}
 
-impl AcceptorRules for Planted {
-    fn may_promise(&self, promised: Ballot, ballot: Ballot) -> bool {
-        self.may_follow(CorrectRules.may_promise(promised, ballot), promised, ballot)
-    }
+interregnum_sim::planted_rules! {
+    impl AcceptorRules from CorrectRules;
 
-    fn may_accept(&self, promised: Ballot, ballot: Ballot) -> bool {
-        let answer = CorrectRules.may_accept(promised, ballot);
-        let answer = self.may_follow(answer, promised, ballot);
-        self.answer(Bug::AcceptIgnoresPromise, answer, || true)
-    }
+    fn may_promise(promised: Ballot, ballot: Ballot) -> bool:
+        BallotsTie => ballot.round >= promised.round;
+    fn may_accept(promised: Ballot, ballot: Ballot) -> bool:
+        BallotsTie => ballot.round >= promised.round,
+        AcceptIgnoresPromise => true;
+    fn may_displace(is_chosen: bool, is_same_entry: bool) -> bool:
+        DisplacesChosen => true;
+    fn promised_by_accepting(promised: Ballot, ballot: Ballot) -> Ballot:
+        AcceptIsNoPromise => promised;
+    fn may_reveal_promise(durable_copy_count: u8) -> bool:
+        PromiseHalfDurable => durable_copy_count >= 1,
+        PromiseNotDurable => true;
+    fn stores_refused_entry() -> bool:
+        "P39" => true;
+    fn reported_ballot(me: NodeId, accepted_in: Ballot, promised: Ballot) -> Ballot:
+        "P40"(correct) => if correct.is_none() { correct } else { promised },
+        "P41"(correct) => if correct.node == me { Ballot::NONE } else { correct };
+    fn reports_lost_slots() -> bool:
+        DamageReadAsEmpty => false;
+    fn may_vote_after(damage: Damage) -> bool:
+        BlankVotes => damage == Damage::Format;
+    fn makes_up_for_failed_sync() -> bool:
+        FailedSyncForgiven => true;
+    fn may_reveal_acceptance(is_durable: bool) -> bool:
+        AcceptedNotDurable => true;
+    fn makes_durable(synced_ballot: Ballot, current_ballot: Ballot) -> bool:
+        OlderSyncCounts => !current_ballot.is_none();
+    fn log_start_told(log_start: LogSlot) -> LogSlot:
+        CompactedIsEmpty => LogSlot::FIRST;
+    fn may_grant(promised: Ballot, ballot: Ballot) -> bool:
+        BallotsTie => ballot.round >= promised.round,
+        GrantsBelowPromise => true;
+    fn is_released(granted_ballot: Ballot, released_ballot: Ballot) -> bool:
+        ReleaseByOwner => granted_ballot.node == released_ballot.node;
+    fn silence_after_restart(longest_lease: Span) -> Span:
+        NoSilence => Span::ZERO;
+    fn may_truncate(stage: SnapshotStage) -> bool:
+        TruncatesEarly => true,
+        "P44" => stage >= SnapshotStage::Durable;
+    fn erases_what_is_cut() -> bool:
+        NeverErases => false;
 
-    fn may_displace(&self, is_chosen: bool, is_same_entry: bool) -> bool {
-        let answer = CorrectRules.may_displace(is_chosen, is_same_entry);
-        self.answer(Bug::DisplacesChosen, answer, || true)
-    }
+    impl ProposerRules from CorrectRules;
 
-    fn promised_by_accepting(&self, promised: Ballot, ballot: Ballot) -> Ballot {
-        let answer = CorrectRules.promised_by_accepting(promised, ballot);
-        self.answer(Bug::AcceptIsNoPromise, answer, || promised)
-    }
+    fn may_propose_after(damage: Damage) -> bool:
+        AmnesiacProposes => damage == Damage::Promise;
+    fn counts_promise_for_lost_slot() -> bool:
+        FaultyCountsAsEmpty => true;
+    fn may_use_ballot(durable_copy_count: u8) -> bool:
+        BallotNotDurable => true,
+        "P38" => durable_copy_count >= 1;
+    fn repeats_prepare(has_refused: bool) -> bool:
+        SparesRefusers => !has_refused;
+    fn counts_reply(ballot: Ballot, reply_ballot: Ballot) -> bool:
+        LateReplies => reply_ballot <= ballot;
+    fn ballot_after_refusal(ballot: Ballot, promised: Ballot) -> Ballot:
+        RaisesBallot => Ballot { round: promised.round + 1, ..ballot };
+    fn is_quorum(replies: ReplyCount, members: u8) -> bool:
+        MinorityQuorum => (replies.voters.len() + 1) * 2 > u32::from(members),
+        VotesByMessage => replies.replies * 2 > u32::from(members);
+    fn may_lead_with(promises: ReplyCount, members: u8) -> bool, like is_quorum:
+        "P42" => (promises.voters.len() + 1) * 2 > u32::from(members);
+    fn snapshot_confirms_proposals() -> bool:
+        "P43" => true;
+    fn heeds_report_of(me: NodeId, reporter: NodeId) -> bool:
+        IgnoresReportedValue => me == reporter;
+    fn replaces_best_entry(best_ballot: Ballot, reported_ballot: Ballot) -> bool:
+        ValuePickLowest => reported_ballot < best_ballot;
+    fn may_lead_on(is_own_entry: bool) -> bool:
+        LeadsOnOvertaken => true;
+    fn may_stay_elected(has_majority: bool) -> bool:
+        NeverAbdicates => true;
+    fn abdicates(fruitless_rounds: u32, limit: u32) -> bool:
+        NeverAbdicates => false;
+    fn may_take_over(is_happy: bool, is_any_happy: bool, is_connected: bool) -> bool:
+        Duels => is_connected;
 
-    fn may_reveal_promise(&self, durable_copy_count: u8) -> bool {
-        let answer = CorrectRules.may_reveal_promise(durable_copy_count);
-        let answer = self.answer(Bug::PromiseHalfDurable, answer, || durable_copy_count >= 1);
-        self.answer(Bug::PromiseNotDurable, answer, || true)
-    }
+    impl LearnerRules from CorrectRules;
 
-    fn stores_refused_entry(&self) -> bool {
-        self.answer_added("P39", CorrectRules.stores_refused_entry(), || true)
-    }
+    fn counts_vote(ballot: Ballot, vote_ballot: Ballot) -> bool:
+        VotesAcrossBallots => true;
+    fn counts_report(ballot: Ballot, reported_ballot: Ballot) -> bool:
+        VotesAcrossBallots => true;
+    fn may_apply(applied: LogSlot, slot: LogSlot) -> bool:
+        AppliesOverGaps => slot > applied;
+    fn may_install(applied_upto: LogSlot, snapshot_upto: LogSlot) -> bool:
+        InstallsOlder => true;
+    fn installs_sessions() -> bool:
+        SessionsLeftOut => false;
+    fn may_acknowledge(progress: RequestProgress) -> bool:
+        AcknowledgesEarly(correct) => correct || progress == RequestProgress::Proposed;
 
-    fn reported_ballot(&self, me: NodeId, accepted_in: Ballot, promised: Ballot) -> Ballot {
-        let answer = CorrectRules.reported_ballot(me, accepted_in, promised);
-        let answer =
-            self.answer_added("P40", answer, || if answer.is_none() { answer } else { promised });
-        self.answer_added("P41", answer, || if answer.node == me { Ballot::NONE } else { answer })
-    }
+    impl ReaderRules from CorrectRules;
 
-    fn reports_lost_slots(&self) -> bool {
-        self.answer(Bug::DamageReadAsEmpty, CorrectRules.reports_lost_slots(), || false)
-    }
-
-    fn may_vote_after(&self, damage: Damage) -> bool {
-        let answer = CorrectRules.may_vote_after(damage);
-        self.answer(Bug::BlankVotes, answer, || damage == Damage::Format)
-    }
-
-    fn makes_up_for_failed_sync(&self) -> bool {
-        self.answer(Bug::FailedSyncForgiven, CorrectRules.makes_up_for_failed_sync(), || true)
-    }
-
-    fn may_reveal_acceptance(&self, is_durable: bool) -> bool {
-        let answer = CorrectRules.may_reveal_acceptance(is_durable);
-        self.answer(Bug::AcceptedNotDurable, answer, || true)
-    }
-
-    fn makes_durable(&self, synced_ballot: Ballot, current_ballot: Ballot) -> bool {
-        let answer = CorrectRules.makes_durable(synced_ballot, current_ballot);
-        self.answer(Bug::OlderSyncCounts, answer, || !current_ballot.is_none())
-    }
-
-    fn log_start_told(&self, log_start: LogSlot) -> LogSlot {
-        let answer = CorrectRules.log_start_told(log_start);
-        self.answer(Bug::CompactedIsEmpty, answer, || LogSlot::FIRST)
-    }
-
-    fn may_grant(&self, promised: Ballot, ballot: Ballot) -> bool {
-        let answer = self.may_follow(CorrectRules.may_grant(promised, ballot), promised, ballot);
-        self.answer(Bug::GrantsBelowPromise, answer, || true)
-    }
-
-    fn is_released(&self, granted_ballot: Ballot, released_ballot: Ballot) -> bool {
-        let answer = CorrectRules.is_released(granted_ballot, released_ballot);
-        self.answer(Bug::ReleaseByOwner, answer, || granted_ballot.node == released_ballot.node)
-    }
-
-    fn silence_after_restart(&self, longest_lease: Span) -> Span {
-        self.answer(Bug::NoSilence, CorrectRules.silence_after_restart(longest_lease), || {
-            Span::ZERO
-        })
-    }
-
-    fn may_truncate(&self, stage: SnapshotStage) -> bool {
-        let answer = self.answer(Bug::TruncatesEarly, CorrectRules.may_truncate(stage), || true);
-        self.answer_added("P44", answer, || stage >= SnapshotStage::Durable)
-    }
-
-    fn erases_what_is_cut(&self) -> bool {
-        self.answer(Bug::NeverErases, CorrectRules.erases_what_is_cut(), || false)
-    }
-}
-
-impl ProposerRules for Planted {
-    fn may_propose_after(&self, damage: Damage) -> bool {
-        let answer = CorrectRules.may_propose_after(damage);
-        self.answer(Bug::AmnesiacProposes, answer, || damage == Damage::Promise)
-    }
-
-    fn counts_promise_for_lost_slot(&self) -> bool {
-        self.answer(Bug::FaultyCountsAsEmpty, CorrectRules.counts_promise_for_lost_slot(), || true)
-    }
-
-    fn may_use_ballot(&self, durable_copy_count: u8) -> bool {
-        let answer = CorrectRules.may_use_ballot(durable_copy_count);
-        let answer = self.answer(Bug::BallotNotDurable, answer, || true);
-        self.answer_added("P38", answer, || durable_copy_count >= 1)
-    }
-
-    fn repeats_prepare(&self, has_refused: bool) -> bool {
-        self.answer(Bug::SparesRefusers, CorrectRules.repeats_prepare(has_refused), || !has_refused)
-    }
-
-    fn counts_reply(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        self.answer(Bug::LateReplies, CorrectRules.counts_reply(ballot, reply_ballot), || {
-            reply_ballot <= ballot
-        })
-    }
-
-    fn ballot_after_refusal(&self, ballot: Ballot, promised: Ballot) -> Ballot {
-        let answer = CorrectRules.ballot_after_refusal(ballot, promised);
-        self.answer(Bug::RaisesBallot, answer, || Ballot { round: promised.round + 1, ..ballot })
-    }
-
-    fn is_quorum(&self, replies: ReplyCount, members: u8) -> bool {
-        let answer = CorrectRules.is_quorum(replies, members);
-        let answer = self.answer(Bug::MinorityQuorum, answer, || {
-            (replies.voters.len() + 1) * 2 > u32::from(members)
-        });
-        self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(members))
-    }
-
-    fn may_lead_with(&self, promises: ReplyCount, members: u8) -> bool {
-        self.answer_added("P42", self.is_quorum(promises, members), || {
-            (promises.voters.len() + 1) * 2 > u32::from(members)
-        })
-    }
-
-    fn snapshot_confirms_proposals(&self) -> bool {
-        self.answer_added("P43", CorrectRules.snapshot_confirms_proposals(), || true)
-    }
-
-    fn heeds_report_of(&self, me: NodeId, reporter: NodeId) -> bool {
-        let answer = CorrectRules.heeds_report_of(me, reporter);
-        self.answer(Bug::IgnoresReportedValue, answer, || me == reporter)
-    }
-
-    fn replaces_best_entry(&self, best_ballot: Ballot, reported_ballot: Ballot) -> bool {
-        let answer = CorrectRules.replaces_best_entry(best_ballot, reported_ballot);
-        self.answer(Bug::ValuePickLowest, answer, || reported_ballot < best_ballot)
-    }
-
-    fn may_lead_on(&self, is_own_entry: bool) -> bool {
-        self.answer(Bug::LeadsOnOvertaken, CorrectRules.may_lead_on(is_own_entry), || true)
-    }
-
-    fn may_stay_elected(&self, has_majority: bool) -> bool {
-        self.answer(Bug::NeverAbdicates, CorrectRules.may_stay_elected(has_majority), || true)
-    }
-
-    fn abdicates(&self, fruitless_rounds: u32, limit: u32) -> bool {
-        self.answer(Bug::NeverAbdicates, CorrectRules.abdicates(fruitless_rounds, limit), || false)
-    }
-
-    fn may_take_over(&self, is_happy: bool, is_any_happy: bool, is_connected: bool) -> bool {
-        let answer = CorrectRules.may_take_over(is_happy, is_any_happy, is_connected);
-        self.answer(Bug::Duels, answer, || is_connected)
-    }
-}
-
-impl LearnerRules for Planted {
-    fn counts_vote(&self, ballot: Ballot, vote_ballot: Ballot) -> bool {
-        self.answer(Bug::VotesAcrossBallots, CorrectRules.counts_vote(ballot, vote_ballot), || true)
-    }
-
-    fn counts_report(&self, ballot: Ballot, reported_ballot: Ballot) -> bool {
-        self.answer(
-            Bug::VotesAcrossBallots,
-            CorrectRules.counts_report(ballot, reported_ballot),
-            || true,
-        )
-    }
-
-    fn may_apply(&self, applied: LogSlot, slot: LogSlot) -> bool {
-        self.answer(Bug::AppliesOverGaps, CorrectRules.may_apply(applied, slot), || slot > applied)
-    }
-
-    fn may_install(&self, applied_upto: LogSlot, snapshot_upto: LogSlot) -> bool {
-        self.answer(
-            Bug::InstallsOlder,
-            CorrectRules.may_install(applied_upto, snapshot_upto),
-            || true,
-        )
-    }
-
-    fn installs_sessions(&self) -> bool {
-        self.answer(Bug::SessionsLeftOut, CorrectRules.installs_sessions(), || false)
-    }
-
-    fn may_acknowledge(&self, progress: RequestProgress) -> bool {
-        let answer = CorrectRules.may_acknowledge(progress);
-        self.answer(Bug::AcknowledgesEarly, answer, || {
-            answer || progress == RequestProgress::Proposed
-        })
-    }
-}
-
-impl ReaderRules for Planted {
-    fn has_recovered(&self, applied: LogSlot, last_reported: LogSlot) -> bool {
-        self.answer(
-            Bug::ReadsBeforeRecovery,
-            CorrectRules.has_recovered(applied, last_reported),
-            || true,
-        )
-    }
-
-    fn next_heartbeat(&self, last_heartbeat: u64) -> u64 {
-        self.answer(Bug::HeartbeatAgain, CorrectRules.next_heartbeat(last_heartbeat), || {
-            last_heartbeat.max(1)
-        })
-    }
-
-    fn counts_grant(&self, heartbeat: u64, granted_heartbeat: u64) -> bool {
-        let answer = CorrectRules.counts_grant(heartbeat, granted_heartbeat);
-        self.answer(Bug::GrantsWithoutNumber, answer, || true)
-    }
-
-    fn may_hold(&self, grants: ReplyCount, members: u8) -> bool {
-        self.answer(Bug::LeaseBeforeMajority, CorrectRules.may_hold(grants, members), || true)
-    }
-
-    fn lease_begins(&self, sent_at: LocalTime, granted_at: LocalTime) -> LocalTime {
-        self.answer(Bug::LeaseFromReceipt, CorrectRules.lease_begins(sent_at, granted_at), || {
-            granted_at
-        })
-    }
-
-    fn lease_usable(&self, lease: &Lease) -> Span {
-        let answer = CorrectRules.lease_usable(lease);
-        let answer = self.answer(Bug::LeaseRoundedUp, answer, || {
+    fn has_recovered(applied: LogSlot, last_reported: LogSlot) -> bool:
+        ReadsBeforeRecovery => true;
+    fn next_heartbeat(last_heartbeat: u64) -> u64:
+        HeartbeatAgain => last_heartbeat.max(1);
+    fn counts_grant(heartbeat: u64, granted_heartbeat: u64) -> bool:
+        GrantsWithoutNumber => true;
+    fn may_hold(grants: ReplyCount, members: u8) -> bool:
+        LeaseBeforeMajority => true;
+    fn lease_begins(sent_at: LocalTime, granted_at: LocalTime) -> LocalTime:
+        LeaseFromReceipt => granted_at;
+    fn lease_usable(lease: &Lease) -> Span:
+        LeaseRoundedUp(correct) => {
             // Measures in ticks of a tenth of the grant.
             let tick = lease.grant.as_nanos().div_ceil(10).max(1);
-            Span::nanos(answer.as_nanos().next_multiple_of(tick))
-        });
-        let answer = self.answer(Bug::LeaseForOneClock, answer, || {
+            Span::nanos(correct.as_nanos().next_multiple_of(tick))
+        },
+        LeaseForOneClock => {
             let rate = u64::from(lease.rate.0);
             lease.grant.mul_div_floor(1_000_000 - rate, 1_000_000) - lease.guard
-        });
-        self.answer(Bug::LeaseWithoutMargin, answer, || lease.grant)
-    }
-
-    fn is_lease_live(&self, now: LocalTime, until: LocalTime) -> bool {
-        let answer = CorrectRules.is_lease_live(now, until);
-        let answer = self.answer(Bug::ReadsAfterLease, answer, || true);
-        self.answer(Bug::LeaseWraps, answer, || until.0.wrapping_sub(now.0) != 0)
-    }
+        },
+        LeaseWithoutMargin => lease.grant;
+    fn is_lease_live(now: LocalTime, until: LocalTime) -> bool:
+        ReadsAfterLease => true,
+        LeaseWraps => until.0.wrapping_sub(now.0) != 0;
 }

@@ -1,7 +1,4 @@
 //! The planted bugs: a table with one row for each bug, and the rules that deviate where a bug is planted.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::recovery::{
     CorrectRules, Epoch, Epochs, Inventory, JobState, LossPolicy, ManagerRules, ProgramRules,
@@ -126,214 +123,121 @@ interregnum_sim::planted_bugs! {
 
 impl Rules for Planted {}
 
-impl ManagerRules for Planted {
-    fn may_direct(&self, leads_role: bool) -> bool {
-        self.answer(Bug::DirectsUnelected, CorrectRules.may_direct(leads_role), || true)
-    }
+interregnum_sim::planted_rules! {
+    impl ManagerRules from CorrectRules;
 
-    fn required_overlap(&self) -> RequiredOverlap {
-        self.answer(Bug::NothingInCommon, CorrectRules.required_overlap(), || {
-            RequiredOverlap::Nothing
-        })
-    }
-
-    fn steps_aside(&self) -> bool {
-        self.answer(Bug::NeverStepsAside, CorrectRules.steps_aside(), || false)
-    }
-
-    fn knows_itself(&self, starts: StartCounter) -> bool {
-        self.answer(Bug::GuessesItsStart, CorrectRules.knows_itself(starts), || true)
-    }
-
-    fn remembers_conflicts(&self) -> bool {
-        self.answer(Bug::ForgetsConflicts, CorrectRules.remembers_conflicts(), || false)
-    }
-
-    fn may_publish(&self, last_step: u64, stable_step: u64) -> bool {
-        let answer = CorrectRules.may_publish(last_step, stable_step);
-        self.answer(Bug::PublishesEarly, answer, || true)
-    }
-
-    fn needed_from(&self, stable: &StableStates) -> u64 {
-        let answer = CorrectRules.needed_from(stable);
-        let answer = self.answer(Bug::KeepsOneState, answer, || stable.state.step);
-        let has_begun_anew = stable.ran > Epoch(1) && stable.state.step == 0;
-        self.answer_added("FB88", answer, || if has_begun_anew { u64::MAX } else { answer })
-    }
-
-    fn table_of_log(&self, applied: &Epochs) -> Epochs {
-        self.answer_added("FB81", CorrectRules.table_of_log(applied), || {
+    fn may_direct(leads_role: bool) -> bool:
+        DirectsUnelected => true;
+    fn required_overlap() -> RequiredOverlap:
+        NothingInCommon => RequiredOverlap::Nothing;
+    fn steps_aside() -> bool:
+        NeverStepsAside => false;
+    fn knows_itself(starts: StartCounter) -> bool:
+        GuessesItsStart => true;
+    fn remembers_conflicts() -> bool:
+        ForgetsConflicts => false;
+    fn may_publish(last_step: u64, stable_step: u64) -> bool:
+        PublishesEarly => true;
+    fn needed_from(stable: &StableStates) -> u64:
+        KeepsOneState => stable.state.step,
+        "FB88"(correct) => {
+            let has_begun_anew = stable.ran > Epoch(1) && stable.state.step == 0;
+            if has_begun_anew { u64::MAX } else { correct }
+        };
+    fn table_of_log(applied: &Epochs) -> Epochs:
+        "FB81" => {
             let mut table = applied.clone();
             if table.stable.state.epoch < table.stable.ran {
                 (table.stable.before, table.stable.nodes_before) = Default::default();
             }
             table
-        })
-    }
-
-    fn needs_spares(&self, runs: bool) -> bool {
-        self.answer_added("FB82", CorrectRules.needs_spares(runs), || true)
-    }
-
-    fn watches_spares(&self, runs: bool) -> bool {
-        self.answer_added("FB83", CorrectRules.watches_spares(runs), || true)
-    }
-
-    fn may_run(&self, table: &Epochs) -> bool {
-        self.answer_added("FB85", CorrectRules.may_run(table), || !table.ready.is_empty())
-    }
-
-    fn keeps_reports(&self) -> bool {
-        self.answer(Bug::KeepsReports, CorrectRules.keeps_reports(), || true)
-    }
-
-    fn is_later(&self, task: u64, after: u64) -> bool {
-        self.answer(Bug::RepeatsResults, CorrectRules.is_later(task, after), || task >= after)
-    }
-
-    fn loss_policy(&self, configured: LossPolicy) -> LossPolicy {
-        let answer = CorrectRules.loss_policy(configured);
-        let answer = self.answer(Bug::ShrinksUnasked, answer, || match configured {
+        };
+    fn needs_spares(runs: bool) -> bool:
+        "FB82" => true;
+    fn watches_spares(runs: bool) -> bool:
+        "FB83" => true;
+    fn may_run(table: &Epochs) -> bool:
+        "FB85" => !table.ready.is_empty();
+    fn keeps_reports() -> bool:
+        KeepsReports => true;
+    fn is_later(task: u64, after: u64) -> bool:
+        RepeatsResults => task >= after;
+    fn loss_policy(configured: LossPolicy) -> LossPolicy:
+        ShrinksUnasked => match configured {
             LossPolicy::Spares => LossPolicy::Shrink,
             _ => configured,
-        });
-        self.answer(Bug::NeverWaits, answer, || match configured {
+        },
+        NeverWaits => match configured {
             LossPolicy::Wait => LossPolicy::Spares,
             _ => configured,
-        })
-    }
+        };
+    fn node_load(rank_count: usize) -> usize:
+        PilesUpRanks => rank_count.min(1);
+    fn watches_library() -> bool:
+        ReconnectsLibrary => false;
+    fn grows(is_due: bool) -> bool:
+        NeverGrows => false;
+    fn forgives_after_pause() -> bool:
+        TrustsStaleSilence => false;
 
-    fn node_load(&self, rank_count: usize) -> usize {
-        self.answer(Bug::PilesUpRanks, CorrectRules.node_load(rank_count), || rank_count.min(1))
-    }
+    impl ProxyRules from CorrectRules;
 
-    fn watches_library(&self) -> bool {
-        self.answer(Bug::ReconnectsLibrary, CorrectRules.watches_library(), || false)
-    }
-
-    fn grows(&self, is_due: bool) -> bool {
-        self.answer(Bug::NeverGrows, CorrectRules.grows(is_due), || false)
-    }
-
-    fn forgives_after_pause(&self) -> bool {
-        self.answer(Bug::TrustsStaleSilence, CorrectRules.forgives_after_pause(), || false)
-    }
-}
-
-impl ProxyRules for Planted {
-    fn identify_state(&self, work: &RankData) -> JobState {
-        let answer = CorrectRules.identify_state(work);
-        self.answer(Bug::NamedByStep, answer, || JobState { step: work.step, ..JobState::START })
-    }
-
-    fn is_saved(&self, is_durable_here: bool, is_durable_next: bool) -> bool {
-        let answer = CorrectRules.is_saved(is_durable_here, is_durable_next);
-        self.answer(Bug::SavedBeforeCopied, answer, || is_durable_here)
-    }
-
-    fn roster_slot_count(&self) -> u64 {
-        self.answer_added("FB84", CorrectRules.roster_slot_count(), || 1)
-    }
-
-    fn may_confirm_copy(&self, is_durable: bool) -> bool {
-        self.answer_added("FB86", CorrectRules.may_confirm_copy(is_durable), || true)
-    }
-
-    fn may_list_checkpoints(&self, is_synced: bool) -> bool {
-        self.answer_added("FB87", CorrectRules.may_list_checkpoints(is_synced), || true)
-    }
-
-    fn shard(&self, rank: Rank, rank_count: usize) -> Shard {
-        let answer = CorrectRules.shard(rank, rank_count);
-        self.answer_added("FB89", answer, || Shard::of(rank, rank_count - 1))
-    }
-
-    fn doubts_other_writes(&self) -> bool {
-        self.answer(Bug::TrustsOwnSync, CorrectRules.doubts_other_writes(), || false)
-    }
-
-    fn copies_again(&self) -> bool {
-        self.answer(Bug::NeverCopiesAgain, CorrectRules.copies_again(), || false)
-    }
-
-    fn keeps_contribution(&self) -> bool {
-        self.answer(Bug::ForgetsContribution, CorrectRules.keeps_contribution(), || false)
-    }
-
-    fn second_holder(&self, roster: &Roster, rank: Rank) -> Option<NodeId> {
-        let answer = CorrectRules.second_holder(roster, rank);
-        self.answer(Bug::CopiesBesideOriginal, answer, || {
-            roster.node_of(rank.next(roster.ranks.len()))
-        })
-    }
-
-    fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
-        let answer = CorrectRules.is_reduced(missing_count, is_repeated);
-        self.answer(Bug::ReducesWithoutAll, answer, || answer || is_repeated)
-    }
-
-    fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
-        let answer = CorrectRules.is_passed(entered_count, rank_count);
-        self.answer(Bug::PassesBarrierEarly, answer, || entered_count > 0)
-    }
-
-    fn may_connect(&self, was_connected: bool) -> bool {
-        self.answer(Bug::ReconnectsLibrary, CorrectRules.may_connect(was_connected), || true)
-    }
-
-    fn awaits_broadcast(&self) -> bool {
-        self.answer(Bug::SkipsBroadcast, CorrectRules.awaits_broadcast(), || false)
-    }
-
-    fn is_current(&self, current: Epoch, sent_in: Epoch) -> bool {
-        self.answer(Bug::AnyEpochCounts, CorrectRules.is_current(current, sent_in), || true)
-    }
-
-    fn may_return(&self, state: JobState, stable: &StableStates) -> bool {
-        let answer =
-            self.answer(Bug::TakesWhatWasGivenUp, CorrectRules.may_return(state, stable), || true);
-        let answer = self.answer(Bug::ForgetsEarlierEpochs, answer, || state.epoch == stable.ran);
+    fn identify_state(work: &RankData) -> JobState:
+        NamedByStep => JobState { step: work.step, ..JobState::START };
+    fn is_saved(is_durable_here: bool, is_durable_next: bool) -> bool:
+        SavedBeforeCopied => is_durable_here;
+    fn roster_slot_count() -> u64:
+        "FB84" => 1;
+    fn may_confirm_copy(is_durable: bool) -> bool:
+        "FB86" => true;
+    fn may_list_checkpoints(is_synced: bool) -> bool:
+        "FB87" => true;
+    fn shard(rank: Rank, rank_count: usize) -> Shard:
+        "FB89" => Shard::of(rank, rank_count - 1);
+    fn doubts_other_writes() -> bool:
+        TrustsOwnSync => false;
+    fn copies_again() -> bool:
+        NeverCopiesAgain => false;
+    fn keeps_contribution() -> bool:
+        ForgetsContribution => false;
+    fn second_holder(roster: &Roster, rank: Rank) -> Option<NodeId>:
+        CopiesBesideOriginal => roster.node_of(rank.next(roster.ranks.len()));
+    fn is_reduced(missing_count: usize, is_repeated: bool) -> bool:
+        ReducesWithoutAll(correct) => correct || is_repeated;
+    fn is_passed(entered_count: usize, rank_count: usize) -> bool:
+        PassesBarrierEarly => entered_count > 0;
+    fn may_connect(was_connected: bool) -> bool:
+        ReconnectsLibrary => true;
+    fn awaits_broadcast() -> bool:
+        SkipsBroadcast => false;
+    fn is_current(current: Epoch, sent_in: Epoch) -> bool:
+        AnyEpochCounts => true;
+    fn may_return(state: JobState, stable: &StableStates) -> bool:
+        TakesWhatWasGivenUp => true,
+        ForgetsEarlierEpochs => state.epoch == stable.ran,
         // With this bug the state's name does not contain the epoch, so the rule cannot compare it.
-        self.answer(Bug::NamedByStep, answer, || true)
-    }
-
-    fn may_select(&self, silent_nodes: NodeSet, has_timed_out: bool) -> bool {
-        let answer = CorrectRules.may_select(silent_nodes, has_timed_out);
-        self.answer(Bug::SelectsEarly, answer, || answer || has_timed_out)
-    }
-
-    fn select(
-        &self,
+        NamedByStep => true;
+    fn may_select(silent_nodes: NodeSet, has_timed_out: bool) -> bool:
+        SelectsEarly(correct) => correct || has_timed_out;
+    fn select_state(
         rank_count: usize,
         inventories: &LiteMap<NodeId, Inventory>,
         unreadable_nodes: NodeSet,
-        stable: &StableStates,
-    ) -> Result<JobState, NodeSet> {
-        let answer = CorrectRules.select_state(rank_count, inventories, unreadable_nodes, stable);
-        let no_stable_state = StableStates::default();
-        let without_stable = || {
+        stable: &StableStates
+    ) -> Result<JobState, NodeSet>:
+        TakesWhatIsThere => {
+            let no_stable_state = StableStates::default();
             CorrectRules.select_state(rank_count, inventories, unreadable_nodes, &no_stable_state)
         };
-        self.answer(Bug::TakesWhatIsThere, answer, without_stable)
-    }
+    fn gives_up(failed_epochs: u32) -> bool:
+        MisreadIsLost => true;
+    fn keeps_from(needed_from: u64, saved_steps: &BTreeSet<u64>) -> u64:
+        KeepsItsNewest => saved_steps.last().copied().unwrap_or(0);
 
-    fn gives_up(&self, failed_epochs: u32) -> bool {
-        self.answer(Bug::MisreadIsLost, CorrectRules.gives_up(failed_epochs), || true)
-    }
+    impl ProgramRules from CorrectRules;
 
-    fn keeps_from(&self, needed_from: u64, saved_steps: &BTreeSet<u64>) -> u64 {
-        let answer = CorrectRules.keeps_from(needed_from, saved_steps);
-        self.answer(Bug::KeepsItsNewest, answer, || saved_steps.last().copied().unwrap_or(0))
-    }
-}
-
-impl ProgramRules for Planted {
-    fn works_on_when_idle(&self) -> bool {
-        self.answer(Bug::IgnoresIdle, CorrectRules.works_on_when_idle(), || true)
-    }
-
-    fn checkpoint(&self, work: RankData, previous_private: u64) -> RankData {
-        let answer = CorrectRules.checkpoint(work, previous_private);
-        self.answer(Bug::HalfASaved, answer, || RankData { private: previous_private, ..work })
-    }
+    fn works_on_when_idle() -> bool:
+        IgnoresIdle => true;
+    fn checkpoint(work: RankData, previous_private: u64) -> RankData:
+        HalfASaved => RankData { private: previous_private, ..work };
 }

@@ -1,8 +1,5 @@
 //! The planted bugs of the register: a table with one row for each bug, and the rules that deviate where a bug is
 //! planted.
-//!
-//! Each rule below asks [`CorrectRules`] first. `answer` returns that result unless the named bug is planted.
-//! Otherwise, it returns the result of the closure, and counts a deviation if the two differ.
 
 use interregnum_core::OpaqueValue;
 use interregnum_core::ReplyCount;
@@ -122,106 +119,50 @@ interregnum_sim::planted_bugs! {
     "H5" = "host-drops-facts": "the machine reports no facts";
 }
 
-impl Rules for Planted {
-    fn may_vote(&self, starts: StartCounter) -> bool {
-        self.answer(Bug::BlankVotes, CorrectRules.may_vote(starts), || true)
-    }
+interregnum_sim::planted_rules! {
+    impl Rules from CorrectRules;
 
-    fn may_order<V>(&self, state: &BlockState<V>, timestamp: Timestamp) -> bool {
-        CorrectRules.may_order(state, timestamp)
-    }
-
-    fn may_write<V>(&self, state: &BlockState<V>, timestamp: Timestamp) -> bool {
-        let answer = CorrectRules.may_write(state, timestamp);
-        self.answer(Bug::LateWrite, answer, || timestamp > state.written)
-    }
-
-    fn is_settled<V>(&self, state: &BlockState<V>) -> bool {
-        self.answer(Bug::IgnoresOrders, CorrectRules.is_settled(state), || true)
-    }
-
-    fn awaits_copies(&self) -> bool {
-        self.answer(Bug::OneCopy, CorrectRules.awaits_copies(), || false)
-    }
-
-    fn awaits_sync(&self) -> bool {
-        self.answer(Bug::NotDurable, CorrectRules.awaits_sync(), || false)
-    }
-
-    fn awaits_sync_for_reads(&self) -> bool {
-        self.answer(Bug::ReadsUnsynced, CorrectRules.awaits_sync_for_reads(), || false)
-    }
-
-    fn recovers(&self) -> bool {
-        self.answer(Bug::NeverRecovers, CorrectRules.recovers(), || false)
-    }
-
-    fn is_quorum(&self, replies: ReplyCount, brick_count: u8) -> bool {
-        let answer = CorrectRules.is_quorum(replies, brick_count);
-        let answer = self.answer(Bug::MinorityQuorum, answer, || {
-            (replies.voters.len() + 1) * 2 > u32::from(brick_count)
-        });
-        self.answer(Bug::VotesByMessage, answer, || replies.replies * 2 > u32::from(brick_count))
-    }
-
-    fn is_ordered(&self, replies: ReplyCount, brick_count: u8) -> bool {
-        self.answer_added("R21", self.is_quorum(replies, brick_count), || {
-            (replies.voters.len() + 1) * 2 > u32::from(brick_count)
-        })
-    }
-
-    fn reported_state<V: OpaqueValue>(
-        &self,
-        state: BlockState<V>,
-        is_order: bool,
-    ) -> BlockState<V> {
-        let answer = CorrectRules.reported_state(state, is_order);
-        self.answer_added("R22", answer, || {
-            if is_order {
-                BlockState { ordered: state.ordered, ..BlockState::NOTHING }
-            } else {
-                answer
-            }
-        })
-    }
-
-    fn trusts_single_copy(&self) -> bool {
-        self.answer_added("R23", CorrectRules.trusts_single_copy(), || true)
-    }
-
-    fn copy_to_write_first(&self, worse_copy: u8) -> u8 {
-        self.answer_added("R24", CorrectRules.copy_to_write_first(worse_copy), || 1 - worse_copy)
-    }
-
-    fn writes_copies_in_turn(&self) -> bool {
-        self.answer_added("R25", CorrectRules.writes_copies_in_turn(), || false)
-    }
-
-    fn counts_answer(&self, current_round: Round, answered_round: Round) -> bool {
-        self.answer(
-            Bug::LateAnswers,
-            CorrectRules.counts_answer(current_round, answered_round),
-            || true,
-        )
-    }
-
-    fn orders_first(&self) -> bool {
-        self.answer(Bug::NoOrder, CorrectRules.orders_first(), || false)
-    }
-
-    fn writes_back(&self) -> bool {
-        self.answer(Bug::NoWriteBack, CorrectRules.writes_back(), || false)
-    }
-
-    fn timestamp_start_number(&self, start: StartNumber) -> StartNumber {
-        self.answer(Bug::NoStart, CorrectRules.timestamp_start_number(start), || StartNumber(0))
-    }
-
-    fn learns_timestamps(&self) -> bool {
-        self.answer(Bug::NeverLearns, CorrectRules.learns_timestamps(), || false)
-    }
-
-    fn keeps_timer(&self) -> bool {
-        self.answer(Bug::StartsTimerAnew, CorrectRules.keeps_timer(), || false)
-    }
+    fn may_vote(starts: StartCounter) -> bool:
+        BlankVotes => true;
+    fn may_write<V>(state: &BlockState<V>, timestamp: Timestamp) -> bool:
+        LateWrite => timestamp > state.written;
+    fn is_settled<V>(state: &BlockState<V>) -> bool:
+        IgnoresOrders => true;
+    fn awaits_copies() -> bool:
+        OneCopy => false;
+    fn awaits_sync() -> bool:
+        NotDurable => false;
+    fn awaits_sync_for_reads() -> bool:
+        ReadsUnsynced => false;
+    fn recovers() -> bool:
+        NeverRecovers => false;
+    fn is_quorum(replies: ReplyCount, brick_count: u8) -> bool:
+        MinorityQuorum => (replies.voters.len() + 1) * 2 > u32::from(brick_count),
+        VotesByMessage => replies.replies * 2 > u32::from(brick_count);
+    fn is_ordered(replies: ReplyCount, brick_count: u8) -> bool, like is_quorum:
+        "R21" => (replies.voters.len() + 1) * 2 > u32::from(brick_count);
+    fn reported_state<V: OpaqueValue>(state: BlockState<V>, is_order: bool) -> BlockState<V>:
+        "R22"(correct) => if is_order {
+            BlockState { ordered: state.ordered, ..BlockState::NOTHING }
+        } else {
+            correct
+        };
+    fn trusts_single_copy() -> bool:
+        "R23" => true;
+    fn copy_to_write_first(worse_copy: u8) -> u8:
+        "R24" => 1 - worse_copy;
+    fn writes_copies_in_turn() -> bool:
+        "R25" => false;
+    fn counts_answer(current_round: Round, answered_round: Round) -> bool:
+        LateAnswers => true;
+    fn orders_first() -> bool:
+        NoOrder => false;
+    fn writes_back() -> bool:
+        NoWriteBack => false;
+    fn timestamp_start_number(start: StartNumber) -> StartNumber:
+        NoStart => StartNumber(0);
+    fn learns_timestamps() -> bool:
+        NeverLearns => false;
+    fn keeps_timer() -> bool:
+        StartsTimerAnew => false;
 }
