@@ -78,39 +78,21 @@ impl LogSlot {
     }
 }
 
-impl fmt::Display for LogSlot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "s{}", self.0)
-    }
-}
-
-impl Debug for LogSlot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(LogSlot, "s", Debug, Display);
 
 /// The number of a client of the replicated application. Each client has one request in progress at a time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct ClientId(pub u32);
 
-impl Debug for ClientId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "c{}", self.0)
-    }
-}
+print_with_prefix!(ClientId, "c", Debug);
 
 /// The number of a client's request. It increases with each new request and stays the same in retries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct RequestId(pub u64);
 
-impl Debug for RequestId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "r{}", self.0)
-    }
-}
+print_with_prefix!(RequestId, "r", Debug);
 
 /// A client's operation on the application.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

@@ -18,11 +18,7 @@ use core::ops::Range;
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct DiskSlot(pub u64);
 
-impl fmt::Debug for DiskSlot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "#{}", self.0)
-    }
-}
+print_with_prefix!(DiskSlot, "#", Debug);
 
 /// A volume, as named by the process that uses it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -140,6 +136,33 @@ pub enum SlotContent<R> {
     Unreadable,
 }
 
+impl<R> SlotContent<R> {
+    pub(crate) const fn as_ref(&self) -> SlotContent<&R> {
+        match self {
+            Self::Empty => SlotContent::Empty,
+            Self::Intact { home, record } => SlotContent::Intact { home: *home, record },
+            Self::Damaged => SlotContent::Damaged,
+            Self::Unreadable => SlotContent::Unreadable,
+        }
+    }
+
+    /// Converts an intact record and its home. If `convert` returns `None`, the slot counts as damaged.
+    pub(crate) fn convert<S>(
+        self,
+        convert: impl FnOnce(DiskPlace, R) -> Option<(DiskPlace, S)>,
+    ) -> SlotContent<S> {
+        match self {
+            Self::Empty => SlotContent::Empty,
+            Self::Intact { home, record } => match convert(home, record) {
+                Some((home, record)) => SlotContent::Intact { home, record },
+                None => SlotContent::Damaged,
+            },
+            Self::Damaged => SlotContent::Damaged,
+            Self::Unreadable => SlotContent::Unreadable,
+        }
+    }
+}
+
 /// The content of all local volumes when a process starts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct DiskImage<R> {
@@ -157,14 +180,7 @@ impl<R> DiskImage<R> {
     /// Returns the content of `place`.
     #[must_use]
     pub fn content(&self, place: DiskPlace) -> SlotContent<&R> {
-        match self.find(place) {
-            None | Some(SlotContent::Empty) => SlotContent::Empty,
-            Some(SlotContent::Intact { home, record }) => {
-                SlotContent::Intact { home: *home, record }
-            }
-            Some(SlotContent::Damaged) => SlotContent::Damaged,
-            Some(SlotContent::Unreadable) => SlotContent::Unreadable,
-        }
+        self.find(place).map_or(SlotContent::Empty, SlotContent::as_ref)
     }
 
     /// Returns the record at `place` if it is intact and was written for this place.

@@ -8,8 +8,7 @@
 //! messages of other versions are ignored.
 
 use crate::{
-    Context, DiskImage, DiskOutcome, DiskPlace, Effect, Host, Input, Machine, RecordRange,
-    SlotContent,
+    Context, DiskImage, DiskPlace, Effect, Host, Input, Machine, RecordRange, SlotContent,
 };
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -191,11 +190,7 @@ fn decode_input<M: EncodableMachine>(input: Input<EncodedMachine>) -> Option<Inp
         Input::Message { from, message } => Input::Message { from, message: decode(&message)? },
         Input::Timer(timer) => Input::Timer(decode(&timer)?),
         Input::Disk { ticket, outcome } => {
-            let outcome = match outcome {
-                DiskOutcome::Synced => DiskOutcome::Synced,
-                DiskOutcome::Read(content) => DiskOutcome::Read(Box::new(decode_content(&content))),
-                DiskOutcome::Failed(error) => DiskOutcome::Failed(error),
-            };
+            let outcome = outcome.map(|content| decode_content(&content));
             Input::Disk { ticket: decode(&ticket)?, outcome }
         }
         Input::Call { id, call } => Input::Call { id, call: decode(&call)? },
@@ -206,15 +201,7 @@ fn decode_input<M: EncodableMachine>(input: Input<EncodedMachine>) -> Option<Inp
 
 /// Decodes the record in a slot. A record that cannot be decoded counts as damaged.
 fn decode_content<R: DeserializeOwned>(content: &SlotContent<Vec<u8>>) -> SlotContent<R> {
-    match content {
-        SlotContent::Empty => SlotContent::Empty,
-        SlotContent::Intact { home, record } => match decode(record) {
-            Some(record) => SlotContent::Intact { home: *home, record },
-            None => SlotContent::Damaged,
-        },
-        SlotContent::Damaged => SlotContent::Damaged,
-        SlotContent::Unreadable => SlotContent::Unreadable,
-    }
+    content.as_ref().convert(|home, record| Some((home, decode(record)?)))
 }
 
 fn decode_image<R: DeserializeOwned>(image: &DiskImage<Vec<u8>>) -> DiskImage<R> {

@@ -111,7 +111,7 @@ const fn mix(mut word: u64) -> u64 {
 }
 
 /// A 128-bit fingerprint, printed as 32 hexadecimal digits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, crate::StableHash)]
 pub struct Fingerprint(pub u128);
 
 impl Fingerprint {
@@ -129,28 +129,15 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-impl fmt::Debug for Fingerprint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Fingerprint);
 
 impl FromStr for Fingerprint {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text.len() != 32 || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err("a fingerprint is 32 hexadecimal digits");
-        }
-        u128::from_str_radix(text, 16)
-            .map(Self)
-            .map_err(|_| "a fingerprint is 32 hexadecimal digits")
-    }
-}
-
-impl StableHash for Fingerprint {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        self.0.fold(into);
+        let is_hex = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let number = u128::from_str_radix(text, 16).ok().filter(|_| is_hex);
+        number.map(Self).ok_or("a fingerprint is 32 hexadecimal digits")
     }
 }
 
@@ -216,12 +203,8 @@ impl<T: StableHash> StableHash for Range<T> {
 
 impl StableHash for u128 {
     fn fold(&self, into: &mut FingerprintHasher) {
-        let bytes = self.to_le_bytes();
-        let (low, high) = bytes.split_at(8);
-        for half in [low, high] {
-            let mut word = [0; 8];
-            word.copy_from_slice(half);
-            into.add_word(u64::from_le_bytes(word));
+        for half in self.to_le_bytes().as_chunks().0 {
+            into.add_word(u64::from_le_bytes(*half));
         }
     }
 }

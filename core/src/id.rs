@@ -25,17 +25,7 @@ impl NodeId {
     }
 }
 
-impl fmt::Display for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "n{}", self.0)
-    }
-}
-
-impl fmt::Debug for NodeId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(NodeId, "n", Debug, Display);
 
 /// The number of a process within its node. Each system defines which part does what.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -47,17 +37,7 @@ impl NodePart {
     pub const MAIN: Self = Self(0);
 }
 
-impl fmt::Display for NodePart {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "p{}", self.0)
-    }
-}
-
-impl fmt::Debug for NodePart {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(NodePart, "p", Debug, Display);
 
 /// The identifier of a process. It stays the same after crashes and restarts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -94,11 +74,7 @@ impl fmt::Display for ProcessId {
     }
 }
 
-impl fmt::Debug for ProcessId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(ProcessId);
 
 /// The number of a process's life, which lasts from its start to its end. The first one is 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -117,11 +93,7 @@ impl fmt::Display for CallId {
     }
 }
 
-impl fmt::Debug for CallId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(CallId);
 
 /// A set of nodes, stored as one 128-bit mask. Its methods panic if they are given a node above 127.
 ///
@@ -154,7 +126,7 @@ impl NodeSet {
     }
 
     /// Returns the bit of `node`. A table is faster than a shift of 128 bits.
-    #[inline(always)]
+    #[inline]
     const fn bit(node: NodeId) -> u128 {
         const BITS: &[u128; NodeSet::CAPACITY as usize] = &{
             let (mut bits, mut index) = ([0; NodeSet::CAPACITY as usize], 0);
@@ -266,11 +238,7 @@ impl fmt::Display for NodeSet {
     }
 }
 
-impl fmt::Debug for NodeSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(NodeSet);
 
 /// A map with one value for each node of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

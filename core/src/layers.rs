@@ -13,10 +13,9 @@
 //! looks at the state of the lower one after each step.
 
 use crate::{
-    DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, FingerprintHasher, Host, Input, Machine,
-    NodePart, ProcessId, SlotContent, StableHash, Volume, Window,
+    DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Host, Input, Machine, NodePart, ProcessId,
+    SlotContent, StableHash, Volume, Window,
 };
-use alloc::boxed::Box;
 use core::fmt;
 use core::marker::PhantomData;
 use core::ops::Range;
@@ -52,7 +51,7 @@ impl<T> Contains<T> for T {
 }
 
 /// A value of the lower layer or of the upper one. `Debug` prints only the inner value.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Layers<L, U> {
     /// A value of the lower layer.
@@ -86,15 +85,6 @@ impl<L: fmt::Debug, U: fmt::Debug> fmt::Debug for Layers<L, U> {
         match self {
             Self::Lower(lower) => lower.fmt(f),
             Self::Upper(upper) => upper.fmt(f),
-        }
-    }
-}
-
-impl<L: StableHash, U: StableHash> StableHash for Layers<L, U> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        match self {
-            Self::Lower(lower) => (0_u8, lower).fold(into),
-            Self::Upper(upper) => (1_u8, upper).fold(into),
         }
     }
 }
@@ -150,17 +140,7 @@ pub trait Layered<L: Machine>:
     /// Converts the content of a slot for the layer. A record that belongs to another layer has overwritten the layer's
     /// own, so the slot counts as damaged.
     fn cell(content: SlotContent<Self::Record>) -> SlotContent<L::Record> {
-        match content {
-            SlotContent::Intact { home, record } => {
-                match (Self::place(home), record.into_lower()) {
-                    (Some(home), Ok(record)) => SlotContent::Intact { home, record },
-                    _ => SlotContent::Damaged,
-                }
-            }
-            SlotContent::Empty => SlotContent::Empty,
-            SlotContent::Damaged => SlotContent::Damaged,
-            SlotContent::Unreadable => SlotContent::Unreadable,
-        }
+        content.convert(|home, record| Self::place(home).zip(record.into_lower().ok()))
     }
 
     /// Returns the part of the boot image that belongs to the layer.
@@ -204,11 +184,7 @@ pub trait Layered<L: Machine>:
 
     /// Converts the result of a disk operation for the layer.
     fn outcome(outcome: DiskOutcome<Self::Record>) -> DiskOutcome<L::Record> {
-        match outcome {
-            DiskOutcome::Synced => DiskOutcome::Synced,
-            DiskOutcome::Read(content) => DiskOutcome::Read(Box::new(Self::cell(*content))),
-            DiskOutcome::Failed(error) => DiskOutcome::Failed(error),
-        }
+        outcome.map(Self::cell)
     }
 }
 

@@ -164,6 +164,20 @@ pub enum DiskOutcome<R> {
     Failed(DiskError),
 }
 
+impl<R> DiskOutcome<R> {
+    /// Converts the content that a read returned.
+    pub(crate) fn map<S>(
+        self,
+        map: impl FnOnce(SlotContent<R>) -> SlotContent<S>,
+    ) -> DiskOutcome<S> {
+        match self {
+            Self::Synced => DiskOutcome::Synced,
+            Self::Read(content) => DiskOutcome::Read(Box::new(map(*content))),
+            Self::Failed(error) => DiskOutcome::Failed(error),
+        }
+    }
+}
+
 /// The period in which an armed timer fires, counted from now on the node's monotonic clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Window {

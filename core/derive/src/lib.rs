@@ -2,10 +2,11 @@
 //!
 //! For an enum, the index of the variant is added first, as one word. Unlike a derived `Hash`, the result does not
 //! depend on layout, alignment or pointer width. A named field marked `#[stable_hash(skip)]` is left out. This is for
-//! counters and similar values that do not affect later behaviour.
+//! counters and similar values that do not affect later behaviour. A type parameter that occurs only in such fields need
+//! not implement the trait.
 
 use proc_macro::TokenStream;
-use proc_macro2::{Delimiter, Group, TokenStream as Tokens, TokenTree};
+use proc_macro2::{Delimiter, Group, Ident, TokenStream as Tokens, TokenTree};
 use quote::{format_ident, quote};
 use syn::{Attribute, Data, DeriveInput, Field, Fields, parse_macro_input, parse_quote};
 
@@ -60,13 +61,16 @@ pub fn derive_fold(input: TokenStream) -> TokenStream {
 fn implementation(input: TokenStream) -> TokenStream {
     let mut input = parse_macro_input!(input as DeriveInput);
     let name = input.ident.clone();
+    let mut fields = Vec::new();
     let body = match &input.data {
         Data::Struct(data) => {
+            fields.extend(&data.fields);
             let (pattern, hashes) = hash_fields(&data.fields);
             quote! { let Self #pattern = self; #hashes }
         }
         Data::Enum(data) if data.variants.is_empty() => quote! { match *self {} },
         Data::Enum(data) => {
+            fields.extend(data.variants.iter().flat_map(|variant| &variant.fields));
             let arms = data.variants.iter().enumerate().map(|(index, variant)| {
                 let ident = &variant.ident;
                 let index = index as u64;
@@ -81,7 +85,11 @@ fn implementation(input: TokenStream) -> TokenStream {
                 .into();
         }
     };
-    let type_params: Vec<_> = input.generics.type_params().map(|p| p.ident.clone()).collect();
+    let hashed_types = fields.into_iter().filter(|field| !is_skipped(field)).map(|field| &field.ty);
+    let hashed_types = quote! { #(#hashed_types)* };
+    let type_params = input.generics.type_params().map(|param| param.ident.clone());
+    let type_params: Vec<_> =
+        type_params.filter(|param| mentions(hashed_types.clone(), param)).collect();
     let where_clause = input.generics.make_where_clause();
     for param in type_params {
         where_clause.predicates.push(parse_quote! { #param: ::interregnum_core::StableHash });
@@ -97,19 +105,28 @@ fn implementation(input: TokenStream) -> TokenStream {
     .into()
 }
 
-/// Returns true if the field is marked `#[stable_hash(skip)]`, or `#[fold(skip)]` with the former name.
+fn mentions(tokens: Tokens, name: &Ident) -> bool {
+    tokens.into_iter().any(|token| match token {
+        TokenTree::Ident(ident) => ident == *name,
+        TokenTree::Group(group) => mentions(group.stream(), name),
+        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
+    })
+}
+
+/// Returns true if the field is named and marked `#[stable_hash(skip)]`, or `#[fold(skip)]` with the former name.
 fn is_skipped(field: &Field) -> bool {
     let names = ["stable_hash", "fold"];
     let is_option =
         |attribute: &&Attribute| names.iter().any(|name| attribute.path().is_ident(name));
-    field.attrs.iter().filter(is_option).any(|attribute| {
-        let mut has_skip = false;
-        let parsed = attribute.parse_nested_meta(|option| {
-            has_skip |= option.path.is_ident("skip");
-            Ok(())
-        });
-        parsed.is_ok() && has_skip
-    })
+    field.ident.is_some()
+        && field.attrs.iter().filter(is_option).any(|attribute| {
+            let mut has_skip = false;
+            let parsed = attribute.parse_nested_meta(|option| {
+                has_skip |= option.path.is_ident("skip");
+                Ok(())
+            });
+            parsed.is_ok() && has_skip
+        })
 }
 
 /// Returns the pattern that binds the fields, and the statements that add them to the fingerprint in order.

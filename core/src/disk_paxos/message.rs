@@ -10,33 +10,13 @@ use core::fmt;
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct InstanceNumber(pub u32);
 
-impl fmt::Display for InstanceNumber {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "i{}", self.0)
-    }
-}
-
-impl fmt::Debug for InstanceNumber {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(InstanceNumber, "i", Debug, Display);
 
 /// A value proposed by a client. The protocol does not interpret it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Proposal(pub u64);
 
-impl fmt::Display for Proposal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "v{}", self.0)
-    }
-}
-
-impl fmt::Debug for Proposal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(Proposal, "v", Debug, Display);
 
 /// A ballot. Ballots are totally ordered, and each belongs to one processor.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -67,11 +47,7 @@ impl fmt::Display for Ballot {
     }
 }
 
-impl fmt::Debug for Ballot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Ballot);
 
 /// The decision of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

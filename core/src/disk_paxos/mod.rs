@@ -63,9 +63,7 @@ pub use rules::{CorrectRules, Phase, Rules};
 
 use self::instance::Instance;
 use self::latest::LatestQuery;
-use crate::{
-    Context, DiskImage, FingerprintHasher, Input, Machine, Never, NodeId, OpaqueValue, StableHash,
-};
+use crate::{Context, DiskImage, Input, Machine, Never, NodeId, OpaqueValue, StableHash};
 use core::marker::PhantomData;
 use litemap::LiteMap;
 
@@ -84,7 +82,7 @@ pub const PROBES: &[&str] = &[
 ];
 
 /// A processor. It uses no local disk.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub struct DiskPaxos<V, R> {
     /// The instances without a known decision in which this processor takes part.
     undecided: LiteMap<InstanceNumber, Instance<V>>,
@@ -104,26 +102,8 @@ pub struct DiskPaxos<V, R> {
     last_batches: LiteMap<NodeId, u32>,
     /// The number of the last query for the latest decisions.
     last_query: u32,
+    #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
-}
-
-impl<V: StableHash, R> StableHash for DiskPaxos<V, R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        let Self {
-            undecided,
-            decided,
-            newest_instance,
-            latest_query,
-            has_read_latest,
-            deferred_proposal,
-            last_batches,
-            last_query,
-            rules: _,
-        } = self;
-        (undecided, decided, newest_instance, latest_query).fold(into);
-        (has_read_latest, deferred_proposal).fold(into);
-        (last_batches, *last_query).fold(into);
-    }
 }
 
 impl<V: OpaqueValue, R: Rules> Machine for DiskPaxos<V, R> {

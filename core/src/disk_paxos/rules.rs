@@ -4,6 +4,8 @@
 //! that the checkers detect the resulting failure. With most rules a wrong answer lets an instance decide two values.
 //! With the last ones clients receive stale replies or none. Decisions that affect only speed are not here.
 
+#![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
+
 use super::message::{Ballot, Decision, InstanceNumber};
 use super::record::Block;
 use crate::{NodeId, OpaqueValue, StableHash};
@@ -113,7 +115,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
 
     /// Returns true if the disks with a completed exchange are a majority.
     fn is_quorum(&self, phase: Phase, exchange_count: u32, disk_count: u8) -> bool {
-        let _ = phase;
         exchange_count * 2 > u32::from(disk_count)
     }
 
@@ -147,7 +148,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
         asked: Decision<V>,
         latest: Option<Decision<V>>,
     ) -> Decision<V> {
-        let _ = latest;
         asked
     }
 
@@ -200,7 +200,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     #[doc(hidden)]
     #[deprecated = "renamed to `must_give_way`"]
     fn gives_way(&self, phase: Phase, own_ballot: Ballot, other_ballot: Ballot) -> bool {
-        let _ = phase;
         other_ballot > own_ballot
     }
 
@@ -213,7 +212,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     #[doc(hidden)]
     #[deprecated = "renamed to `decision_to_report`"]
     fn decided<V: OpaqueValue>(&self, committed: V, own_proposal: V) -> V {
-        let _ = own_proposal;
         committed
     }
 }

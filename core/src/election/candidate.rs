@@ -8,8 +8,8 @@ use super::message::{Attempt, Call, Decree, Fact, Message, Reply, Ticket, Timer}
 use super::rules::Rules;
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
-    CallId, Context, Deadline, DiskImage, DiskOutcome, FingerprintHasher, Input, Layered, Layers,
-    LocalTime, Machine, NodeId, ProcessId, StableHash,
+    CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, LocalTime, Machine,
+    NodeId, ProcessId, StableHash,
 };
 use alloc::vec::Vec;
 use core::fmt;
@@ -20,7 +20,7 @@ use core::marker::PhantomData;
 const MAX_PENDING_ACTS: usize = 4_096;
 
 /// A candidate that uses the agreement service `D`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, StableHash)]
 pub struct Candidate<D, R> {
     agreement_service: D,
     starts: StartCounter,
@@ -38,6 +38,7 @@ pub struct Candidate<D, R> {
     pending_acts: Vec<CallId>,
     /// The number of the last attempt.
     last_attempt: u32,
+    #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
 
@@ -283,25 +284,6 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             }
             Message::Acted { .. } | Message::Act { .. } => cx.probe("election/foreign-message"),
         }
-    }
-}
-
-impl<D: StableHash, R> StableHash for Candidate<D, R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        let Self {
-            agreement_service,
-            starts,
-            latest_decree,
-            others_may_ask_from,
-            lead_until,
-            proposals,
-            pending_acts,
-            last_attempt,
-            rules: _,
-        } = self;
-        agreement_service.fold(into);
-        (starts, latest_decree, others_may_ask_from, lead_until).fold(into);
-        (proposals, pending_acts, *last_attempt).fold(into);
     }
 }
 

@@ -5,7 +5,7 @@ use crate::consensus::{App, Consensus, ProposeError};
 use crate::disk_paxos::{self, DiskPaxos, InstanceNumber};
 use crate::paxos::{self, Paxos};
 use crate::register::{self, BlockId, Call, Register};
-use crate::{Context, Fingerprint, Machine, NodeId, StableHash};
+use crate::{Context, Machine, NodeId, StableHash};
 
 /// A service that decides one decree for each period. It does not depend on time.
 pub trait DecreeService: Machine {
@@ -115,10 +115,6 @@ impl App for Periods {
 
     fn query(&self, (): &()) -> Attempt {
         self.latest.attempt
-    }
-
-    fn fingerprint(&self) -> Fingerprint {
-        Fingerprint::of(self)
     }
 }
 

@@ -43,9 +43,7 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         priority: Priority,
         cx: &mut Context<'_, LeadershipProcess<R, N>>,
     ) {
-        let mut notices = Notices::new();
-        collect_notices(&mut notices, cx, |cx| self.client.want(role, priority, cx));
-        self.deliver(config, notices, cx);
+        self.run(config, cx, |library, cx| library.client.want(role, priority, cx));
     }
 
     /// Gives up a role, and waits for it again after the clients that wait now.
@@ -55,9 +53,7 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         role: N,
         cx: &mut Context<'_, LeadershipProcess<R, N>>,
     ) {
-        let mut notices = Notices::new();
-        collect_notices(&mut notices, cx, |cx| self.client.step_aside(role, cx));
-        self.deliver(config, notices, cx);
+        self.run(config, cx, |library, cx| library.client.step_aside(role, cx));
     }
 
     /// Returns the service.
@@ -81,38 +77,29 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         match input {
             // The client runs first, so that the service knows its current status.
             Input::Timer(Layers::Upper(timer)) => {
-                self.step_client(config, Input::Timer(Layers::Upper(timer)), cx);
-                self.step_service(config, Input::Timer(Layers::Upper(timer)), cx);
+                let timer = || Input::Timer(Layers::Upper(timer));
+                self.run(config, cx, |library, cx| library.client.step(config, timer(), cx));
+                self.run(config, cx, |library, cx| library.service.step(config, timer(), cx));
             }
             Input::Call { call: Layers::Upper(_), .. }
             | Input::Message { message: Layers::Upper(Message::Acted { .. }), .. } => {
-                self.step_client(config, input, cx);
+                self.run(config, cx, |library, cx| library.client.step(config, input, cx));
             }
             // The host returns the notices between client and service. They have already been delivered.
             Input::Notice { .. } => {}
-            _ => self.step_service(config, input, cx),
+            _ => self.run(config, cx, |library, cx| library.service.step(config, input, cx)),
         }
     }
 
-    fn step_client(
+    /// Runs an action of the client or the service, and then delivers its notices.
+    fn run(
         &mut self,
         config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
         cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        action: impl FnOnce(&mut Self, &mut Context<'_, LeadershipProcess<R, N>>),
     ) {
         let mut notices = Notices::new();
-        collect_notices(&mut notices, cx, |cx| self.client.step(config, input, cx));
-        self.deliver(config, notices, cx);
-    }
-
-    fn step_service(
-        &mut self,
-        config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
-    ) {
-        let mut notices = Notices::new();
-        collect_notices(&mut notices, cx, |cx| self.service.step(config, input, cx));
+        collect_notices(&mut notices, cx, |cx| action(self, cx));
         self.deliver(config, notices, cx);
     }
 

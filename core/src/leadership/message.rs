@@ -16,17 +16,7 @@ use core::fmt;
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct RoleId(pub u32);
 
-impl fmt::Display for RoleId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "role {}", self.0)
-    }
-}
-
-impl fmt::Debug for RoleId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(RoleId, "role ", Debug, Display);
 
 /// The identifier of a role: a number ([`RoleId`]) or a name ([`RoleName`]).
 pub trait RoleKey: AppData + Copy + fmt::Display {
@@ -104,17 +94,7 @@ impl RoleKey for RoleName {
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Epoch(pub u64);
 
-impl fmt::Display for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "e{}", self.0)
-    }
-}
-
-impl fmt::Debug for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(Epoch, "e", Debug, Display);
 
 /// The priority of a client for a role. Of the waiting clients, one with the highest priority is elected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

@@ -1,5 +1,7 @@
 //! The decisions on which safety and progress depend. Each one is a predicate, so that a planted bug can override it.
 
+#![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
+
 use super::message::{Epoch, Priority};
 use crate::consensus::AppData;
 use crate::{Deadline, DiskSlot, Life, LocalTime, Span};
@@ -10,7 +12,6 @@ pub trait Rules: AppData {
     /// Returns the time from which a node counts the duration of its own session. It sent the renewal at `sent_at`, and
     /// saw it applied at `applied_at`.
     fn time_begins(&self, sent_at: LocalTime, applied_at: LocalTime) -> LocalTime {
-        let _ = applied_at;
         sent_at
     }
 
@@ -23,7 +24,6 @@ pub trait Rules: AppData {
     /// Returns how long a node waits for the next renewal of another node's session. That session has the duration
     /// `duration`, and the node's own sessions have the duration `own_duration`.
     fn expiry_wait(&self, duration: Span, own_duration: Span) -> Span {
-        let _ = own_duration;
         duration
     }
 
@@ -88,7 +88,6 @@ pub trait Rules: AppData {
     /// Returns the end of a renewed period: `from_now` if it counts from the renewal, and `from_last_end` if it counts
     /// from the end of the last period.
     fn renewed_until(&self, from_now: Deadline, from_last_end: Deadline) -> Deadline {
-        let _ = from_last_end;
         from_now
     }
 
@@ -117,7 +116,6 @@ pub trait Rules: AppData {
     /// Returns true if a service asks for a session. `is_old_open` is true if a session from before its start is still
     /// open.
     fn asks_for_session(&self, is_old_open: bool) -> bool {
-        let _ = is_old_open;
         true
     }
 
@@ -140,7 +138,6 @@ pub trait Rules: AppData {
     /// Returns the epoch of the next leader. The last election of the role had `last_epoch`, and `is_same_leader` is
     /// true if the same client won it.
     fn next_epoch(&self, last_epoch: Epoch, is_same_leader: bool) -> Epoch {
-        let _ = is_same_leader;
         Epoch(last_epoch.0 + 1)
     }
 
@@ -184,7 +181,6 @@ pub trait Rules: AppData {
     /// Returns the number of the change to report to a watcher that knows the change `known_number`. The role's latest
     /// change has `latest_number`.
     fn next_news(&self, known_number: u64, latest_number: u64) -> u64 {
-        let _ = latest_number;
         known_number + 1
     }
 
@@ -195,7 +191,6 @@ pub trait Rules: AppData {
 
     /// Returns true if a restarted store serves actions. `has_records` is true if it found epochs on its disk.
     fn becomes_ready(&self, has_records: bool) -> bool {
-        let _ = has_records;
         true
     }
 
@@ -212,14 +207,12 @@ pub trait Rules: AppData {
     /// Returns true if a store writes an epoch that is higher than all that it has seen. `is_first` is true if it has
     /// seen no other epoch of the role.
     fn writes_epoch(&self, is_first: bool) -> bool {
-        let _ = is_first;
         true
     }
 
     /// Returns true if the table stores a change of a role's leader for watchers. `is_free` is true if the role has
     /// become free.
     fn stores_change(&self, is_free: bool) -> bool {
-        let _ = is_free;
         true
     }
 
@@ -230,28 +223,24 @@ pub trait Rules: AppData {
 
     /// Returns true if a service proposes the wishes of a client in its life `life`.
     fn serves_life(&self, life: Life) -> bool {
-        let _ = life;
         true
     }
 
     /// Returns true if a service sends a new deadline to a leader. `is_informed` is true if it has sent an earlier
     /// deadline for the same epoch.
     fn sends_deadline(&self, is_informed: bool) -> bool {
-        let _ = is_informed;
         true
     }
 
     /// Returns how long a node relies on its session after it sent a renewal. The session lasts `duration`, of which
     /// `usable_time` is left if two clocks have the largest errors.
     fn own_session_time(&self, usable_time: Span, duration: Span) -> Span {
-        let _ = duration;
         usable_time
     }
 
     /// Returns true if a service asks a leader to give up a role that moves. `is_repeated` is true if it has asked
     /// before.
     fn asks_to_give_up(&self, is_repeated: bool) -> bool {
-        let _ = is_repeated;
         true
     }
 
@@ -264,7 +253,6 @@ pub trait Rules: AppData {
     /// Returns true if the session that follows an expired one has a new identifier. `was_renewed` is true if a renewal
     /// of the expired session was applied.
     fn numbers_session_anew(&self, was_renewed: bool) -> bool {
-        let _ = was_renewed;
         true
     }
 
@@ -303,7 +291,6 @@ pub trait Rules: AppData {
     #[doc(hidden)]
     #[deprecated = "renamed to `frees_next_role`"]
     fn frees(&self, freed_count: usize) -> bool {
-        let _ = freed_count;
         true
     }
 

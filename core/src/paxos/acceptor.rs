@@ -247,7 +247,6 @@ impl<A: App, R: Rules> Paxos<A, R> {
     }
 
     /// Writes an acceptance to the disk, and requests the sync after which it is answered.
-    #[inline(always)]
     fn write_acceptance(
         &mut self,
         config: &Config<R>,

@@ -138,11 +138,10 @@ impl<A: App, R: Rules> Paxos<A, R> {
     ) {
         let start = record::entry_place(self.log.start(), EntryArea::Zero);
         for (disk_slot, _) in image.range(VOLUME, start.slot.0..u64::MAX) {
-            match record::purpose(disk_slot.0) {
-                SlotPurpose::Entry(slot, area) | SlotPurpose::Mirrored(slot, area) => {
-                    self.read_entry(config, image, slot, area, disk_slot);
-                }
-                _ => {}
+            if let SlotPurpose::Entry(slot, area) | SlotPurpose::Mirrored(slot, area) =
+                record::purpose(disk_slot.0)
+            {
+                self.read_entry(config, image, slot, area, disk_slot);
             }
         }
         for (disk_slot, _) in image.range(VOLUME, start.slot.0..u64::MAX) {

@@ -22,24 +22,10 @@ use super::message::{Ballot, Body, Ticket};
 use super::rules::{ReplyCount, Rules};
 use super::{Config, Paxos, Role};
 use crate::consensus::{App, LogEntry, LogSlot};
-use crate::{Explorable, FingerprintHasher, NodeId, PendingMessage, PossibleEvents, StableHash};
+use crate::{Explorable, NodeId, PendingMessage, PossibleEvents};
 
 /// A ballot above all ballots in use. A rule may still return a higher one.
 const ABOVE_ALL: Ballot = Ballot { round: u64::MAX / 2, node: NodeId(u8::MAX) };
-
-impl<A: App, R: Rules> StableHash for Paxos<A, R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        let Self { acceptor, log, replica, last_applied, snapshots, election, role, rules: _ } =
-            self;
-        acceptor.fold(into);
-        log.fold(into);
-        replica.fold(into);
-        last_applied.fold(into);
-        snapshots.fold(into);
-        election.fold(into);
-        role.fold(into);
-    }
-}
 
 impl<A: App, R: Rules> Explorable for Paxos<A, R> {
     fn is_moot(&self, config: &Config<R>, pending: &PendingMessage<'_, Self>) -> bool {

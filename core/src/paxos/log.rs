@@ -60,12 +60,10 @@ pub(super) struct Log<A: App> {
 }
 
 impl<A: App> Log<A> {
-    /// Creates an empty window.
     pub(super) const fn new(start: LogSlot) -> Self {
         Self { start, slots: VecDeque::new() }
     }
 
-    /// Returns the first slot of the window.
     pub(super) const fn start(&self) -> LogSlot {
         self.start
     }

@@ -55,11 +55,7 @@ impl fmt::Display for Ballot {
     }
 }
 
-impl fmt::Debug for Ballot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+debug_as_display!(Ballot);
 
 /// A hash that identifies a cluster. In messages it also covers the lease terms. Nodes ignore messages with a
 /// different value.

@@ -57,7 +57,7 @@
 //!   majority nor runs for leader.
 //!
 //! **Not implemented:** membership changes; forwarding of requests (clients follow the leader hint); several
-//! entries in one accept message; message encodings.
+//! entries in one accept message.
 
 mod acceptor;
 mod boot;
@@ -148,7 +148,7 @@ pub const PROBES: &[&str] = &[
 ];
 
 /// One node of the consensus service.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, StableHash)]
 pub struct Paxos<A: App, R: Rules> {
     acceptor: Acceptor,
     log: Log<A>,
@@ -158,6 +158,7 @@ pub struct Paxos<A: App, R: Rules> {
     snapshots: Snapshots<A>,
     election: Election,
     role: Role<A>,
+    #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
 

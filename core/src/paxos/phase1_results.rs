@@ -73,7 +73,7 @@ impl<A: App> Phase1Results<A> {
             last_reported: first_slot.previous(),
             log_start: LogSlot::ZERO,
             snapshot_source: me,
-            promises: ReplyCount { voters: NodeSet::EMPTY, replies: 0 },
+            promises: ReplyCount::NONE,
             blocked_rounds: 0,
             slots: LiteMap::new(),
         }

@@ -166,7 +166,7 @@ pub enum SlotPurpose {
 }
 
 /// Returns the purpose of a disk slot.
-#[inline(always)]
+#[inline]
 #[must_use]
 pub fn purpose(disk_slot: u64) -> SlotPurpose {
     match disk_slot {

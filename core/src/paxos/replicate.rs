@@ -275,18 +275,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let Some(call_id) = leader.proposal(slot).and_then(|proposal| proposal.call_id) else {
             return;
         };
-        if config.rules.may_acknowledge(RequestProgress::AcceptedHere)
+        let progress = RequestProgress::AcceptedHere;
+        if config.rules.may_acknowledge(progress)
             && let Some(entry) = self.log.get(slot).map(|slot_state| slot_state.entry.clone())
         {
-            let call_id = Some(call_id);
-            self.acknowledge_early(
-                config,
-                RequestProgress::AcceptedHere,
-                &entry,
-                slot,
-                call_id,
-                cx,
-            );
+            self.acknowledge_early(config, progress, &entry, slot, Some(call_id), cx);
         }
     }
 
@@ -299,21 +292,18 @@ impl<A: App, R: Rules> Paxos<A, R> {
         &mut self,
         config: &Config<R>,
         slot: LogSlot,
-        reply: Option<Reply<A>>,
+        mut reply: Option<Reply<A>>,
         cx: &mut Context<'_, Self>,
     ) {
         let hint = self.known_leader(config);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let mut reply = reply;
         while leader.first_unapplied <= slot {
             let proposed_slot = leader.first_unapplied;
             leader.first_unapplied = proposed_slot.next();
-            let Some(Proposal { call_id, state, .. }) = leader.proposals.pop_front() else {
-                continue;
-            };
-            let Some(call_id) = call_id else {
+            let proposal = leader.proposals.pop_front();
+            let Some(Proposal { call_id: Some(call_id), state, .. }) = proposal else {
                 continue;
             };
             let is_chosen_here = proposed_slot == slot && state == ProposalState::Chosen;

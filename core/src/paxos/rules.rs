@@ -6,6 +6,8 @@
 //! Decisions that affect only liveness or speed are not rules, with a few exceptions: electing and keeping a
 //! leader, and freeing disk space.
 
+#![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
+
 use super::config::Lease;
 use super::fact::Damage;
 use super::message::Ballot;
@@ -114,7 +116,6 @@ pub trait AcceptorRules: Send + Sync {
     /// Returns the ballot that the acceptor `me` reports for a slot in its promise for `promised`. It is the ballot of
     /// the acceptance, `accepted_in`. A slot with [`Ballot::NONE`] is left out.
     fn reported_ballot(&self, me: NodeId, accepted_in: Ballot, promised: Ballot) -> Ballot {
-        let _ = (me, promised);
         accepted_in
     }
 
@@ -126,7 +127,6 @@ pub trait AcceptorRules: Send + Sync {
 
     /// Returns true if a node may vote after its disk lost the format record, the promise or the snapshot.
     fn may_vote_after(&self, damage: Damage) -> bool {
-        let _ = damage;
         false
     }
 
@@ -189,7 +189,6 @@ pub trait ProposerRules {
     /// Returns true if a node may propose, even without a vote, after its disk lost the format record, the
     /// promise or the snapshot. It no longer knows which ballots it used.
     fn may_propose_after(&self, damage: Damage) -> bool {
-        let _ = damage;
         false
     }
 
@@ -208,7 +207,6 @@ pub trait ProposerRules {
     /// Returns the ballot in which a proposer continues after an acceptor refused it because of `promised`. It
     /// must stay the same: the promises received so far hold only for this ballot.
     fn ballot_after_refusal(&self, ballot: Ballot, promised: Ballot) -> Ballot {
-        let _ = promised;
         ballot
     }
 
@@ -224,7 +222,6 @@ pub trait ProposerRules {
 
     /// Returns true if the proposer `me` considers the entries reported by `reporter`.
     fn heeds_report_of(&self, me: NodeId, reporter: NodeId) -> bool {
-        let _ = (me, reporter);
         true
     }
 
@@ -279,7 +276,6 @@ pub trait ProposerRules {
     #[doc(hidden)]
     #[deprecated = "renamed to `repeats_prepare`"]
     fn asks_again(&self, has_refused: bool) -> bool {
-        let _ = has_refused;
         true
     }
 
@@ -377,7 +373,6 @@ pub trait ReaderRules {
     /// Returns the start of a lease on the holder's clock. The heartbeat was sent at `sent_at`; the last grant
     /// of a majority arrived at `granted_at`.
     fn lease_begins(&self, sent_at: LocalTime, granted_at: LocalTime) -> LocalTime {
-        let _ = granted_at;
         sent_at
     }
 

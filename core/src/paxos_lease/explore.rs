@@ -15,18 +15,7 @@ use super::message::{Ballot, Message, StartNumber, Started};
 use super::proposer::{Attempt, Phase};
 use super::rules::Rules;
 use super::{Config, PaxosLease};
-use crate::{
-    Explorable, FingerprintHasher, NodeId, PendingMessage, PossibleEvents, ReplyCount, StableHash,
-};
-
-impl<R: Rules> StableHash for PaxosLease<R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        let Self { starts, saved_terms, acceptor, proposer, wall_at_boot: _, rules: _ } = self;
-        (starts, saved_terms).fold(into);
-        acceptor.fold(into);
-        proposer.fold(into);
-    }
-}
+use crate::{Explorable, NodeId, PendingMessage, PossibleEvents, ReplyCount};
 
 impl<R: Rules> Explorable for PaxosLease<R> {
     /// A request has no effect if it changes nothing at the acceptor and its sender would ignore the answer. A reply

@@ -55,8 +55,8 @@
 //! only after the new terms are durable.
 //!
 //! **Not implemented:** fencing, so a service that receives the holder's delayed actions must order them
-//! itself; any value except the holder; leases for reads; more than one resource; membership changes; message
-//! encodings. A failed renewal is not undone at the acceptors that recorded it: its ballot replaced the ballot
+//! itself; any value except the holder; leases for reads; more than one resource; membership changes.
+//! A failed renewal is not undone at the acceptors that recorded it: its ballot replaced the ballot
 //! of the lease, which may still be held.
 
 mod acceptor;
@@ -83,7 +83,7 @@ use self::proposer::Proposer;
 use crate::starts::StartCounter;
 use crate::{
     Context, Deadline, DiskImage, DiskOutcome, Input, LocalTime, Machine, Never, NodeId, ProcessId,
-    WallTime,
+    StableHash, WallTime,
 };
 use core::marker::PhantomData;
 
@@ -105,7 +105,7 @@ pub const PROBES: &[&str] = &[
 ];
 
 /// One node of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, StableHash)]
 pub struct PaxosLease<R: Rules> {
     /// The number of this start. If the disk lost the number, the node does not ask for the lease, because its
     /// ballots could repeat those of an earlier life.
@@ -115,7 +115,9 @@ pub struct PaxosLease<R: Rules> {
     proposer: Proposer,
     /// The wall clock and the node's own clock at boot, if the rules trust the wall clock. The two agree until
     /// the wall clock is changed.
+    #[stable_hash(skip)]
     wall_at_boot: Option<(WallTime, LocalTime)>,
+    #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
 

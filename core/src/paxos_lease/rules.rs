@@ -4,6 +4,8 @@
 //! hold the lease at once. Planted bugs override single predicates to test the checks. Decisions that affect
 //! only liveness or speed are not rules.
 
+#![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
+
 use super::config::Terms;
 use super::message::Ballot;
 use crate::{Deadline, LocalTime, NodeId, ReplyCount, Span, StableHash};
@@ -77,7 +79,6 @@ pub trait AcceptorRules {
     /// Returns the terms that determine the silence after a restart. `earlier_terms` are the terms of earlier lives,
     /// read from the disk.
     fn terms_of_earlier_grants(&self, earlier_terms: &Terms, own_terms: &Terms) -> Terms {
-        let _ = own_terms;
         *earlier_terms
     }
 
@@ -131,7 +132,6 @@ pub trait ProposerRules {
     /// Returns the end of a lease that a majority has recorded by `now`. `requested` is the end counted from
     /// the request, because acceptors may have recorded the lease as early as that.
     fn deadline(&self, requested: Deadline, now: LocalTime, hold: Span) -> Deadline {
-        let _ = (now, hold);
         requested
     }
 
@@ -150,7 +150,6 @@ pub trait ProposerRules {
         renewed_ballot: Option<Ballot>,
         me: NodeId,
     ) -> bool {
-        let _ = me;
         live_ballot.is_none() || live_ballot == renewed_ballot
     }
 
@@ -191,7 +190,6 @@ pub trait ProposerRules {
     #[doc(hidden)]
     #[deprecated = "renamed to `end_to_request`"]
     fn counted_from(&self, from_prepare: Deadline, from_accept: Deadline) -> Deadline {
-        let _ = from_accept;
         from_prepare
     }
 

@@ -50,9 +50,7 @@ pub enum LossPolicy {
 pub struct Config<R> {
     /// The rules that the machines consult.
     pub rules: R,
-    /// This node's id.
     me: NodeId,
-    /// The validated settings.
     settings: Settings,
     loss_policy: LossPolicy,
     /// True if the communication library is a process of its own.

@@ -45,17 +45,7 @@ impl Epoch {
     }
 }
 
-impl fmt::Display for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "e{}", self.0)
-    }
-}
-
-impl fmt::Debug for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
+print_with_prefix!(Epoch, "e", Debug, Display);
 
 /// One life of a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -227,9 +217,7 @@ impl Epochs {
             RequiredOverlap::LastThatRan | RequiredOverlap::AllThatRan => {
                 self.ran.iter().copied().collect()
             }
-            RequiredOverlap::OneBefore => {
-                self.roster.ranks.iter().map(|member| member.node).collect()
-            }
+            RequiredOverlap::OneBefore => self.roster.working_nodes(),
             RequiredOverlap::Nothing => NodeSet::EMPTY,
         }
     }

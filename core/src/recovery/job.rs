@@ -37,11 +37,7 @@ impl Rank {
     }
 }
 
-impl fmt::Debug for Rank {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "rank-{}", self.0)
-    }
-}
+print_with_prefix!(Rank, "rank-", Debug);
 
 /// A state of the whole job, between two steps.
 ///

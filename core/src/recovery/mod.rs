@@ -213,10 +213,7 @@ impl<R: Rules> Machine for Recovery<R> {
 
 impl<R: Rules> Layered<Log> for Recovery<R> {
     fn layer(&self) -> Option<&Log> {
-        match &self.role {
-            Role::Manager(manager) => manager.log.as_ref(),
-            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
-        }
+        self.manager()?.log.as_ref()
     }
 
     fn layer_config(config: &Config<R>) -> Option<&<Log as Machine>::Config> {
@@ -245,10 +242,7 @@ impl<R: Rules> CountsStarts for Recovery<R> {
     }
 
     fn knows_start(&self) -> bool {
-        match &self.role {
-            Role::Manager(manager) => manager.starts.known,
-            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => true,
-        }
+        self.manager().is_none_or(|manager| manager.starts.known)
     }
 }
 
@@ -266,33 +260,31 @@ impl<R> fmt::Display for Recovery<R> {
 }
 
 impl<R: Rules> Recovery<R> {
+    fn manager(&self) -> Option<&Manager> {
+        match &self.role {
+            Role::Manager(manager) => Some(manager),
+            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
+        }
+    }
+
     /// Returns the table of epochs as this node knows it. Only the fault management service has one.
     #[must_use]
     pub fn table(&self) -> Option<&Epochs> {
-        match &self.role {
-            Role::Manager(manager) => Some(&manager.table),
-            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
-        }
+        Some(&self.manager()?.table)
     }
 
     /// Returns the term in which this service directs the recovery when its node's clock shows `now`. Returns `None` if
     /// it does not direct it, or if the recovery follows no role.
     #[must_use]
     pub fn term(&self, now: LocalTime) -> Option<u64> {
-        match &self.role {
-            Role::Manager(manager) => manager.term(now),
-            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => None,
-        }
+        self.manager()?.term(now)
     }
 
     /// Returns true if this is the fault management service of `node` and its table contains the node's present start.
     /// The table then also contains every epoch in which the node had a rank before it restarted.
     #[must_use]
     pub fn has_joined(&self, node: NodeId) -> bool {
-        match &self.role {
-            Role::Manager(manager) => manager.has_joined(node),
-            Role::Proxy(_) | Role::LinkedProxy(_) | Role::Program(_) | Role::Library(_) => false,
-        }
+        self.manager().is_some_and(|manager| manager.has_joined(node))
     }
 }
 

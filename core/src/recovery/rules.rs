@@ -3,6 +3,8 @@
 //! The machines call a rule at each step that the safety argument relies on. Planted bugs override single
 //! predicates to test the checks.
 
+#![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
+
 use super::config::LossPolicy;
 use super::epochs::{Epoch, Epochs, RequiredOverlap};
 use super::job::{JobState, Rank, RankData};
@@ -202,7 +204,6 @@ pub trait ProxyRules {
     /// Returns true if the proxy may select a state although the nodes in `silent_nodes` have not reported their
     /// checkpoints. `has_timed_out` is true if the proxy has waited longer than its patience.
     fn may_select(&self, silent_nodes: NodeSet, has_timed_out: bool) -> bool {
-        let _ = has_timed_out;
         silent_nodes.is_empty()
     }
 
@@ -266,7 +267,6 @@ pub trait ProxyRules {
     /// Returns the first step whose checkpoints the proxy keeps. The stable states need those from `needed_from` on.
     /// The node has checkpoints of the steps in `saved_steps`.
     fn keeps_from(&self, needed_from: u64, saved_steps: &BTreeSet<u64>) -> u64 {
-        let _ = saved_steps;
         needed_from
     }
 
@@ -283,7 +283,6 @@ pub trait ProxyRules {
     /// Returns true if an all-reduce is complete without the contributions of `missing_count` ranks. `is_repeated` is
     /// true if the proxy has asked for the result before.
     fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
-        let _ = is_repeated;
         missing_count == 0
     }
 
@@ -333,7 +332,6 @@ pub trait ProgramRules {
 
     /// Returns the data to save in a rank's checkpoint. `previous_private` is the rank's private data one step earlier.
     fn checkpoint(&self, work: RankData, previous_private: u64) -> RankData {
-        let _ = previous_private;
         work
     }
 }

@@ -4,28 +4,7 @@
 
 use super::message::{Message, Round, Ticket};
 use super::{Register, Rules};
-use crate::{
-    Explorable, FingerprintHasher, OpaqueValue, PendingMessage, PossibleEvents, StableHash,
-};
-
-impl<V: StableHash, R: Rules> StableHash for Register<V, R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        let Self {
-            starts,
-            blocks,
-            pending_answer_count: _,
-            operations,
-            highest_counter,
-            last_round,
-            upper_value,
-            rules: _,
-        } = self;
-        starts.fold(into);
-        blocks.fold(into);
-        operations.fold(into);
-        (*highest_counter, *last_round, upper_value).fold(into);
-    }
-}
+use crate::{Explorable, OpaqueValue, PendingMessage, PossibleEvents};
 
 impl<V: OpaqueValue, R: Rules> Explorable for Register<V, R> {
     /// Returns true for an answer to a finished round that contains no higher timestamp. Round numbers only grow, also

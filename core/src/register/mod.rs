@@ -56,7 +56,7 @@ use self::coordinator::Operation;
 use crate::starts::StartCounter;
 use crate::{
     CallId, Context, DiskError, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, OpaqueValue,
-    ProcessId,
+    ProcessId, StableHash,
 };
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -75,13 +75,14 @@ pub const PROBES: &[&str] = &[
 const UPPER_CALL: CallId = CallId(u64::MAX);
 
 /// A node with its coordinator and brick.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub struct Register<V, R> {
     /// The number of this start. If the last one is missing, the disk was replaced, and the node neither stores blocks
     /// nor serves clients.
     starts: StartCounter,
     blocks: BTreeMap<BlockId, StoredBlock<V>>,
     /// The number of answers in `blocks` that wait for the disk.
+    #[stable_hash(skip)]
     pending_answer_count: u32,
     /// The calls in progress, oldest first.
     operations: Vec<Operation<V>>,
@@ -91,6 +92,7 @@ pub struct Register<V, R> {
     last_round: u32,
     /// The value of the block after the last call of a layer above that was not aborted.
     upper_value: Option<V>,
+    #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
 

@@ -7,20 +7,6 @@ use crate::{NodeId, NodeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
-/// The number of ranks that each node gets if they are spread as evenly as possible.
-struct Shares {
-    /// The number of ranks of each node.
-    each: usize,
-    /// The number of nodes that get one more.
-    larger: usize,
-}
-
-impl Shares {
-    const fn of(rank_count: usize, node_count: usize) -> Self {
-        Self { each: rank_count / node_count, larger: rank_count % node_count }
-    }
-}
-
 impl Selection<'_> {
     /// Returns the lowest number of nodes that can go on with the job. Each checkpoint needs two.
     pub(super) fn fewest_nodes(&self) -> usize {
@@ -46,16 +32,18 @@ impl Selection<'_> {
         if must_wait || node_count < self.fewest_nodes() {
             return None;
         }
-        let mut shares = Shares::of(rank_count, node_count.min(rank_count));
+        // If the ranks are spread as evenly as possible, each node gets `share` of them, and some get one more.
+        let working_count = node_count.min(rank_count);
+        let (share, mut larger_count) = (rank_count / working_count, rank_count % working_count);
         let mut nodes_by_rank = vec![None; rank_count];
         let count = |nodes: &[Option<NodeId>], node| {
             nodes.iter().filter(|other| **other == Some(node)).count()
         };
         for (index, member) in table.roster.ranks.iter().enumerate().take(rank_count) {
             let own_count = count(&nodes_by_rank, member.node);
-            let is_larger = own_count == shares.each && shares.larger > 0;
-            if available.contains(member.node) && (own_count < shares.each || is_larger) {
-                shares.larger -= usize::from(is_larger);
+            let is_larger = own_count == share && larger_count > 0;
+            if available.contains(member.node) && (own_count < share || is_larger) {
+                larger_count -= usize::from(is_larger);
                 nodes_by_rank[index] = Some(member.node);
             }
         }

@@ -12,8 +12,8 @@ use crate::recovery::message::{Message, Record, Ticket, Timer};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, ROLE_VOLUMES, Recovery, RoleService, Settings};
 use crate::{
-    Context, DiskImage, DiskOutcome, DiskPlace, Effect, Host, Input, Layers, LocalTime, Machine,
-    SlotContent, Volume,
+    Context, DiskImage, DiskPlace, Effect, Host, Input, Layers, LocalTime, Machine, SlotContent,
+    Volume,
 };
 use alloc::boxed::Box;
 
@@ -62,14 +62,7 @@ impl Director {
             }
             Input::Timer(Layers::Upper(Timer::Role(timer))) => Input::Timer(timer),
             Input::Disk { ticket: Layers::Upper(Ticket::Role(ticket)), outcome } => {
-                let outcome = match outcome {
-                    DiskOutcome::Synced => DiskOutcome::Synced,
-                    DiskOutcome::Read(content) => {
-                        DiskOutcome::Read(Box::new(inner_content::<R>(*content)))
-                    }
-                    DiskOutcome::Failed(error) => DiskOutcome::Failed(error),
-                };
-                Input::Disk { ticket, outcome }
+                Input::Disk { ticket, outcome: outcome.map(inner_content::<R>) }
             }
             other => return Some(other),
         };
@@ -100,7 +93,6 @@ impl Director {
 const MAX_STUCK_BEATS: u64 = 50;
 
 impl Manager {
-    /// See [`Recovery::term`].
     pub(in crate::recovery) fn term(&self, now: LocalTime) -> Option<u64> {
         self.director.as_ref()?.term(now)
     }
@@ -165,17 +157,10 @@ pub(in crate::recovery) const fn outer_volume(volume: Volume) -> Volume {
 fn inner_content<R: Rules>(
     content: SlotContent<<Recovery<R> as Machine>::Record>,
 ) -> SlotContent<<RoleService as Machine>::Record> {
-    match content {
-        SlotContent::Empty => SlotContent::Empty,
-        SlotContent::Intact { home, record: Layers::Upper(Record::Role(record)) } => {
-            match inner_place(home) {
-                Some(home) => SlotContent::Intact { home, record: *record },
-                None => SlotContent::Damaged,
-            }
-        }
-        SlotContent::Intact { .. } | SlotContent::Damaged => SlotContent::Damaged,
-        SlotContent::Unreadable => SlotContent::Unreadable,
-    }
+    content.convert(|home, record| match record {
+        Layers::Upper(Record::Role(record)) => Some((inner_place(home)?, *record)),
+        _ => None,
+    })
 }
 
 /// The host of the library. It converts the library's effects for the host of the service.

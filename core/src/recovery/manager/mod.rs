@@ -220,7 +220,6 @@ impl Manager {
         NodeLife { node: config.me(), start: self.starts.current }
     }
 
-    /// See [`Recovery::has_joined`].
     pub(super) fn has_joined(&self, node: NodeId) -> bool {
         self.table.latest_life(node) == Some(NodeLife { node, start: self.starts.current })
     }
@@ -437,9 +436,8 @@ impl Manager {
         {
             return;
         }
-        let working_nodes = roster.ranks.iter().map(|member| member.node).collect();
         let watches_spares = config.rules.watches_spares(self.table.runs);
-        let mut needed_nodes = if watches_spares { roster.nodes() } else { working_nodes };
+        let mut needed_nodes = if watches_spares { roster.nodes() } else { roster.working_nodes() };
         needed_nodes.remove(config.me());
         let silent_nodes = needed_nodes.difference(self.heard_nodes(now));
         if !silent_nodes.is_empty() {
