@@ -13,8 +13,8 @@
 //! looks at the state of the lower one after each step.
 
 use crate::{
-    DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Host, Input, Machine, NodePart, ProcessId,
-    SlotContent, StableHash, Volume, Window,
+    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Host, Input, Machine, NodePart,
+    ProcessId, SlotContent, StableHash, Volume, Window,
 };
 use core::fmt;
 use core::marker::PhantomData;
@@ -185,6 +185,18 @@ pub trait Layered<L: Machine>:
     /// Converts the result of a disk operation for the layer.
     fn outcome(outcome: DiskOutcome<Self::Record>) -> DiskOutcome<L::Record> {
         outcome.map(Self::cell)
+    }
+}
+
+impl<M: Machine> Context<'_, M> {
+    /// Runs `step` with a context for the layer `L`, a machine inside this one. The effects of the layer are converted
+    /// to effects of `M`.
+    pub fn layer<L: Machine, T>(&mut self, step: impl FnOnce(&mut Context<'_, L>) -> T) -> T
+    where
+        M: Layered<L>,
+    {
+        let me = self.me();
+        step(&mut Context::new(me, &mut LayerHost::new(self.host())))
     }
 }
 

@@ -55,9 +55,8 @@
 //! ```
 
 use crate::{
-    CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, LayerHost, Layered, Life,
-    LocalTime, NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume,
-    WallTime,
+    CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life, LocalTime,
+    NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume, WallTime,
 };
 use alloc::boxed::Box;
 use core::fmt::Debug;
@@ -558,16 +557,6 @@ impl<'h, M: Machine> Context<'h, M> {
     /// Returns the host, for machines that act as a host of another machine.
     pub(crate) fn host(&mut self) -> &mut dyn Host<M> {
         self.host
-    }
-
-    /// Runs `step` with a context for the layer `L`, a machine inside this one. The effects of the layer are converted
-    /// to effects of `M`.
-    pub fn layer<L: Machine, T>(&mut self, step: impl FnOnce(&mut Context<'_, L>) -> T) -> T
-    where
-        M: Layered<L>,
-    {
-        let me = self.me;
-        step(&mut Context::new(me, &mut LayerHost::new(&mut *self.host)))
     }
 }
 

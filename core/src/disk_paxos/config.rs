@@ -1,6 +1,6 @@
 //! The configuration of a processor.
 
-use super::SlotReuse;
+use super::reuse::SlotReuse;
 use crate::{NodeId, NodeSet, Span, StableHash, Window};
 use core::fmt;
 

@@ -190,6 +190,17 @@ impl<V: OpaqueValue> Exchange<V> {
     }
 }
 
+impl DiskOperation {
+    /// Returns the purpose of the slot to read, or `None` if the operation is not a read.
+    const fn purpose(self, number: InstanceNumber) -> Option<SlotPurpose> {
+        match self {
+            Self::Sync => None,
+            Self::Copy { of, copy } => Some(SlotPurpose::Block { number, of, copy }),
+            Self::Format => Some(SlotPurpose::Format),
+        }
+    }
+}
+
 /// Returns the block in a slot, or `None` if it is unreadable or not a block for this place.
 fn block_in<V: OpaqueValue>(
     content: &SlotContent<Record<V>>,

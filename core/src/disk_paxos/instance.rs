@@ -410,4 +410,32 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             !is_abandoned
         });
     }
+
+    /// Records that an instance has begun. Returns true if it is retired.
+    fn note_instance(&mut self, config: &Config<R>, number: InstanceNumber) -> bool {
+        self.newest_instance = self.newest_instance.max(number);
+        config.slot_reuse().is_retired(number, self.newest_instance)
+    }
+
+    /// Forgets the retired instances, except the latest decision. This must happen before the next input, because two
+    /// instances of a processor must never write to the same slots at once.
+    pub(super) fn retire_instances(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        let (reuse, newest) = (config.slot_reuse(), self.newest_instance);
+        while let Some((&number, _)) = self.decided.first()
+            && reuse.is_retired(number, newest)
+            && self.decided.len() > 1
+        {
+            self.decided.remove(&number);
+        }
+        while let Some((&number, _)) = self.undecided.first()
+            && reuse.is_retired(number, newest)
+            && let Some(instance) = self.undecided.remove(&number)
+        {
+            cx.probe("disk-paxos/retired");
+            cx.cancel(Timer::Try(number));
+            instance.callers.into_iter().for_each(|id| self.on_latest_call(config, id, cx));
+            // A layer above has no call, and needs the latest decision as well.
+            self.refresh_latest(config, cx);
+        }
+    }
 }

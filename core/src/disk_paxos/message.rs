@@ -2,7 +2,6 @@
 //!
 //! There are no messages between processors, because they communicate only through the disks.
 
-use super::record::SlotPurpose;
 use crate::{NodeId, StableHash};
 use core::fmt;
 
@@ -130,15 +129,4 @@ pub enum DiskOperation {
     },
     /// Reads the format record, which is missing if the disk was replaced.
     Format,
-}
-
-impl DiskOperation {
-    /// Returns the purpose of the slot to read, or `None` if the operation is not a read.
-    pub(super) const fn purpose(self, number: InstanceNumber) -> Option<SlotPurpose> {
-        match self {
-            Self::Sync => None,
-            Self::Copy { of, copy } => Some(SlotPurpose::Block { number, of, copy }),
-            Self::Format => Some(SlotPurpose::Format),
-        }
-    }
 }

@@ -8,9 +8,8 @@
 //! A processor *retires* an instance when it learns of one that may use the same slots. It forgets the decision, and
 //! answers proposals for this instance as it answers [`Call::Latest`](super::Call::Latest).
 
-use super::message::{Ballot, InstanceNumber, Timer};
-use super::{Config, DiskPaxos, Rules};
-use crate::{Context, OpaqueValue, StableHash};
+use super::message::{Ballot, InstanceNumber};
+use crate::StableHash;
 use core::num::NonZeroU32;
 
 /// The number of ballot counters of each generation. The counters of generation 3 are 3,000,001 to 3,999,999.
@@ -66,35 +65,5 @@ impl SlotReuse {
     /// Returns the number of earlier instances that use the same slots as this one.
     fn generation(self, number: InstanceNumber) -> u32 {
         number.0.checked_div(self.period).unwrap_or(0) % GENERATIONS_PER_SLOT
-    }
-}
-
-impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
-    /// Records that an instance has begun. Returns true if it is retired.
-    pub(super) fn note_instance(&mut self, config: &Config<R>, number: InstanceNumber) -> bool {
-        self.newest_instance = self.newest_instance.max(number);
-        config.slot_reuse().is_retired(number, self.newest_instance)
-    }
-
-    /// Forgets the retired instances, except the latest decision. This must happen before the next input, because two
-    /// instances of a processor must never write to the same slots at once.
-    pub(super) fn retire_instances(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        let (reuse, newest) = (config.slot_reuse(), self.newest_instance);
-        while let Some((&number, _)) = self.decided.first()
-            && reuse.is_retired(number, newest)
-            && self.decided.len() > 1
-        {
-            self.decided.remove(&number);
-        }
-        while let Some((&number, _)) = self.undecided.first()
-            && reuse.is_retired(number, newest)
-            && let Some(instance) = self.undecided.remove(&number)
-        {
-            cx.probe("disk-paxos/retired");
-            cx.cancel(Timer::Try(number));
-            instance.callers.into_iter().for_each(|id| self.on_latest_call(config, id, cx));
-            // A layer above has no call, and needs the latest decision as well.
-            self.refresh_latest(config, cx);
-        }
     }
 }

@@ -3,7 +3,6 @@
 //! A *service* on each node agrees with the others on the table of roles. *Clients* want to lead roles, and serve the
 //! calls of *users*. A *store* is a system on which leaders act; it refuses old epochs.
 
-use super::rules::Rules;
 use crate::consensus::AppData;
 use crate::starts::StartNumber;
 use crate::{CallId, Deadline, Life, NodeId, ProcessId, Span, StableHash};
@@ -254,7 +253,7 @@ pub type LastKnownChange = Option<u64>;
 /// A message between processes of different nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-pub enum Message<R: Rules, N: RoleKey = RoleId> {
+pub enum Message<R, N: RoleKey = RoleId> {
     /// Asks the service of another node, preferably that of the log's leader, to propose a command.
     Propose {
         /// The command to propose.

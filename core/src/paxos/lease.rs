@@ -17,7 +17,6 @@
 
 use super::acceptor::{DeferredGrant, LeaseGrant};
 use super::message::{Ballot, Body};
-use super::replicate::Leader;
 use super::rules::{ReplyCount, Rules};
 use super::{Config, Fact, Paxos, Role};
 use crate::consensus::App;
@@ -208,14 +207,14 @@ impl<A: App, R: Rules> Paxos<A, R> {
     pub(super) fn release_grants(
         &mut self,
         config: &Config<R>,
-        leader: &Leader<A>,
+        ballot: Ballot,
+        had_lease: bool,
         cx: &mut Context<'_, Self>,
     ) {
-        let ballot = leader.ballot;
         if config.settings().lease.is_none() {
             return;
         }
-        if leader.lease_until.is_some() {
+        if had_lease {
             cx.fact(Fact::LeaseLost { ballot });
         }
         self.on_release(config, ballot, cx);

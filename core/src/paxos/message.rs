@@ -2,15 +2,13 @@
 //!
 //! Large contents (promises, batches, snapshots) are boxed or shared, to keep the frequent messages small.
 
-use crate::consensus::{App, ClientId, LogEntry, LogSlot, RequestId};
+use crate::consensus::{App, ClientId, LogEntry, LogSlot, Replica, RequestId};
 use crate::{NodeId, StableHash};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt;
-
-use super::record::Snapshot;
 
 /// A ballot number. Ballots are totally ordered, and each belongs to one node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, StableHash)]
@@ -267,6 +265,20 @@ pub struct Batch<A: App> {
     pub entries: Vec<LogEntry<A>>,
     /// The last slot applied at the sender.
     pub chosen_upto: LogSlot,
+}
+
+/// The state after a slot: the application and the client sessions.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[cfg_attr(
+    feature = "serde",
+    derive(serde::Serialize, serde::Deserialize),
+    serde(bound = "A: crate::encoded::EncodableApp")
+)]
+pub struct Snapshot<A: App> {
+    /// The last slot applied.
+    pub applied: LogSlot,
+    /// The application and the client sessions.
+    pub replica: Replica<A>,
 }
 
 /// The machine's timers.

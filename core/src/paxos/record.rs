@@ -31,8 +31,9 @@
 //!
 //! The deployment writes the records of [`initial_records`]. If they are missing, the disk was replaced or erased.
 
+pub use super::message::Snapshot;
 use super::message::{Ballot, ClusterId};
-use crate::consensus::{App, LogEntry, LogSlot, Replica};
+use crate::consensus::{App, LogEntry, LogSlot};
 use crate::{DiskPlace, NodeId, Span, StableHash, Volume};
 use alloc::sync::Arc;
 
@@ -100,20 +101,6 @@ pub enum Record<A: App> {
         /// The chosen entry.
         entry: LogEntry<A>,
     },
-}
-
-/// The state after a slot: the application and the client sessions.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-#[cfg_attr(
-    feature = "serde",
-    derive(serde::Serialize, serde::Deserialize),
-    serde(bound = "A: crate::encoded::EncodableApp")
-)]
-pub struct Snapshot<A: App> {
-    /// The last slot applied.
-    pub applied: LogSlot,
-    /// The application and the client sessions.
-    pub replica: Replica<A>,
 }
 
 /// One of the two groups of places for the entry of a log slot.

@@ -409,6 +409,6 @@ impl<A: App, R: Rules> Paxos<A, R> {
         for call_id in leader.proposals.iter().filter_map(|proposal| proposal.call_id) {
             cx.reply(call_id, Reply::Unknown { hint });
         }
-        self.release_grants(config, &leader, cx);
+        self.release_grants(config, leader.ballot, leader.lease_until.is_some(), cx);
     }
 }

@@ -1,7 +1,7 @@
 //! The acceptor: its promises and the leases that it recorded, all in memory.
 
-use super::boot::SavedTerms;
 use super::message::{Ballot, Message};
+use super::record::SavedTerms;
 use super::rules::{AcceptorRules, Rules};
 use super::{Config, PaxosLease};
 use crate::{Context, Deadline, FingerprintHasher, LocalTime, StableHash};

@@ -12,25 +12,12 @@ use super::acceptor::Acceptor;
 use super::fact::Fact;
 use super::message::{Started, Timer};
 use super::proposer::Proposer;
-use super::record::{self, Record, UnreadableTerms};
+use super::record::{self, Record, SavedTerms, UnreadableTerms};
 use super::rules::Rules;
 use super::{Config, PaxosLease};
 use crate::starts::{CountsStarts, StartCounter};
-use crate::{Context, Deadline, DiskError, DiskImage, LocalTime, StableHash};
+use crate::{Context, Deadline, DiskError, DiskImage, LocalTime};
 use core::marker::PhantomData;
-
-/// The state of this life's lease terms on the disk. The next life reads them from there.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub(super) enum SavedTerms {
-    /// The disk has no terms. Earlier lives are assumed to have had the same ones.
-    Missing,
-    /// The disk has the different terms of an earlier life.
-    Different,
-    /// The terms of this life are being written.
-    Writing,
-    /// The terms of this life are durable.
-    Durable,
-}
 
 impl<R: Rules> PaxosLease<R> {
     /// Creates the state of a new life from the disk.

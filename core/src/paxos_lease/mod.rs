@@ -78,8 +78,8 @@ pub use record::Record;
 pub use rules::{AcceptorRules, CorrectRules, ProposerRules, Rules};
 
 use self::acceptor::Acceptor;
-use self::boot::SavedTerms;
 use self::proposer::Proposer;
+use self::record::SavedTerms;
 use crate::starts::StartCounter;
 use crate::{
     Context, Deadline, DiskImage, DiskOutcome, Input, LocalTime, Machine, Never, NodeId, ProcessId,

@@ -5,8 +5,8 @@
 //! counters only from refusals of its current attempt. If the ballot of the next attempt is still too low, that
 //! attempt is refused as well.
 
-use super::boot::SavedTerms;
 use super::message::{Ballot, Message, Timer};
+use super::record::SavedTerms;
 use super::rules::Rules;
 use super::{Config, PaxosLease};
 use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, StableHash};

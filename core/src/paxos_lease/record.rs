@@ -59,6 +59,19 @@ pub const fn terms_record(terms: Terms) -> (DiskPlace, Record) {
     (DiskPlace { volume, slot: TERMS }, Record::Terms(terms))
 }
 
+/// The state of this life's lease terms on the disk. The next life reads them from there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+pub(super) enum SavedTerms {
+    /// The disk has no terms. Earlier lives are assumed to have had the same ones.
+    Missing,
+    /// The disk has the different terms of an earlier life.
+    Different,
+    /// The terms of this life are being written.
+    Writing,
+    /// The terms of this life are durable.
+    Durable,
+}
+
 /// The error that the disk cannot read the terms of earlier lives, although it may hold them.
 pub(super) struct UnreadableTerms;
 

@@ -22,7 +22,8 @@
 //! | `StableStates::ran` | the number of the last epoch that ran |
 //! | `Epochs::ran` | the nodes that had a rank in that epoch |
 
-use super::job::{JobState, Rank};
+use super::id::{Epoch, NodeLife, Rank};
+use super::job::JobState;
 use super::roster::{Roster, StableStates};
 use super::training::Weights;
 use crate::consensus::App;
@@ -31,36 +32,7 @@ use crate::{Never, NodeId, NodeSet, StableHash};
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::{fmt, mem};
-
-/// The number of an epoch. The first is 1; 0 means that there is none yet.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub struct Epoch(pub u64);
-
-impl Epoch {
-    /// Returns the epoch after this one.
-    #[must_use]
-    pub const fn next(self) -> Self {
-        Self(self.0 + 1)
-    }
-}
-
-print_with_prefix!(Epoch, "e", Debug, Display);
-
-/// One life of a node.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub struct NodeLife {
-    /// The node.
-    pub node: NodeId,
-    /// The number of the node's start.
-    pub start: StartNumber,
-}
-
-impl fmt::Debug for NodeLife {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}r{}", self.node, self.start.0)
-    }
-}
+use core::mem;
 
 /// The reason why a member cannot continue in an epoch.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

@@ -8,36 +8,11 @@
 //! state, repeats a step or omits one, every later sum of these numbers changes. A simple loop over the ranks computes
 //! the same result without nodes, messages or disks.
 
-use crate::recovery::Epoch;
-use crate::recovery::training::{Gradient, Shard, Weights};
+use super::id::{Epoch, Rank};
+use super::training::{Gradient, Shard, Weights};
 use crate::{Fingerprint, StableHash};
 use alloc::vec::Vec;
 use core::fmt;
-
-/// The number of a program that works on the job.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub struct Rank(pub u8);
-
-impl Rank {
-    /// Returns the rank as an array index.
-    #[must_use]
-    pub const fn index(self) -> usize {
-        self.0 as usize
-    }
-
-    /// Returns all ranks of a job with `rank_count` ranks.
-    pub fn all(rank_count: usize) -> impl DoubleEndedIterator<Item = Self> + Clone {
-        (0..u8::try_from(rank_count).unwrap_or(u8::MAX)).map(Self)
-    }
-
-    /// Returns the next rank. The first rank follows the last.
-    #[must_use]
-    pub fn next(self, rank_count: usize) -> Self {
-        if self.index() + 1 < rank_count { Self(self.0 + 1) } else { Self(0) }
-    }
-}
-
-print_with_prefix!(Rank, "rank-", Debug);
 
 /// A state of the whole job, between two steps.
 ///

@@ -13,8 +13,8 @@
 //!
 //! The library has no timers. It repeats messages when its proxy repeats a request.
 
-use super::epochs::Epoch;
-use super::job::{Contribution, JobState, Rank, Total};
+use super::id::{Epoch, Rank};
+use super::job::{Contribution, JobState, Total};
 use super::message::{LibraryNotice, Message, Notice};
 use super::rules::Rules;
 use super::training::Weights;

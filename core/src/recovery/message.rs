@@ -4,8 +4,9 @@
 //! Everything that belongs to an epoch contains its number.
 
 use super::RoleService;
-use super::epochs::{Accusation, Command, Epoch, Epochs, JobResult};
-use super::job::{Contribution, JobState, Rank, RankData, Total};
+use super::epochs::{Accusation, Command, Epochs, JobResult};
+use super::id::{Epoch, Rank};
+use super::job::{Contribution, JobState, RankData, Total};
 use super::roster::Roster;
 use super::rules::Inventory;
 use super::training::Weights;

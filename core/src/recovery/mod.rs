@@ -65,6 +65,7 @@
 
 pub mod config;
 mod epochs;
+mod id;
 mod job;
 mod library;
 mod linked;
@@ -77,8 +78,9 @@ pub mod rules;
 mod training;
 
 pub use config::{Config, ConfigError, LossPolicy, Settings};
-pub use epochs::{Accusation, Command, Epoch, Epochs, JobResult, NodeLife, RequiredOverlap};
-pub use job::{Contribution, JobState, Rank, RankData, Total};
+pub use epochs::{Accusation, Command, Epochs, JobResult, RequiredOverlap};
+pub use id::{Epoch, NodeLife, Rank};
+pub use job::{Contribution, JobState, RankData, Total};
 pub use message::{
     Call, Heartbeat, LibraryNotice, Message, Notice, Record, Reply, Report, Ticket, Timer,
 };

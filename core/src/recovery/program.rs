@@ -4,8 +4,9 @@
 //! answers with the total of all contributions. If the job goes on with fewer nodes, a program computes several ranks.
 //! After a fault, the service makes the program idle, and the proxy of the next epoch restores an earlier state.
 
-use super::epochs::{Epoch, JobResult};
-use super::job::{Rank, RankData};
+use super::epochs::JobResult;
+use super::id::{Epoch, Rank};
+use super::job::RankData;
 use super::message::{Notice, Timer};
 use super::rules::Rules;
 use super::{Config, Cx, PROXY, Recovery, Settings, notify};

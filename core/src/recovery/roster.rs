@@ -1,7 +1,7 @@
 //! The members of an epoch, and the stable states to which it may return.
 
-use super::epochs::{Epoch, NodeLife};
-use super::job::{JobState, Rank};
+use super::id::{Epoch, NodeLife, Rank};
+use super::job::JobState;
 use crate::{NodeId, NodeSet, StableHash};
 use alloc::vec::Vec;
 

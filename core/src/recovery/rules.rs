@@ -6,8 +6,9 @@
 #![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
 
 use super::config::LossPolicy;
-use super::epochs::{Epoch, Epochs, RequiredOverlap};
-use super::job::{JobState, Rank, RankData};
+use super::epochs::{Epochs, RequiredOverlap};
+use super::id::{Epoch, Rank};
+use super::job::{JobState, RankData};
 use super::roster::{Roster, StableStates};
 use super::training::Shard;
 use crate::starts::StartCounter;

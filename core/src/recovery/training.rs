@@ -5,8 +5,8 @@
 //! error. Each rank computes the gradient for its shard, a part of the flowers. The sum of these gradients is exact, so
 //! it does not depend on the number of ranks or on the order of additions.
 
+use super::id::Rank;
 use crate::StableHash;
-use crate::recovery::Rank;
 use core::fmt;
 
 /// The number of weights: one for each known measurement, and one for a constant.

@@ -1,6 +1,5 @@
 //! The configuration of a node.
 
-use super::coordinator::RECOVER_AFTER_TRIES;
 use crate::{NodeId, NodeSet, ProcessId, Span, StableHash, Window};
 use core::fmt;
 
@@ -39,6 +38,10 @@ pub enum ConfigError {
     /// There are too few tries for a reader that has to recover an interrupted write.
     Tries,
 }
+
+/// A reader that finds an unfinished write recovers the block at the latest when the retry timer has fired this many
+/// times and a majority has answered. Otherwise active writers could delay the reader forever.
+pub(super) const RECOVER_AFTER_TRIES: u8 = 3;
 
 /// The smallest number of tries with which a reader can recover an interrupted write: those before the recovery, one
 /// for the ordering and one for the write.

@@ -1,6 +1,7 @@
 //! The coordinator: serves the calls of clients. A call needs one to five rounds of requests to all bricks: up to three
 //! rounds that read, one that orders a timestamp and one that writes.
 
+use super::config::RECOVER_AFTER_TRIES;
 use super::message::{BlockId, BlockState, Call, Message, Reply, Round, Timer, Timestamp};
 use super::rules::Rules;
 use super::{Config, Register, UPPER_CALL};
@@ -71,10 +72,6 @@ impl<V: OpaqueValue> Answers<V> {
         }
     }
 }
-
-/// A reader that finds an unfinished write recovers the block at the latest when the retry timer has fired this many
-/// times and a majority has answered. Otherwise active writers could delay the reader forever.
-pub(super) const RECOVER_AFTER_TRIES: u8 = 3;
 
 impl<V: OpaqueValue, R: Rules> Register<V, R> {
     pub(super) fn on_call(

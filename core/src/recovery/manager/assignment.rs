@@ -2,7 +2,7 @@
 
 use super::conflicts::Selection;
 use crate::recovery::LossPolicy;
-use crate::recovery::epochs::NodeLife;
+use crate::recovery::id::NodeLife;
 use crate::{NodeId, NodeSet};
 use alloc::vec;
 use alloc::vec::Vec;

@@ -2,7 +2,7 @@
 
 use crate::recovery::LossPolicy;
 use crate::recovery::epochs::{Epochs, RequiredOverlap};
-use crate::recovery::job::Rank;
+use crate::recovery::id::Rank;
 use crate::{NodeId, NodeMap, NodeSet};
 use alloc::vec::Vec;
 

@@ -8,8 +8,8 @@
 use super::Manager;
 use super::conflicts::{Selection, Suspicion, add_points};
 use super::growth::Growth;
-use crate::recovery::epochs::{Accusation, Command, Epoch, Epochs, NodeLife, RequiredOverlap};
-use crate::recovery::job::Rank;
+use crate::recovery::epochs::{Accusation, Command, Epochs, RequiredOverlap};
+use crate::recovery::id::{Epoch, NodeLife, Rank};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, LossPolicy};
 use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet};

@@ -4,7 +4,8 @@
 //! be unusable, the pause before the next attempt doubles.
 
 use crate::recovery::Settings;
-use crate::recovery::epochs::{Epoch, Epochs};
+use crate::recovery::epochs::Epochs;
+use crate::recovery::id::Epoch;
 use crate::recovery::roster::Roster;
 use crate::{Deadline, LocalTime, NodeSet, Span};
 

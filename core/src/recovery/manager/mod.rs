@@ -24,7 +24,8 @@ mod requests;
 use self::coordinator::Coordinator;
 use self::director::Director;
 pub(super) use self::director::outer_volume;
-use super::epochs::{Accusation, Command, Epoch, Epochs, NodeLife};
+use super::epochs::{Accusation, Command, Epochs};
+use super::id::{Epoch, NodeLife};
 use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket};
 use super::rules::Rules;
 use super::{

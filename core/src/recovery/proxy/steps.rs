@@ -5,7 +5,8 @@
 //! All other ranks then wait too. This limits the work that can be lost.
 
 use super::{PendingCheckpoint, Proxy, Stage};
-use crate::recovery::job::{Contribution, JobState, Rank, RankData, Total};
+use crate::recovery::id::Rank;
+use crate::recovery::job::{Contribution, JobState, RankData, Total};
 use crate::recovery::message::{LibraryNotice, Notice};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, LIBRARY, PROGRAM, notify};

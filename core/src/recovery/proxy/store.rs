@@ -3,7 +3,8 @@
 //! Each disk slot is used for only one checkpoint, so a torn write destroys no other. The records that a proxy
 //! finds at its start may only be in the page cache. They count after the first sync.
 
-use crate::recovery::job::{JobState, Rank, RankData};
+use crate::recovery::id::Rank;
+use crate::recovery::job::{JobState, RankData};
 use crate::recovery::message::{Record, Ticket};
 use crate::recovery::roster::Roster;
 use crate::recovery::rules::{Inventory, Rules};
