@@ -30,6 +30,7 @@ print_with_prefix!(NodeId, "n", Debug, Display);
 /// The number of a process within its node. Each system defines which part does what.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[doc(alias = "process")]
 pub struct NodePart(pub u8);
 
 impl NodePart {
@@ -79,6 +80,7 @@ debug_as_display!(ProcessId);
 /// The number of a process's life, which lasts from its start to its end. The first one is 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[doc(alias = "incarnation")]
 pub struct Life(pub u32);
 
 /// The identifier of a client's call, unique within a run. The upper 32 bits are the client's number, the lower 32 bits

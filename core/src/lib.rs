@@ -1,27 +1,79 @@
-//! Protocols for leader election and fault management, written as pure state machines.
+//! The interface for protocols that are pure state machines, and seven such protocols.
 //!
-//! This crate is `no_std` and uses no I/O, clocks, threads or random generator of its own. A [`Machine`] receives
-//! [`Input`]s, reads clocks and random numbers through its [`Context`], and answers with [`Effect`]s. A host carries
-//! out the effects. Hosts are the simulator, the exhaustive search, tests and real computers.
+//! A [`Machine`] receives [`Input`]s, reads clocks and random numbers through its [`Context`], and answers with
+//! [`Effect`]s. A host carries out the effects. Hosts are the simulator, the exhaustive search, tests and real computers.
+//! This crate is `no_std`: it has no sockets, files, clocks, threads, async functions, logging or randomness of its own.
 //!
-//! There are no sockets, files, async functions or logging here. The feature `serde` adds an encoding for messages and
-//! records.
+//! **Example.** This machine adds up the numbers that clients send. It answers only when the sum is durable, so no
+//! acknowledged number is lost.
+//!
+//! ```
+//! use interregnum_core::*;
+//!
+//! /// The sum of all numbers.
+//! #[derive(Debug)]
+//! struct Sum(u64);
+//!
+//! const PLACE: DiskPlace = DiskPlace::local(0, 0);
+//!
+//! #[machine]
+//! impl Machine for Sum {
+//!     type Record = u64;
+//!     /// The call to answer after the sync, and the answer.
+//!     type Ticket = (CallId, u64);
+//!     type Call = u64;
+//!     type Reply = u64;
+//!
+//!     fn boot(_: &(), image: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
+//!         Self(image.record(PLACE).copied().unwrap_or(0))
+//!     }
+//!
+//!     fn step(&mut self, _: &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
+//!         match input {
+//!             Input::Call { id, call } => {
+//!                 self.0 += call;
+//!                 cx.write(PLACE, self.0);
+//!                 cx.sync(PLACE.volume, (id, self.0));
+//!             }
+//!             Input::Disk { ticket: (id, sum), outcome: DiskOutcome::Synced } => cx.reply(id, sum),
+//!             Input::Disk { outcome: DiskOutcome::Failed(_), .. } => cx.halt("a sync failed"),
+//!             _ => {}
+//!         }
+//!     }
+//! }
+//! ```
+//!
+//! # The interface
 //!
 //! | modules | content |
 //! | --- | --- |
-//! | [`mod@machine`] | the interface of all protocols; begin here |
-//! | [`paxos`], [`disk_paxos`], [`register`] | agreement on a log, on single proposals, and on the content of blocks |
-//! | [`paxos_lease`], [`election`], [`leadership`] | leases for one resource, for numbered periods, for many roles |
-//! | [`recovery`] | a common earlier state for the programs of a parallel job after a fault |
-//! | [`consensus`], [`kv`] | replicated applications, and a small one for tests |
+//! | [`mod@machine`] | the trait, its inputs and its effects; begin here |
 //! | [`id`], [`time`] | nodes, processes and client calls; durations, deadlines and clock readings |
-//! | [`reply_count`] | counts the replies of distinct nodes, for majorities |
+//! | [`disk`] | records on disks, and when they are durable |
 //! | [`fingerprint`] | hashes of states and runs, the same on every computer |
-//! | [`storage`] | a durable value and a durable log; most machines need nothing else of their disks |
-//! | [`disk`], [`copies`], [`starts`] | records on disks, in two copies, and the number of a node's starts |
-//! | [`layers`] | machines inside other machines |
 //! | [`explore`], [`networked`] | help for exhaustive searches |
 //! | `encoded`, `recorded` | machines on real computers; both need the feature `serde` |
+//!
+//! # Building blocks
+//!
+//! | modules | content |
+//! | --- | --- |
+//! | [`storage`] | a durable value and a durable log; most machines need nothing else of their disks |
+//! | [`copies`], [`starts`] | a record in two copies; the number of a node's starts |
+//! | [`reply_count`] | counts the replies of distinct nodes, for majorities |
+//! | [`layers`] | machines inside other machines |
+//! | [`consensus`], [`kv`] | replicated applications, and a small one for tests |
+//!
+//! # Protocols
+//!
+//! Each has a feature of its name, such as `disk-paxos`, which is on by default. With `default-features = false`, a
+//! protocol of your own compiles none of them.
+//!
+//! | modules | content |
+//! | --- | --- |
+//! | `paxos`, `disk_paxos`, `register` | agreement on a log, on single proposals, and on the content of blocks |
+//! | `paxos_lease`, `election`, `leadership` | leases for one resource, for numbered periods, for many roles |
+//! | `recovery` | a common earlier state for the programs of a parallel job after a fault |
 
 #![no_std]
 #![forbid(unsafe_code)]
@@ -30,32 +82,47 @@ extern crate alloc;
 // The derive macro refers to this crate by its external name, also inside the crate.
 extern crate self as interregnum_core;
 
+#[macro_use]
+mod format;
 mod compat;
-pub mod consensus;
-pub mod copies;
+
+// The interface.
 pub mod disk;
-pub mod disk_paxos;
-pub mod election;
 #[cfg(feature = "serde")]
 pub mod encoded;
 pub mod explore;
 pub mod fingerprint;
 pub mod id;
-pub mod kv;
-pub mod layers;
-pub mod leadership;
 pub mod machine;
 pub mod networked;
-pub mod paxos;
-pub mod paxos_lease;
 #[cfg(feature = "serde")]
 pub mod recorded;
-pub mod recovery;
-pub mod register;
+pub mod time;
+
+// Building blocks.
+pub mod consensus;
+pub mod copies;
+pub mod kv;
+pub mod layers;
 pub mod reply_count;
 pub mod starts;
 pub mod storage;
-pub mod time;
+
+// Protocols.
+#[cfg(feature = "disk-paxos")]
+pub mod disk_paxos;
+#[cfg(feature = "election")]
+pub mod election;
+#[cfg(feature = "leadership")]
+pub mod leadership;
+#[cfg(feature = "paxos")]
+pub mod paxos;
+#[cfg(feature = "paxos-lease")]
+pub mod paxos_lease;
+#[cfg(feature = "recovery")]
+pub mod recovery;
+#[cfg(feature = "register")]
+pub mod register;
 
 pub use disk::{DiskError, DiskImage, DiskPlace, DiskSlot, RecordRange, SlotContent, Volume};
 pub use explore::{Explorable, PendingMessage, PossibleEvents};

@@ -15,44 +15,7 @@
 //! - **Facts.** A machine reports what it believes, and checkers compare this with the evidence. A machine never reads
 //!   its facts back.
 //!
-//! **Example.** This machine adds up the numbers that clients send. It answers only when the sum is durable, so no
-//! acknowledged number is lost.
-//!
-//! ```
-//! use interregnum_core::*;
-//!
-//! /// The sum of all numbers.
-//! #[derive(Debug)]
-//! struct Sum(u64);
-//!
-//! const PLACE: DiskPlace = DiskPlace::local(0, 0);
-//!
-//! #[machine]
-//! impl Machine for Sum {
-//!     type Record = u64;
-//!     /// The call to answer after the sync, and the answer.
-//!     type Ticket = (CallId, u64);
-//!     type Call = u64;
-//!     type Reply = u64;
-//!
-//!     fn boot(_: &(), image: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
-//!         Self(image.record(PLACE).copied().unwrap_or(0))
-//!     }
-//!
-//!     fn step(&mut self, _: &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
-//!         match input {
-//!             Input::Call { id, call } => {
-//!                 self.0 += call;
-//!                 cx.write(PLACE, self.0);
-//!                 cx.sync(PLACE.volume, (id, self.0));
-//!             }
-//!             Input::Disk { ticket: (id, sum), outcome: DiskOutcome::Synced } => cx.reply(id, sum),
-//!             Input::Disk { outcome: DiskOutcome::Failed(_), .. } => cx.halt("a sync failed"),
-//!             _ => {}
-//!         }
-//!     }
-//! }
-//! ```
+//! The [documentation of the crate](crate) shows a complete machine.
 
 use crate::{
     CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life, LocalTime,
@@ -72,6 +35,7 @@ pub trait OpaqueValue: MachineData + Copy + Eq {}
 impl<T: MachineData + Copy + Eq> OpaqueValue for T {}
 
 /// A protocol as a pure state machine.
+#[doc(alias("actor", "state machine"))]
 pub trait Machine: Debug + Sized + 'static {
     /// The immutable configuration of the process.
     type Config: Debug + 'static;
@@ -262,6 +226,7 @@ pub enum Effect<M: Machine> {
         reply: M::Reply,
     },
     /// Sends a notice to another process of this node. It may be lost or delayed.
+    #[doc(alias("local message", "IPC"))]
     Notify {
         /// The receiver.
         to: NodePart,
@@ -434,6 +399,7 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Returns the current life of the process. Like a process number of an operating system it names one run of the
     /// program, but it is never reused.
+    #[doc(alias = "incarnation")]
     pub fn life(&mut self) -> Life {
         self.host.life()
     }
@@ -449,6 +415,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Returns a random number below `bound`. Machines have no other source of randomness.
+    #[doc(alias("rng", "random"))]
     pub fn pick(&mut self, bound: NonZeroU32) -> u32 {
         self.host.pick(bound)
     }
@@ -464,6 +431,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Arms `timer` for `window`. If it is already armed, the new window replaces the old one.
+    #[doc(alias("set_timer", "timeout"))]
     pub fn arm(&mut self, timer: M::Timer, window: Window) {
         self.host.emit_arm(timer, window);
     }
@@ -495,6 +463,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Makes every earlier write on `volume` durable. The result arrives with `ticket`.
+    #[doc(alias = "fsync")]
     pub fn sync(&mut self, volume: Volume, ticket: M::Ticket) {
         self.host.emit_sync(volume, ticket);
     }
@@ -505,6 +474,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Sends `notice` to another process of this node.
+    #[doc(alias("local message", "IPC"))]
     pub fn notify(&mut self, to: NodePart, notice: M::Notice) {
         self.host.emit_notify(to, notice);
     }
@@ -530,6 +500,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Reports that a rare branch was reached.
+    #[doc(alias = "coverage")]
     pub fn probe(&mut self, name: &'static str) {
         self.host.emit(Effect::Probe(name));
     }

@@ -16,6 +16,7 @@ impl ReplyCount {
     pub const NONE: Self = Self { voters: NodeSet::EMPTY, replies: 0 };
 
     /// Many replies, but from no node. Only a planted bug, which counts duplicates, considers this a majority.
+    #[cfg(any(feature = "paxos", feature = "paxos-lease"))]
     pub(crate) const ONLY_DUPLICATES: Self =
         Self { voters: NodeSet::EMPTY, replies: u8::MAX as u32 };
 

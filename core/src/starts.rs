@@ -25,6 +25,7 @@ use core::fmt;
 /// The number of a node's start. The deployment writes 0, and the first start is 1.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[doc(alias("incarnation", "boot count"))]
 pub struct StartNumber(pub u32);
 
 /// Prints the former name `Restart`, so that traces stay comparable.

@@ -10,6 +10,7 @@ use core::ops::{Add, Sub};
 /// A duration in nanoseconds, at most about 584 years. Arithmetic saturates.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[doc(alias = "Duration")]
 pub struct Span(u64);
 
 impl Span {
@@ -120,6 +121,7 @@ debug_as_display!(Span);
 /// A reading of a node's monotonic clock, in nanoseconds since an arbitrary start.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[doc(alias = "Instant")]
 pub struct LocalTime(pub u64);
 
 /// Adds the distance from the hasher's reference time.
@@ -217,6 +219,7 @@ impl Ppm {
 
     /// The largest error of a clock's rate that a configuration may allow. A holder may then still use a third of its
     /// grant. With an error of 1,000,000 a clock could stand still.
+    #[cfg(any(feature = "paxos", feature = "paxos-lease"))]
     pub(crate) const MAX_RATE_ERROR: Self = Self(500_000);
 
     /// Returns how long a holder may use a grant that lasts `grant` on the grantor's clock:

@@ -9,6 +9,7 @@ pub struct Settings {
     /// The number of nodes, which are numbered from 0. Each node is a coordinator.
     pub members: u8,
     /// The number of bricks. They are on the first nodes.
+    #[doc(alias = "replicas")]
     pub bricks: u8,
     /// The window for the time after which a coordinator repeats a request to bricks that have not answered. A reader
     /// that finds an interrupted write reads again after the same time.
