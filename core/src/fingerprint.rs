@@ -225,15 +225,6 @@ impl StableHash for String {
     }
 }
 
-impl<T: StableHash> StableHash for [T] {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        into.add_word(self.len() as u64);
-        for item in self {
-            item.fold(into);
-        }
-    }
-}
-
 impl<T: StableHash, const N: usize> StableHash for [T; N] {
     fn fold(&self, into: &mut FingerprintHasher) {
         self.as_slice().fold(into);
@@ -254,8 +245,8 @@ impl<T: StableHash> StableHash for Option<T> {
 }
 
 macro_rules! fold_sequence {
-    ($($ty:ident),*) => {$(
-        impl<T: StableHash> StableHash for $ty<T> {
+    ($($ty:ty),*) => {$(
+        impl<T: StableHash> StableHash for $ty {
             fn fold(&self, into: &mut FingerprintHasher) {
                 into.add_word(self.len() as u64);
                 for item in self {
@@ -265,7 +256,7 @@ macro_rules! fold_sequence {
         }
     )*};
 }
-fold_sequence!(Vec, VecDeque, BTreeSet);
+fold_sequence!([T], Vec<T>, VecDeque<T>, BTreeSet<T>);
 
 macro_rules! fold_map {
     ($($map:ident),*) => {$(

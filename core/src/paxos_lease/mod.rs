@@ -251,11 +251,7 @@ impl<R: Rules> PaxosLease<R> {
                 Self::send_answer(from, self.on_accept(config, ballot, now, cx), cx);
             }
             Message::Release { ballot } => self.on_release(config, ballot, now, cx),
-            Message::Promise { ballot, live: live_ballot } => {
-                self.on_promise(config, from, ballot, live_ballot, now, cx);
-            }
-            Message::Accepted { ballot } => self.on_accepted(config, from, ballot, now, cx),
-            Message::Refused { ballot, promised } => self.on_refused(config, ballot, promised, cx),
+            answer => self.on_answer(config, from, answer, now, cx),
         }
     }
 

@@ -95,30 +95,27 @@ impl<R: Rules> PaxosLease<R> {
         }
         let terms = *config.terms();
         Self::broadcast(config, Message::Prepare { ballot, terms }, cx);
-        let answer = self.on_prepare(config, ballot, now, cx);
-        self.on_own_answer(config, answer, now, cx);
+        if let Some(answer) = self.on_prepare(config, ballot, now, cx) {
+            self.on_answer(config, config.me(), answer, now, cx);
+        }
     }
 
-    /// Handles the answer of this node's own acceptor.
-    fn on_own_answer(
+    /// Handles the answer of an acceptor, which may be this node's own.
+    pub(super) fn on_answer(
         &mut self,
         config: &Config<R>,
-        answer: Option<Message>,
+        from: NodeId,
+        answer: Message,
         now: LocalTime,
         cx: &mut Context<'_, Self>,
     ) {
         match answer {
-            Some(Message::Promise { ballot, live: live_ballot }) => {
-                self.on_promise(config, config.me(), ballot, live_ballot, now, cx);
+            Message::Promise { ballot, live } => {
+                self.on_promise(config, from, ballot, live, now, cx)
             }
-            Some(Message::Accepted { ballot }) => {
-                self.on_accepted(config, config.me(), ballot, now, cx);
-            }
-            Some(Message::Refused { ballot, promised }) => {
-                self.on_refused(config, ballot, promised, cx);
-            }
-            // The acceptor is silent.
-            _ => {}
+            Message::Accepted { ballot } => self.on_accepted(config, from, ballot, now, cx),
+            Message::Refused { ballot, promised } => self.on_refused(config, ballot, promised, cx),
+            Message::Prepare { .. } | Message::Accept { .. } | Message::Release { .. } => {}
         }
     }
 
@@ -163,7 +160,7 @@ impl<R: Rules> PaxosLease<R> {
     ///
     /// A promise that reports another lease is not counted, but the attempt continues: the other acceptors may still be
     /// a majority.
-    pub(super) fn on_promise(
+    fn on_promise(
         &mut self,
         config: &Config<R>,
         from: NodeId,
@@ -195,12 +192,13 @@ impl<R: Rules> PaxosLease<R> {
         self.proposer.attempt = Some(attempt);
         let (ballot, terms) = (attempt.ballot, *config.terms());
         Self::broadcast(config, Message::Accept { ballot, terms }, cx);
-        let answer = self.on_accept(config, ballot, now, cx);
-        self.on_own_answer(config, answer, now, cx);
+        if let Some(answer) = self.on_accept(config, ballot, now, cx) {
+            self.on_answer(config, config.me(), answer, now, cx);
+        }
     }
 
     /// Counts an acceptance. This node holds the lease once a majority has accepted, if time remains.
-    pub(super) fn on_accepted(
+    fn on_accepted(
         &mut self,
         config: &Config<R>,
         from: NodeId,
@@ -225,7 +223,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// Abandons the attempt after a refusal. A lease that is already held stays valid until its end.
-    pub(super) fn on_refused(
+    fn on_refused(
         &mut self,
         config: &Config<R>,
         ballot: Ballot,
