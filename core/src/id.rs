@@ -127,18 +127,9 @@ impl NodeSet {
         if count == Self::CAPACITY { Self(u128::MAX) } else { Self((1 << count) - 1) }
     }
 
-    /// Returns the bit of `node`. A table is faster than a shift of 128 bits.
     #[inline]
     const fn bit(node: NodeId) -> u128 {
-        const BITS: &[u128; NodeSet::CAPACITY as usize] = &{
-            let (mut bits, mut index) = ([0; NodeSet::CAPACITY as usize], 0);
-            while index < bits.len() {
-                bits[index] = 1 << index;
-                index += 1;
-            }
-            bits
-        };
-        BITS[node.0 as usize]
+        1_u128.strict_shl(node.0 as u32)
     }
 
     /// Adds `node`. Returns true if it was not in the set.
@@ -164,13 +155,7 @@ impl NodeSet {
     /// Returns the number of nodes in the set.
     #[must_use]
     pub const fn len(self) -> u32 {
-        // Without an instruction for it, counting takes long, and few clusters have more than 64 nodes.
-        if self.0 >> 64 == 0 {
-            (self.0 & u64::MAX as u128).count_ones()
-        } else {
-            core::hint::cold_path();
-            self.0.count_ones()
-        }
+        self.0.count_ones()
     }
 
     /// Returns true if the set is empty.

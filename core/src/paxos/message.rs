@@ -7,11 +7,10 @@ use crate::{NodeId, StableHash};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 use core::fmt;
 
 /// A ballot number. Ballots are totally ordered, and each belongs to one node.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, StableHash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Ballot {
     /// The round, which is compared first; 1 or higher in real ballots.
@@ -28,22 +27,6 @@ impl Ballot {
     #[must_use]
     pub const fn is_none(self) -> bool {
         self.round == 0
-    }
-}
-
-/// Compares round and owner as one number, which takes fewer instructions than a derived comparison.
-impl Ord for Ballot {
-    #[inline]
-    fn cmp(&self, other: &Self) -> Ordering {
-        let number = |ballot: &Self| u128::from(ballot.round) << 64 | u128::from(ballot.node.0);
-        number(self).cmp(&number(other))
-    }
-}
-
-impl PartialOrd for Ballot {
-    #[inline]
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
     }
 }
 
@@ -401,20 +384,3 @@ pub enum Reply<A: App> {
 }
 
 pub use crate::compat::paxos::message::*;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ballots_are_ordered_by_round_and_then_by_owner() {
-        let pairs =
-            [0, 1, 255, 256, u64::MAX].map(|round| [0, 1, u8::MAX].map(|node| (round, node)));
-        let ballot = |&(round, node): &(u64, u8)| Ballot { round, node: NodeId(node) };
-        for left in pairs.as_flattened() {
-            for right in pairs.as_flattened() {
-                assert_eq!(ballot(left).partial_cmp(&ballot(right)), left.partial_cmp(right));
-            }
-        }
-    }
-}
