@@ -1,10 +1,10 @@
 //! Two layers in one process. The lower layer's effects must come out wrapped, in order and on its own volume.
 //! Only inputs for the lower layer may reach it.
 
+use crate::harness::{A, Recorder, intact};
 use interregnum_core::{
-    CallId, Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, Host, Input, Layered,
-    Layers, Life, LocalTime, Machine, Never, NodeId, NodePart, ProcessId, SlotContent, Span,
-    WallTime, Window,
+    CallId, Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layered, Layers, Life,
+    LocalTime, Machine, Never, NodeId, NodePart, ProcessId, SlotContent, Span, Window,
 };
 use std::num::NonZeroU32;
 use std::ops::Range;
@@ -92,39 +92,13 @@ impl Layered<Counter> for Stack {
     }
 }
 
-#[derive(Default)]
-struct Recorder(Vec<String>);
-
-impl Host<Stack> for Recorder {
-    fn now(&mut self) -> LocalTime {
-        LocalTime(40)
-    }
-
-    fn wall(&mut self) -> WallTime {
-        WallTime(0)
-    }
-
-    fn pick(&mut self, bound: NonZeroU32) -> u32 {
-        bound.get() - 1
-    }
-
-    fn life(&mut self) -> Life {
-        Life(600)
-    }
-
-    fn emit(&mut self, effect: Effect<Stack>) {
-        self.0.push(format!("{effect:?}"));
-    }
-}
-
 #[test]
 fn every_effect_of_a_layer_reaches_the_host() {
-    let mut host = Recorder::default();
+    let mut host = Recorder::new(LocalTime(40), Life(600));
     let mut stack = Stack::default();
-    let me = ProcessId::main(NodeId(0));
     for notice in [Layers::Upper(70), Layers::Lower(5)] {
         let input = Input::Notice { from: NodePart::MAIN, notice };
-        stack.step(&(), input, &mut Context::new(me, &mut host));
+        stack.step(&(), input, &mut host.context(A));
     }
     assert_eq!(stack.0.0, 5);
     let expected = [
@@ -144,11 +118,8 @@ fn every_effect_of_a_layer_reaches_the_host() {
         "Probe(\"layers/inner\")",
         "Halt(\"done\")",
     ];
-    assert_eq!(host.0, expected);
-}
-
-const fn intact<R>(home: DiskPlace, record: R) -> SlotContent<R> {
-    SlotContent::Intact { home, record }
+    let effects: Vec<_> = host.effects.iter().map(|effect| format!("{effect:?}")).collect();
+    assert_eq!(effects, expected);
 }
 
 #[test]

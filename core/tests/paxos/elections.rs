@@ -1,91 +1,45 @@
 //! Elections while links between pairs of nodes are cut: one leader must serve within a few rounds, and stay.
 
-use crate::cluster::Cluster;
-use crate::rng::Rng;
-use interregnum_core::CallId;
+use super::{Cluster, cluster, led_by};
+use crate::harness::{A, B, C, D, E};
 use interregnum_core::NodeId;
-use interregnum_core::consensus::{ClientId, RequestId};
-use interregnum_core::kv::KvCommand;
-use interregnum_core::paxos::{Call, CorrectRules, Fact, Reply, Settings};
+use interregnum_core::paxos::Settings;
 
-const A: NodeId = NodeId(0);
-const B: NodeId = NodeId(1);
-const C: NodeId = NodeId(2);
-const D: NodeId = NodeId(3);
-const E: NodeId = NodeId(4);
-
-fn cluster(members: u8) -> Cluster<CorrectRules> {
-    let mut cluster = Cluster::new(&CorrectRules, &Settings { members, ..Settings::default() });
-    for id in cluster.ids() {
-        cluster.boot(id);
+/// Ends a round at every node. Consecutive values of `order` begin with other nodes, and go in both directions.
+fn round(cluster: &mut Cluster, order: usize) {
+    let mut ids: Vec<_> = cluster.ids().collect();
+    ids.rotate_left(order % cluster.nodes.len());
+    if order % 2 == 1 {
+        ids.reverse();
     }
+    ids.into_iter().for_each(|id| cluster.end_round(id));
     cluster.settle();
-    cluster
 }
 
-fn cut(cluster: &mut Cluster<CorrectRules>, links: &[(NodeId, NodeId)]) {
-    for (a, b) in links {
-        cluster.cut_links.extend([(*a, *b), (*b, *a)]);
-    }
+/// Cuts `links`. Asserts that a node serves within 8 rounds, and that no role changes from 4 rounds after that.
+fn assert_stable_leader(mut cluster: Cluster, links: &[(NodeId, NodeId)], first_order: usize) {
+    links.iter().for_each(|(a, b)| cluster.cut(*a, *b));
+    let mut orders = first_order..;
+    let mut rounds = |cluster: &mut Cluster, count| {
+        orders.by_ref().take(count).for_each(|order| round(cluster, order));
+    };
+    let is_served = (1..=8).any(|value| {
+        rounds(&mut cluster, 1);
+        cluster.serves(value)
+    });
+    assert!(is_served, "order {first_order}, cut {links:?}");
+    rounds(&mut cluster, 4);
+    let facts = cluster.facts();
+    rounds(&mut cluster, 20);
+    assert_eq!(cluster.facts(), facts, "order {first_order}, cut {links:?}");
+    assert!(cluster.serves(9), "order {first_order}, cut {links:?}");
+    cluster.assert_agreement();
 }
 
-/// Returns the number of rounds until a node serves a request, if this takes at most 8.
-fn rounds_until_served(
-    cluster: &mut Cluster<CorrectRules>,
-    rng: &mut Rng,
-    request: u64,
-) -> Option<u64> {
-    for round in 1..=8 {
-        cluster.round(rng);
-        cluster.replies.clear();
-        for id in cluster.ids() {
-            let call = Call::Submit {
-                client: ClientId(u32::from(id.0)),
-                request: RequestId(request * 100 + round),
-                command: KvCommand::Put { key: 1, value: round },
-            };
-            cluster.call(id, CallId((request * 100 + round) * 10 + u64::from(id.0)), call);
-        }
-        cluster.settle();
-        if cluster.replies.iter().any(|(_, reply)| matches!(reply, Reply::Applied { .. })) {
-            return Some(round);
-        }
-    }
-    None
-}
-
-/// Checks that a leader is elected soon after `links` are cut, and that it stays.
 fn one_leader_emerges(members: u8, links: &[(NodeId, NodeId)], first_leader: NodeId) {
-    for seed in 0..50 {
-        let mut rng = Rng::new(seed);
-        let mut cluster = cluster(members);
-        // `first_leader` leads before the links fail, because only its timer fires.
-        for _ in 0..3 {
-            cluster.fire(first_leader);
-            cluster.settle();
-        }
-        assert!(
-            cluster
-                .facts
-                .iter()
-                .any(|(id, fact)| *id == first_leader && matches!(fact, Fact::Led { .. }))
-        );
-        cut(&mut cluster, links);
-        let rounds = rounds_until_served(&mut cluster, &mut rng, 1);
-        assert!(rounds.is_some_and(|rounds| rounds <= 8), "seed {seed}: {rounds:?}");
-        for _ in 0..4 {
-            cluster.round(&mut rng);
-        }
-        let count_elections = |cluster: &Cluster<CorrectRules>| {
-            cluster.facts.iter().filter(|(_, fact)| matches!(fact, Fact::Led { .. })).count()
-        };
-        let before = count_elections(&cluster);
-        for _ in 0..20 {
-            cluster.round(&mut rng);
-        }
-        assert_eq!(count_elections(&cluster), before, "seed {seed}: leadership is stable");
-        assert_eq!(rounds_until_served(&mut cluster, &mut rng, 2), Some(1), "seed {seed}");
-        assert_eq!(cluster.oracle.violation, None);
+    for order in 0..2 * usize::from(members) {
+        let cluster = led_by(first_leader, &Settings { members, ..Settings::default() });
+        assert_stable_leader(cluster, links, order);
     }
 }
 
@@ -103,41 +57,29 @@ fn a_constrained_election_picks_the_only_connected_node() {
 
 #[test]
 fn a_chain_does_not_flap() {
-    one_leader_emerges(3, &[(B, C)], B);
-    one_leader_emerges(3, &[(B, C)], C);
-    one_leader_emerges(3, &[(B, C)], A);
+    for first_leader in [A, B, C] {
+        one_leader_emerges(3, &[(B, C)], first_leader);
+    }
 }
 
+/// Tries all 8 graphs of three nodes, and every seventh of the 1,024 graphs of five. The links are cut after 0 to 3
+/// rounds, so also before and during the first election.
 #[test]
 fn any_graph_with_a_connected_node_elects_one_leader() {
-    for seed in 0..300 {
-        let mut rng = Rng::new(seed);
-        let members = 3 + 2 * u8::try_from(rng.below(2)).expect("small");
-        let mut cluster = cluster(members);
-        for _ in 0..rng.below(4) {
-            cluster.round(&mut rng);
-        }
-        for a in NodeId::first(members) {
-            for b in NodeId::first(a.0) {
-                if rng.once_in(2) {
-                    cut(&mut cluster, &[(a, b)]);
-                }
+    for (members, step) in [(3, 1), (5, 7)] {
+        let pairs = || NodeId::first(members).flat_map(|a| NodeId::first(a.0).map(move |b| (a, b)));
+        for graph in (0..1_usize << pairs().count()).step_by(step) {
+            let cut = pairs().enumerate().filter(|(bit, _)| graph >> bit & 1 == 1);
+            let links: Vec<_> = cut.map(|(_, link)| link).collect();
+            let cuts_of = |id| links.iter().filter(|(a, b)| *a == id || *b == id).count();
+            if NodeId::first(members).all(|id| cuts_of(id) * 2 > usize::from(members)) {
+                continue;
+            }
+            for rounds_before in 0..4 {
+                let mut cluster = cluster(&Settings { members, ..Settings::default() }).started();
+                (0..rounds_before).for_each(|order| round(&mut cluster, graph + order));
+                assert_stable_leader(cluster, &links, graph + rounds_before);
             }
         }
-        let degree =
-            |a: NodeId| cluster.ids().filter(|b| !cluster.cut_links.contains(&(a, *b))).count();
-        if !cluster.ids().any(|a| degree(a) * 2 > usize::from(members)) {
-            continue;
-        }
-        let rounds = rounds_until_served(&mut cluster, &mut rng, 1);
-        assert!(rounds.is_some(), "seed {seed}, {members} nodes, cut {:?}", cluster.cut_links);
-        for _ in 0..4 {
-            cluster.round(&mut rng);
-        }
-        let fact_count = cluster.facts.len();
-        for _ in 0..20 {
-            cluster.round(&mut rng);
-        }
-        assert_eq!(cluster.facts.len(), fact_count, "seed {seed}: leadership is stable");
     }
 }

@@ -4,20 +4,20 @@
 //! `INTERREGNUM_BLESS=1 cargo test -p interregnum-core-tests` rewrites the effects. Review the changes as a
 //! diff.
 
-use crate::cluster::Cluster;
-use crate::disk::WriteResult;
+use super::{Cluster, cluster};
 use interregnum_core::consensus::{ClientId, Consensus, LogSlot, RequestId};
 use interregnum_core::kv::{Kv, KvCommand, KvQuery};
 use interregnum_core::paxos::record::{EntryArea, PROMISED, entry_place, mirrored_places};
-use interregnum_core::paxos::{Call, CorrectRules, Lease, ReadMode, Settings};
-use interregnum_core::{CallId, NodeId, Ppm, Span, Window};
-use std::fmt::Write as _;
+use interregnum_core::paxos::{Call, CorrectRules, Lease, Paxos, ReadMode, Settings};
+use interregnum_core::{CallId, Effect, NodeId, Ppm, SlotContent, Span};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 struct Script {
-    cluster: Cluster<CorrectRules>,
+    cluster: Cluster,
     call_count: u64,
+    /// The lines that the commands of this block have produced so far.
+    output: Vec<String>,
 }
 
 #[test]
@@ -50,29 +50,41 @@ fn must_rewrite() -> bool {
 
 /// Runs the commands of a transcript, and returns it with the new effects.
 fn replay(text: &str) -> String {
-    let mut script =
-        Script { cluster: Cluster::new(&CorrectRules, &Settings::default()), call_count: 0 };
-    let mut out = String::new();
+    let cluster = cluster(&Settings::default());
+    let mut script = Script { cluster, call_count: 0, output: Vec::new() };
+    let mut lines = Vec::new();
     let mut is_in_output = false;
     for line in text.lines() {
+        is_in_output &= !line.is_empty();
+        if is_in_output {
+            continue;
+        }
+        lines.push(line.to_owned());
         if line == "----" {
             is_in_output = true;
-            writeln!(out, "----").expect("text");
-            for line in script.cluster.transcript.drain(..) {
-                writeln!(out, "{line}").expect("text");
-            }
-        } else if line.is_empty() {
-            is_in_output = false;
-            writeln!(out).expect("text");
-        } else if !is_in_output {
-            writeln!(out, "{line}").expect("text");
-            if !line.starts_with('#') {
-                script.run_command(line);
-            }
+            lines.append(&mut script.output);
+        } else if !line.is_empty() && !line.starts_with('#') {
+            script.run_command(line);
+            script.output.extend(script.cluster.effects.drain(..).filter_map(describe));
         }
     }
-    assert_eq!(script.cluster.oracle.violation, None);
-    out
+    script.cluster.assert_agreement();
+    lines.join("\n") + "\n"
+}
+
+fn describe((id, effect): (NodeId, Effect<Paxos<Kv, CorrectRules>>)) -> Option<String> {
+    Some(match effect {
+        Effect::Arm { .. } => return None,
+        Effect::Send { to, message } => format!("{id} -> {to}: {:?}", message.body),
+        Effect::Write { at, records } => format!("{id} writes {at:?}: {:?}", records.as_slice()[0]),
+        Effect::Sync { ticket, .. } => format!("{id} syncs for {ticket:?}"),
+        Effect::Erase { volume, slots } => format!("{id} erases {volume:?}{slots:?}"),
+        Effect::Reply { call, reply } => format!("{id} answers {call}: {reply:?}"),
+        Effect::Fact(fact) => format!("{id} believes: {fact:?}"),
+        Effect::Probe(name) => format!("{id} probe: {name}"),
+        Effect::Halt(reason) => format!("{id} halts: {reason}"),
+        other => format!("{id} does: {other:?}"),
+    })
 }
 
 impl Script {
@@ -84,7 +96,7 @@ impl Script {
             // boot n0
             ["boot", node] => self.cluster.boot(id(node)),
             // fire n0: ends its heartbeat round
-            ["fire", node] => self.cluster.fire(id(node)),
+            ["fire", node] => self.cluster.end_round(id(node)),
             // deliver n0 n1 Prepare: delivers the oldest such message; `keep` leaves a copy in flight
             ["deliver", from, to, kind, keep @ ..] => {
                 let index = self.find(from, to, kind);
@@ -92,7 +104,7 @@ impl Script {
                     ["keep"] => self.cluster.in_flight[index].clone(),
                     _ => self.cluster.in_flight.remove(index),
                 };
-                self.cluster.deliver(envelope);
+                self.cluster.deliver([envelope]);
             }
             // drop n0 n1 Prepare: removes the oldest such message
             ["drop", from, to, kind] => {
@@ -105,27 +117,21 @@ impl Script {
                 assert!(self.cluster.complete_sync(id(node)), "nothing to sync at {node}")
             }
             // settle: delivers all messages and completes all syncs; `silently` hides the effects
-            ["settle", silently @ ..] => {
-                self.cluster.hides_effects = silently == ["silently"];
-                self.cluster.settle();
-                self.cluster.hides_effects = false;
-            }
+            ["settle"] => self.cluster.settle(),
+            ["settle", "silently"] => self.silently(Cluster::settle),
             // elect n0: ends only its rounds until it leads, and hides the effects
-            ["elect", node] => self.elect(id(node)),
+            ["elect", node] => self.silently(|cluster| cluster.elect(id(node))),
             // cut n0 n1: cuts the link in both directions
-            ["cut", a, b] => self.cluster.cut_links.extend([(id(a), id(b)), (id(b), id(a))]),
+            ["cut", a, b] => self.cluster.cut(id(a), id(b)),
             // heal: restores all links
             ["heal"] => self.cluster.cut_links.clear(),
             // crash n0: crashes the process; power n0: also loses the operations that were not synced
-            ["crash", node] => self.cluster.crash(id(node)),
-            ["power", node] => self.cluster.power_loss(id(node), || WriteResult::Lost),
+            ["crash", node] => self.cluster[id(node)].crash(),
+            ["power", node] => self.cluster[id(node)].lose_power(),
             // rot n0 s3: damages all copies in area 0; rot n0 promise0: damages one copy of the promise
             ["rot", node, target] => self.damage(id(node), target),
             // pass n0 100ms: advances its clock
-            ["pass", node, span] => {
-                let node = &mut self.cluster.nodes[id(node).index()];
-                node.clock = node.clock.after(millis(span));
-            }
+            ["pass", node, span] => self.cluster[id(node)].pass(millis(span)),
             // show n0: prints its state
             ["show", node] => self.show(id(node)),
             _ => self.send_request(&words),
@@ -153,11 +159,7 @@ impl Script {
     }
 
     fn new_cluster(&mut self, members: u8, options: &[&str]) {
-        let mut settings = Settings {
-            members,
-            heartbeat: Window::exactly(Span::millis(100)),
-            ..Settings::default()
-        };
+        let mut settings = Settings { members, ..Settings::default() };
         for option in options {
             match option.split_once('=') {
                 Some(("lease", grant)) => {
@@ -172,21 +174,13 @@ impl Script {
                 _ => panic!("no such option: {option}"),
             }
         }
-        self.cluster = Cluster::new(&CorrectRules, &settings);
-        for id in self.cluster.ids() {
-            self.cluster.boot(id);
-        }
-        self.cluster.settle();
-        self.cluster.hides_effects = false;
+        self.silently(|old| *old = cluster(&settings).started());
     }
 
-    fn elect(&mut self, node: NodeId) {
-        self.cluster.hides_effects = true;
-        for _ in 0..3 {
-            self.cluster.fire(node);
-            self.cluster.settle();
-        }
-        self.cluster.hides_effects = false;
+    /// Leaves the effects of `action` out of the transcript.
+    fn silently(&mut self, action: impl FnOnce(&mut Cluster)) {
+        action(&mut self.cluster);
+        self.cluster.effects.clear();
     }
 
     fn call(&mut self, node: NodeId, call: Call<Kv>) {
@@ -204,23 +198,23 @@ impl Script {
     }
 
     fn damage(&mut self, node: NodeId, target: &str) {
-        let disk = &mut self.cluster.nodes[node.index()].disk;
-        match target {
-            "promise0" => disk.damage_place(PROMISED[0]),
-            "promise1" => disk.damage_place(PROMISED[1]),
+        let places = match target {
+            "promise0" => vec![PROMISED[0]],
+            "promise1" => vec![PROMISED[1]],
             slot => {
                 let slot = LogSlot(number(&slot[1..]));
-                disk.damage_place(entry_place(slot, EntryArea::Zero));
-                mirrored_places(slot, EntryArea::Zero)
-                    .into_iter()
-                    .for_each(|place| disk.damage_place(place));
+                let [first, second] = mirrored_places(slot, EntryArea::Zero);
+                vec![entry_place(slot, EntryArea::Zero), first, second]
             }
+        };
+        for place in places {
+            self.cluster[node].durable.set(place, SlotContent::Damaged);
         }
     }
 
     fn show(&mut self, id: NodeId) {
-        let node = &self.cluster.nodes[id.index()];
-        let line = match &node.machine {
+        let node = &self.cluster[id];
+        let line = match &node.process {
             None => format!("{id} is down"),
             Some(machine) => {
                 let hint = machine.leader_hint(&node.config);
@@ -229,7 +223,7 @@ impl Script {
                 format!("{id} applied {applied}, leader {hint:?}, may read {may_read}, {app:?}")
             }
         };
-        self.cluster.transcript.push(line);
+        self.output.push(line);
     }
 }
 
