@@ -17,3 +17,4 @@ mod recovery;
 mod register;
 
 mod common;
+mod support;

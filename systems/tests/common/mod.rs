@@ -5,6 +5,7 @@ mod idle_faults;
 mod limits;
 mod verdicts;
 
+use crate::support::{merged, scenario_of};
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::{Judgement, judge};
@@ -13,9 +14,7 @@ use serde_json::{Value, json};
 
 /// Loads a scenario of three nodes with these fields, or returns its mistakes.
 fn load(system: &str, fields: Value) -> Result<LoadedScenario, String> {
-    let mut scenario =
-        json!({ "version": 1, "title": "t", "system": system, "cluster": { "nodes": 3 } });
-    scenario.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    let scenario = merged(scenario_of(system, &json!({ "cluster": { "nodes": 3 } })), &fields);
     let loaded = load_scenario(scenario.to_string().as_bytes(), &interregnum_systems::registry());
     loaded.map_err(|mistakes| describe(&mistakes))
 }

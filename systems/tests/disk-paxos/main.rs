@@ -7,9 +7,9 @@
 mod recent_instances;
 mod runs;
 
+use crate::support::{decode, mistakes, prepare, scenario_of};
 use interregnum_sim::explore::NoWatcher;
 use interregnum_sim::explore::cluster::{SearchOptions, SearchReport};
-use interregnum_sim::scenario::Scenario;
 use interregnum_sim::scenario::search::{ExploreSettings, Reductions};
 use serde_json::{Value, json};
 
@@ -19,18 +19,14 @@ fn search(processors: u8, crashes: u8, reductions: Reductions) -> SearchReport {
 }
 
 fn search_within(processors: u8, bounds: Value, reductions: Reductions) -> SearchReport {
-    let scenario: Scenario = serde_json::from_value(json!({
-        "version": 1,
-        "title": "Some processors, one disk",
-        "system": "disk-paxos",
+    let fields = json!({
         "cluster": { "nodes": processors },
         "settings": { "disks": 1 },
         "explore": { "bounds": bounds },
-    }))
-    .expect("a scenario");
-    let explore = ExploreSettings { reductions, ..scenario.explore.clone().expect("bounds") };
+    });
+    let scenario = scenario_of("disk-paxos", &fields);
+    let explore = ExploreSettings { reductions, ..decode(&scenario).explore.expect("bounds") };
     let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("threads");
-    let prepared = interregnum_disk_paxos::register().prepare(&scenario);
     let options = SearchOptions {
         explore: &explore,
         deep: false,
@@ -39,7 +35,7 @@ fn search_within(processors: u8, bounds: Value, reductions: Reductions) -> Searc
         pool: &pool,
         watch: &NoWatcher,
     };
-    prepared.unwrap_or_else(|mistakes| panic!("{mistakes:?}")).explore(options).expect("a search")
+    prepare(&scenario).explore(options).expect("a search")
 }
 
 #[test]
@@ -58,22 +54,14 @@ fn reductions_do_not_change_decisions() {
 
 #[test]
 fn all_nodes_must_use_the_same_disks_and_slots() {
-    let prepare = |own: Value| {
-        let scenario: Scenario = serde_json::from_value(json!({
-            "version": 1,
-            "title": "One node has another setting",
-            "system": "disk-paxos",
-            "node_settings": [{ "nodes": [1], "settings": own }],
-        }))
-        .expect("a scenario");
-        interregnum_disk_paxos::register().prepare(&scenario).err().unwrap_or_default()
+    let mistakes = |own: Value| {
+        let fields = json!({ "node_settings": [{ "nodes": [1], "settings": own }] });
+        mistakes(&scenario_of("disk-paxos", &fields))
     };
     for name in ["disks", "kept_instances"] {
-        let mistakes = prepare(json!({ name: 5 }));
-        let paths: Vec<_> = mistakes.iter().map(|mistake| mistake.path.as_str()).collect();
-        assert_eq!(paths, [format!("node_settings[0].settings.{name}")], "{mistakes:?}");
+        assert_eq!(mistakes(json!({ name: 5 })), [format!("node_settings[0].settings.{name}")]);
     }
-    assert_eq!(prepare(json!({ "retry": "2s" })), []);
+    assert_eq!(mistakes(json!({ "retry": "2s" })), [""; 0]);
 }
 
 #[test]

@@ -1,27 +1,18 @@
 //! Tests of runs with extreme settings, and of the moment of a failure.
 
-use interregnum_disk_paxos::{DiskPaxosSettings, register};
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::Scenario;
+use crate::support::{constant, decode, from_file, held, run, scenario_of};
+use interregnum_disk_paxos::DiskPaxosSettings;
 use serde_json::{Value, json};
 
-/// Returns a scenario in which each message takes 4 ms and each sync 1 ms.
-fn scenario(settings: &Value, workload: &Value) -> Scenario {
-    serde_json::from_value(json!({
-        "version": 1,
-        "title": "Constant delays",
-        "system": "disk-paxos",
+fn scenario(settings: &Value, workload: &Value) -> Value {
+    let fields = json!({
         "settings": settings,
         "workload": workload,
-        "network": { "delay": { "min": "4ms", "mean": "4ms", "max": "4ms" } },
-        "disks": { "sync": { "min": "1ms", "mean": "1ms", "max": "1ms" } },
+        "network": { "delay": constant("4ms") },
+        "disks": { "sync": constant("1ms") },
         "duration": "1s",
-    }))
-    .expect("a scenario")
-}
-
-fn run(scenario: &Scenario) -> Outcome {
-    register().prepare(scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}")).run(1)
+    });
+    scenario_of("disk-paxos", &fields)
 }
 
 #[test]
@@ -31,8 +22,7 @@ fn clients_that_rarely_or_never_propose_fail_no_run() {
         json!({ "looks": "100%" }),
         json!({ "clients": 1, "looks": "99%", "pause": "1s" }),
     ] {
-        let outcome = run(&scenario(&json!({}), &workload));
-        assert_eq!(outcome.observed, Observed::Held, "{workload}: {:?}", outcome.violation);
+        held(&scenario(&json!({}), &workload), 1);
     }
 }
 
@@ -42,8 +32,9 @@ fn a_backoff_is_named_if_it_is_shorter_than_half_a_ballot() {
         let settings = json!({ "disks": 1, "backoff": { "min": wait, "max": wait } });
         let scenario = scenario(&settings, &json!({ "looks": "0%" }));
         let settings: DiskPaxosSettings = serde_json::from_value(settings).expect("settings");
-        assert_eq!(settings.too_short_backoff(&scenario).is_none(), works, "{wait}");
-        let cause = run(&scenario).violation.map(|violation| violation.broken.unwrap_or_default());
+        assert_eq!(settings.too_short_backoff(&decode(&scenario)).is_none(), works, "{wait}");
+        let cause =
+            run(&scenario, 1).violation.map(|violation| violation.broken.unwrap_or_default());
         assert_eq!(cause.map(|it| it.contains("settings.backoff")), (!works).then_some(true));
     }
 }
@@ -51,7 +42,7 @@ fn a_backoff_is_named_if_it_is_shorter_than_half_a_ballot() {
 #[test]
 fn k8_fails_when_the_decision_is_reported() {
     let text = include_str!("../../../scenarios/audit/disk-paxos/one-copy-counts.json");
-    let outcome = run(&serde_json::from_str(text).expect("a scenario"));
+    let outcome = run(&from_file(text), 1);
     let violation = outcome.violation.expect("the planted bug shows");
     assert_eq!((&*violation.invariant, violation.at_ns, violation.event), ("K8", 40_116_271, 82));
 }

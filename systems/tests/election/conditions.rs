@@ -1,40 +1,25 @@
 //! Tests the election on slow networks and disks, and with extreme settings. It either works, or a warning names the
 //! setting.
 
-use interregnum_election::register;
-use interregnum_sim::registry::PreparedScenario;
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::Scenario;
+use crate::support::{constant, held, prepare, property, run, scenario_of, warnings};
 use serde_json::{Value, json};
 
-fn prepare(mut fields: Value) -> Box<dyn PreparedScenario> {
-    (fields["version"], fields["title"]) = (json!(1), json!("Unusual conditions"));
-    fields["system"] = json!("election");
-    register().prepare(&Scenario::from_json(fields).expect("a scenario")).expect("valid settings")
-}
-
-fn constant(time: &str) -> Value {
-    json!({ "min": time, "mean": time, "max": time })
-}
-
-fn exercised(outcome: &Outcome, id: &str) -> u64 {
-    outcome.properties.iter().find(|property| property.id == id).expect("a property").exercised
+fn scenario(fields: Value) -> Value {
+    scenario_of("election", &fields)
 }
 
 /// Asserts that `setting` causes a warning and a failure that names it, and that both end if it has `longer_value`.
-fn assert_too_short(mut fields: Value, setting: &str, longer_value: &str) {
-    let (prepared, path) = (prepare(fields.clone()), format!("settings.{setting}"));
-    let warned: Vec<_> = prepared.warnings().into_iter().map(|warning| warning.path).collect();
-    assert_eq!(warned, [path.as_str()]);
+fn assert_too_short(fields: Value, setting: &str, longer_value: &str) {
+    let (mut scenario, path) = (scenario(fields), format!("settings.{setting}"));
+    assert_eq!(warnings(&scenario), [path.as_str()]);
+    let prepared = prepare(&scenario);
     let violation = (0..10).find_map(|seed| prepared.run(seed).violation).expect("a failure");
     assert!(violation.broken.as_ref().is_some_and(|why| why.contains(&path)), "{violation:?}");
 
-    fields["settings"][setting] = json!(longer_value);
-    let prepared = prepare(fields);
-    assert_eq!(prepared.warnings(), []);
-    for outcome in (0..3).map(|seed| prepared.run(seed)) {
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-        assert!(exercised(&outcome, "V11") > 0);
+    scenario["settings"][setting] = json!(longer_value);
+    assert_eq!(warnings(&scenario), [""; 0]);
+    for seed in 0..3 {
+        assert!(property(&held(&scenario, seed), "V11").exercised > 0);
     }
 }
 
@@ -49,7 +34,7 @@ fn a_period_must_outlast_its_decision() {
     };
     assert_too_short(on_network("150ms", "200ms"), "grant", "10s");
     // Here a node leads now and then, for a moment.
-    assert_eq!(prepare(on_network("187ms", "250ms")).warnings()[0].path, "settings.grant");
+    assert_eq!(warnings(&scenario(on_network("187ms", "250ms")))[0], "settings.grant");
 }
 
 #[test]
@@ -71,17 +56,16 @@ fn a_leader_can_renew_faster_than_the_resource_stores_periods() {
 
 #[test]
 fn without_clients_no_service_is_due() {
-    let outcome = prepare(json!({ "workload": { "clients": 0 } })).run(0);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-    assert_eq!(exercised(&outcome, "V11"), 0);
+    let outcome = held(&scenario(json!({ "workload": { "clients": 0 } })), 0);
+    assert_eq!(property(&outcome, "V11").exercised, 0);
 }
 
 /// V19 is not judged if the slowest decisions may outlast a period, and a single node knows its own periods.
 #[test]
 fn properties_that_cannot_fail_are_not_exercised() {
     let counts = |fields| {
-        let outcome = prepare(fields).run(0);
-        ["V19", "V20"].map(|id| exercised(&outcome, id))
+        let outcome = run(&scenario(fields), 0);
+        ["V19", "V20"].map(|id| property(&outcome, id).exercised)
     };
     assert_eq!(counts(json!({})), [1, 1]);
     assert_eq!(counts(json!({ "settings": { "grant": "300ms" } })), [0, 1]);
@@ -97,13 +81,13 @@ fn the_time_between_two_periods_of_one_node_has_no_leader() {
         "disks": { "sync": constant("100ms") },
         "duration": "10s",
     });
-    let counts = prepare(fields).run(0).counts;
+    let counts = run(&scenario(fields), 0).counts;
     assert!(counts["ms_without_leader"] > 2_000, "{counts:?}");
 }
 
 #[test]
 fn the_time_of_the_news_does_not_depend_on_calls() {
-    let outcome = prepare(json!({ "workload": { "clients": 0 } })).run(0);
-    let news = outcome.properties.iter().find(|property| property.id == "V20").expect("V20");
+    let outcome = run(&scenario(json!({ "workload": { "clients": 0 } })), 0);
+    let news = property(&outcome, "V20");
     assert!(news.took_ns.expect("a time") < news.bound_ns.expect("a bound") / 2, "{news:?}");
 }

@@ -2,19 +2,12 @@
 
 mod conditions;
 
+use crate::support::{decode, mistakes, run, scenario_of, with};
 use interregnum_election::register;
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
-fn scenario(settings: Value) -> Scenario {
-    serde_json::from_value(json!({
-        "version": 1,
-        "title": "A quiet cluster",
-        "system": "election",
-        "cluster": { "nodes": 3 },
-        "settings": settings,
-    }))
-    .expect("a scenario")
+fn scenario(settings: Value) -> Value {
+    scenario_of("election", &json!({ "cluster": { "nodes": 3 }, "settings": settings }))
 }
 
 #[test]
@@ -29,14 +22,14 @@ fn mistakes_name_the_field() {
         // A leader would not check twice.
         (json!({ "grant": "1s", "check_every": "500ms" }), "settings.check_every"),
     ] {
-        let mistakes = register().prepare(&scenario(settings)).err().unwrap_or_default();
-        assert!(mistakes.iter().any(|mistake| mistake.path == path), "{path}: {mistakes:?}");
+        let mistakes = mistakes(&scenario(settings));
+        assert!(mistakes.iter().any(|at| at == path), "{path}: {mistakes:?}");
     }
 }
 
 #[test]
 fn only_disk_paxos_has_shared_disks() {
-    let disks = |settings| register().shared_disks(&scenario(settings));
+    let disks = |settings| register().shared_disks(&decode(&scenario(settings)));
     assert_eq!(disks(json!({})), Some(0));
     assert_eq!(disks(json!({ "substrate": "paxos" })), Some(0));
     assert_eq!(disks(json!({ "substrate": "disk-paxos" })), Some(3));
@@ -47,28 +40,29 @@ fn only_disk_paxos_has_shared_disks() {
 #[test]
 fn a_client_is_answered_once() {
     let mut scenario = scenario(json!({}));
-    scenario.workload = json!({ "clients": 10, "pause": "1ms" }).as_object().unwrap().clone();
-    scenario.network = serde_json::from_value(json!({ "duplicate": "50%" })).unwrap();
-    let counts = register().prepare(&scenario).expect("it can be run").run(1).counts;
+    scenario["workload"] = json!({ "clients": 10, "pause": "1ms" });
+    scenario["network"] = json!({ "duplicate": "50%" });
+    let counts = run(&scenario, 1).counts;
     assert!(counts["served"] > 100 && counts["served"] <= counts["calls"], "{counts:?}");
 }
 
 /// A node may have its own period length and bound on clock rates, but not its own substrate.
 #[test]
 fn settings_that_all_nodes_must_share_are_named() {
-    let with = |settings: Value, own: Value| {
-        let mut scenario = scenario(settings);
+    let mistakes_with = |settings: Value, own: Value| {
         let own = json!([{ "nodes": [1], "from": "2s", "settings": own }]);
-        scenario.node_settings = serde_json::from_value(own).expect("settings of a node");
-        register().prepare(&scenario).err().unwrap_or_default()
+        mistakes(&with(&scenario(settings), "node_settings", own))
     };
     let on_disks = json!({ "substrate": "disk-paxos" });
     for (settings, own, path) in [
         (json!({}), json!({ "substrate": "paxos" }), "node_settings[0].settings.substrate"),
         (on_disks.clone(), json!({ "disks": 5 }), "node_settings[0].settings.disks"),
     ] {
-        let mistakes = with(settings, own);
-        assert!(mistakes.iter().any(|mistake| mistake.path == path), "{path}: {mistakes:?}");
+        let mistakes = mistakes_with(settings, own);
+        assert!(mistakes.iter().any(|at| at == path), "{path}: {mistakes:?}");
     }
-    assert_eq!(with(on_disks, json!({ "grant": "9s", "clock_rate_bound_ppm": 2000 })), []);
+    assert_eq!(
+        mistakes_with(on_disks, json!({ "grant": "9s", "clock_rate_bound_ppm": 2000 })),
+        [""; 0]
+    );
 }

@@ -1,19 +1,13 @@
 //! Tests that the service passes under unusual conditions: one node, a small window, a slow or lossy network.
 
-use super::{run, scenario};
-use interregnum_leadership::register;
-use interregnum_sim::run::outcome::Observed;
+use super::scenario;
+use crate::support::{constant, held, warnings};
 use serde_json::{Value, json};
 
 fn assert_holds(fields: &Value, seeds: std::ops::Range<u64>) {
     for seed in seeds {
-        let outcome = run(fields, seed);
-        assert_eq!(outcome.observed, Observed::Held, "seed {seed}: {:?}", outcome.violation);
+        held(&scenario(fields), seed);
     }
-}
-
-fn constant(time: &str) -> Value {
-    json!({ "min": time, "mean": time, "max": time })
 }
 
 #[test]
@@ -48,8 +42,7 @@ fn requests_leave_room_for_renewals_in_a_window_of_one() {
         "network": { "delay": constant("100ms") },
         "duration": "100s",
     });
-    let outcome = run(&fields, 0);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    let outcome = held(&scenario(&fields), 0);
     let terms = outcome.lanes.iter().flat_map(|lane| &lane.terms);
     let reasons: Vec<_> = terms.filter_map(|term| term.ended.as_ref()).collect();
     assert!(reasons.len() > 3, "{reasons:?}");
@@ -71,8 +64,7 @@ fn a_request_may_wait_for_the_log_to_repeat_a_lost_message() {
 #[test]
 fn users_act_on_a_slow_network() {
     let fields = json!({ "network": { "delay": constant("300ms") }, "duration": "30s" });
-    let outcome = run(&fields, 0);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    let outcome = held(&scenario(&fields), 0);
     assert!(outcome.counts["acted"] > 10, "{:?}", outcome.counts);
 }
 
@@ -96,8 +88,7 @@ fn a_window_that_cannot_renew_all_sessions_is_warned_of() {
             "settings": { "log": { "window": 1 } },
             "disks": { "sync": constant("1s") },
         });
-        let prepared = register().prepare(&scenario(&fields)).expect("a good scenario");
-        prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+        warnings(&scenario(&fields))
     };
     assert_eq!(warnings(30), ["settings.log.window"]);
     assert!(warnings(9).is_empty());

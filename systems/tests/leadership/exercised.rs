@@ -1,13 +1,11 @@
 //! Tests that a property with a time limit counts as exercised only if the run could have exceeded that limit.
 
-use super::run;
-use interregnum_sim::run::outcome::Observed;
+use super::scenario;
+use crate::support::{held, property, run};
 use serde_json::{Value, json};
 
 fn exercised(fields: &Value, id: &str) -> u64 {
-    let outcome = run(fields, 1);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-    outcome.properties.iter().find(|property| property.id == id).expect("a property").exercised
+    property(&held(&scenario(fields), 1), id).exercised
 }
 
 #[test]
@@ -35,9 +33,7 @@ fn waits_count_only_if_the_run_outlasts_their_bounds() {
             "duration": duration,
         })
     };
-    let properties = run(&lasting("1s"), 1).properties;
-    let bound_ns =
-        properties.iter().find(|property| property.id == "V16").and_then(|it| it.bound_ns);
+    let bound_ns = property(&run(&scenario(&lasting("1s")), 1), "V16").bound_ns;
     let two_seconds_later = format!("{}s", bound_ns.expect("a bound") / 1_000_000_000 + 2);
     for id in ["V22", "V23"] {
         assert_eq!(exercised(&lasting(&two_seconds_later), id), 0, "{id}");
@@ -71,7 +67,8 @@ fn priorities_are_judged_after_a_lossy_network() {
 fn roles_that_no_user_reaches_do_not_lengthen_the_bounds() {
     let bounds = |roles: u32| {
         let fields = json!({ "workload": { "roles": roles }, "duration": "1s" });
-        run(&fields, 1).properties.iter().map(|property| property.bound_ns).collect::<Vec<_>>()
+        let properties = run(&scenario(&fields), 1).properties;
+        properties.iter().map(|property| property.bound_ns).collect::<Vec<_>>()
     };
     assert_eq!(bounds(1_000), bounds(10_000));
 }

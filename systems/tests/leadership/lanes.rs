@@ -1,22 +1,18 @@
 //! Tests the reasons that reports give for the time in which a role had no leader.
 
-use super::run;
-use interregnum_leadership::register;
-use interregnum_sim::run::outcome::Observed;
-use interregnum_sim::scenario::Scenario;
+use super::scenario;
+use crate::support::{from_file, held, run};
 use serde_json::json;
 use std::collections::BTreeMap;
 
 const CUT_OFF: &str = include_str!("../../../scenarios/leadership/watcher-cut-off.json");
 
 /// Returns the number of seconds without a leader of the only role, by reason. Each is a sum over several seeds.
-fn leaderless_seconds(scenario: &str) -> BTreeMap<String, u64> {
-    let scenario: Scenario = serde_json::from_str(scenario).expect("a scenario");
-    let prepared = register().prepare(&scenario).expect("a good scenario");
+fn leaderless_seconds(text: &str) -> BTreeMap<String, u64> {
+    let scenario = from_file(text);
     let mut reasons = BTreeMap::new();
     for seed in 0..6 {
-        let outcome = prepared.run(seed);
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+        let outcome = held(&scenario, seed);
         let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
         for (why, ns) in role.time_without_holder(outcome.virtual_ns) {
             *reasons.entry(why.to_owned()).or_default() += ns / 1_000_000_000;
@@ -40,7 +36,7 @@ fn a_program_with_the_library_gives_up_a_moved_role_for_that_reason() {
         "workload": { "roles": 1, "moves": "10%", "leaves": "0%" },
         "duration": "4s",
     });
-    let outcome = run(&fields, 1);
+    let outcome = run(&scenario(&fields), 1);
     let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
     let reasons: Vec<_> = role.terms.iter().filter_map(|term| term.ended.as_ref()).collect();
     assert!(reasons.len() > 3 && reasons.iter().all(|(_, why)| why == "moved"), "{reasons:?}");
@@ -56,7 +52,7 @@ fn a_run_that_ends_early_shows_that_a_deadline_has_passed() {
         "duration": "60s",
         "max_events": 5_000,
     });
-    let outcome = run(&fields, 1);
+    let outcome = run(&scenario(&fields), 1);
     assert!((8..60).contains(&(outcome.virtual_ns / 1_000_000_000)), "{}", outcome.virtual_ns);
     let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
     assert!(

@@ -7,33 +7,20 @@ mod renewals;
 mod search;
 mod table;
 
+use crate::support::{held, mistakes, scenario_of};
 use interregnum_leadership::register;
 use interregnum_sim::registry::{Registry, load_scenario};
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::{Mistake, Scenario};
 use serde_json::{Value, json};
 
-fn scenario(fields: &Value) -> Scenario {
-    let mut scenario = json!({ "version": 1, "title": "t", "system": "leadership" });
-    let fields = fields.as_object().expect("fields").clone();
-    scenario.as_object_mut().expect("fields").extend(fields);
-    serde_json::from_value(scenario).expect("a scenario")
-}
-
-fn run(fields: &Value, seed: u64) -> Outcome {
-    let prepared = register().prepare(&scenario(fields));
-    prepared.unwrap_or_else(|mistakes| panic!("{mistakes:?}")).run(seed)
-}
-
-fn mistakes(fields: &Value) -> Vec<Mistake> {
-    register().prepare(&scenario(fields)).err().unwrap_or_default()
+fn scenario(fields: &Value) -> Value {
+    scenario_of("leadership", fields)
 }
 
 #[test]
 fn clusters_of_any_size_have_leaders() {
     for nodes in [1, 2, 4] {
-        let outcome = run(&json!({ "cluster": { "nodes": nodes }, "duration": "8s" }), 1);
-        assert_eq!(outcome.observed, Observed::Held, "{nodes}: {:?}", outcome.violation);
+        let fields = json!({ "cluster": { "nodes": nodes }, "duration": "8s" });
+        let outcome = held(&scenario(&fields), 1);
         assert!(outcome.counts.get("acted").is_some_and(|acted| *acted > 100), "{nodes}");
     }
 }
@@ -47,10 +34,10 @@ fn mistakes_name_the_field() {
         ("settings.log.clock_rate_bound_ppm", json!({ "clocks": { "rate_ppm": 501 } })),
         ("workload.roles", json!({ "workload": { "roles": 0 } })),
     ] {
-        let mistakes = mistakes(&fields);
-        assert!(mistakes.iter().any(|mistake| mistake.path == path), "{path}: {mistakes:?}");
+        let mistakes = mistakes(&scenario(&fields));
+        assert!(mistakes.iter().any(|at| at == path), "{path}: {mistakes:?}");
     }
-    assert_eq!(mistakes(&json!({})), []);
+    assert_eq!(mistakes(&scenario(&json!({}))), [""; 0]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! clients.
 
 use super::scenario;
-use interregnum_leadership::register;
+use crate::support::prepare;
 use interregnum_sim::run::outcome::{Observed, TraceLine};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -23,8 +23,7 @@ fn renewal_count(roles: u32) -> usize {
             led_roles.extend(line.what[at..].split(", ").nth(1).map(str::to_owned));
         }
     };
-    let prepared = register().prepare(&scenario(&fields)).expect("a good scenario");
-    let outcome = prepared.trace(1, &mut sink);
+    let outcome = prepare(&scenario(&fields)).trace(1, &mut sink);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert!(
         led_roles.len() * 10 > roles as usize * 5,

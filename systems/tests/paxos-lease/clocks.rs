@@ -1,5 +1,6 @@
 //! Exhaustive searches in which time passes, because PaxosLease depends on clocks.
 
+use crate::support::{decode, scenario_of};
 use interregnum_core::paxos_lease::{PaxosLease, Terms};
 use interregnum_core::{Ppm, Span};
 use interregnum_paxos_lease::{
@@ -15,12 +16,10 @@ use interregnum_sim::scenario::search::{
 use interregnum_sim::scenario::{Duration, Scenario};
 use interregnum_sim::system::Setup;
 use proptest::prelude::*;
+use serde_json::json;
 
 fn scenario(nodes: u8) -> Scenario {
-    let text = r#"{"version": 1, "title": "t", "system": "paxos-lease"}"#;
-    let mut scenario: Scenario = serde_json::from_str(text).expect("a scenario");
-    scenario.cluster.nodes = nodes;
-    scenario
+    decode(&scenario_of("paxos-lease", &json!({ "cluster": { "nodes": nodes } })))
 }
 
 /// Calls `use_model` with the model of a cluster with `nodes` nodes, a lease with these terms, and a planted bug, if
@@ -241,12 +240,8 @@ proptest! {
             duplicates: 3,
             ..TWO_REQUESTS
         };
-        match has_bug {
-            false => with_model(3, None, terms, bounds, |model| walk_twice(model, &steps)),
-            true => with_model(3, Some("held-without-margin"), terms, bounds, |model| {
-                walk_twice(model, &steps)
-            }),
-        };
+        let bug = has_bug.then_some("held-without-margin");
+        with_model(3, bug, terms, bounds, |model| walk_twice(model, &steps));
     }
 }
 

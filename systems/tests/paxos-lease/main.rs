@@ -2,6 +2,7 @@
 
 mod clocks;
 mod judge;
+mod moot;
 mod runs;
 mod shrink;
 mod terms;

@@ -1,9 +1,7 @@
 //! Tests of PaxosLease in the simulator: mistakes in settings, and the effects of faulty disks.
 
-use interregnum_paxos_lease::register;
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::Scenario;
+use crate::support::{assert_refused, constant, from_file, held, prepare, run, scenario_of, with};
+use interregnum_sim::run::outcome::Observed;
 use serde_json::{Value, json};
 
 /// All kinds of random faults that PaxosLease survives, clocks within their bound, and occasional releases.
@@ -21,29 +19,9 @@ fn random_faults(nodes: u8) -> Value {
     })
 }
 
-pub(super) fn with(scenario: &Value, path: &str, value: Value) -> Value {
-    let mut changed = scenario.clone();
-    let place = path.split('.').fold(&mut changed, |at, field| &mut at[field]);
-    *place = value;
-    changed
-}
-
-pub(super) fn run(scenario: &Value, seed: u64) -> Outcome {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    match register().prepare(&scenario) {
-        Ok(prepared) => prepared.run(seed),
-        Err(mistakes) => panic!("{mistakes:?}"),
-    }
-}
-
-pub(super) fn mistakes(scenario: &Value) -> Vec<Mistake> {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    register().prepare(&scenario).err().unwrap_or_default()
-}
-
 #[test]
 fn mistakes_name_the_field() {
-    for (path, value) in [
+    let values = [
         ("settings.grant", json!("0ns")),
         ("settings.grant", json!("soon")),
         ("settings.clock_rate_bound_ppm", json!(999)),
@@ -53,11 +31,8 @@ fn mistakes_name_the_field() {
         ("settings.renewal", json!({ "min": "30ms", "max": "20ms" })),
         ("settings.renewal", json!({ "min": "30ms", "max": "300ms" })),
         ("workload.clients", json!(1_001)),
-    ] {
-        let mistakes = mistakes(&with(&random_faults(3), path, value.clone()));
-        assert!(mistakes.iter().any(|m| m.path.starts_with(path)), "{path} {value}: {mistakes:?}");
-    }
-    assert_eq!(mistakes(&random_faults(3)), []);
+    ];
+    assert_refused(&random_faults(3), &values);
 }
 
 /// A disk fault that shows may keep its node from ever holding the lease again, but never leads to two holders.
@@ -105,8 +80,7 @@ fn durations_on_the_wall_clock_are_correct_until_it_is_stepped() {
         { "at": "3100ms", "for": "6s", "clock_step": { "target": "holder", "back": "5s" } },
     ]);
     for seed in 0..20 {
-        let outcome = run(&planted, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+        held(&planted, seed);
         let outcome = run(&with(&planted, "faults", step.clone()), seed);
         assert_eq!(outcome.observed, Observed::Violated, "{seed}");
     }
@@ -114,13 +88,8 @@ fn durations_on_the_wall_clock_are_correct_until_it_is_stepped() {
 
 /// Returns a scenario without faults in which each message takes 100 ms.
 fn slow_network() -> Value {
-    json!({
-        "version": 1,
-        "title": "A slow network",
-        "system": "paxos-lease",
-        "cluster": { "nodes": 3 },
-        "network": { "delay": { "min": "100ms", "mean": "100ms", "max": "100ms" } },
-    })
+    let fields = json!({ "cluster": { "nodes": 3 }, "network": { "delay": constant("100ms") } });
+    scenario_of("paxos-lease", &fields)
 }
 
 #[test]
@@ -133,8 +102,7 @@ fn times_that_are_too_short_for_the_network_are_named() {
         let violation = run(&with(&slow_network(), path, too_short), 0).violation.expect(path);
         assert!(violation.broken.as_ref().is_some_and(|why| why.contains(path)), "{violation:?}");
 
-        let scenario = Scenario::from_json(with(&slow_network(), path, long_enough));
-        let prepared = register().prepare(&scenario.expect("a scenario")).expect("valid settings");
+        let prepared = prepare(&with(&slow_network(), path, long_enough));
         assert_eq!(prepared.warnings(), []);
         assert!((0..20).all(|seed| prepared.run(seed).observed == Observed::Held), "{path}");
     }
@@ -144,7 +112,15 @@ fn times_that_are_too_short_for_the_network_are_named() {
 fn clients_need_not_ask_to_act() {
     for (path, value) in [("workload.releases", json!("100%")), ("workload.clients", json!(0))] {
         let long_run = with(&slow_network(), "duration", json!("5m"));
-        let outcome = run(&with(&long_run, path, value), 0);
-        assert_eq!(outcome.observed, Observed::Held, "{path}: {:?}", outcome.violation);
+        held(&with(&long_run, path, value), 0);
+    }
+}
+
+#[test]
+fn without_faults_the_first_holder_stays() {
+    let quiet = from_file(include_str!("../../../scenarios/paxos-lease/quiet.json"));
+    for seed in 0..20 {
+        let counts = held(&quiet, seed).counts;
+        assert_eq!((counts["acquired"], counts.get("expired")), (1, None), "seed {seed}");
     }
 }

@@ -1,11 +1,10 @@
 //! Tests of the verdicts for runs in which the system guarantees nothing from some time on, or nothing after the
 //! faults.
 
-use super::runs::{run_of, with};
+use crate::support::{judged, property, run, with};
 use interregnum_sim::check::Finding;
 use interregnum_sim::run::outcome::{Caveat, Observed, Outcome};
-use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::run::verdict::Verdict;
 use serde_json::{Value, json};
 
 fn scenario(faults: &Value) -> Value {
@@ -29,20 +28,13 @@ fn with_lost_writes() -> Value {
     scenario(&json!([lost_writes(0, "3s"), lost_writes(1, "3s"), lost_writes(2, "3s")]))
 }
 
-fn run(scenario: &Value) -> (Outcome, Judgement) {
-    let outcome = run_of(&*interregnum_paxos::register(), scenario, 1);
-    let read: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    let judgement = judge(&read, &outcome);
-    (outcome, judgement)
-}
-
 fn end_of_claims(outcome: &Outcome) -> &Caveat {
     outcome.caveats.iter().find(|caveat| caveat.ends_claims).expect("claims ended")
 }
 
 #[test]
 fn a_run_in_which_a_disk_lied_is_inconclusive() {
-    let (outcome, judgement) = run(&with_lost_writes());
+    let (outcome, judgement) = judged(&with_lost_writes(), 1);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert!(end_of_claims(&outcome).at_ns >= 3_000_000_000);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
@@ -51,7 +43,8 @@ fn a_run_in_which_a_disk_lied_is_inconclusive() {
 
 #[test]
 fn a_run_with_expected_lies_passes_if_properties_held_before() {
-    let (outcome, judgement) = run(&with(&with_lost_writes(), &["beyond"], json!(["lost-write"])));
+    let (outcome, judgement) =
+        judged(&with(&with_lost_writes(), "beyond", json!(["lost-write"])), 1);
     end_of_claims(&outcome);
     assert_eq!((judgement.verdict, judgement.reasons), (Verdict::Passed, Vec::new()));
     let judged = outcome.properties.iter().filter(|property| property.verdict == Finding::Held);
@@ -60,20 +53,18 @@ fn a_run_with_expected_lies_passes_if_properties_held_before() {
 
 #[test]
 fn other_kinds_in_beyond_do_not_excuse_the_lies() {
-    let (_, judgement) = run(&with(&with_lost_writes(), &["beyond"], json!(["clock-rate"])));
+    let (_, judgement) = judged(&with(&with_lost_writes(), "beyond", json!(["clock-rate"])), 1);
     assert_eq!(judgement.verdict, Verdict::Inconclusive, "{:?}", judgement.reasons);
 }
 
 #[test]
 fn properties_that_are_not_judged_meet_no_expectation() {
-    let mut excused = with(&scenario(&json!([])), &["beyond"], json!(["clock-rate"]));
+    let mut excused = with(&scenario(&json!([])), "beyond", json!(["clock-rate"]));
     excused["duration"] = json!("5s");
-    assert_eq!(run(&excused).1.verdict, Verdict::Passed);
+    assert_eq!(judged(&excused, 1).1.verdict, Verdict::Passed);
     excused["expect"] = json!({ "at_least": { "A9": 1 } });
-    let (outcome, judgement) = run(&excused);
-    assert!(
-        outcome.properties.iter().any(|property| property.id == "A9" && property.exercised > 0)
-    );
+    let (outcome, judgement) = judged(&excused, 1);
+    assert!(property(&outcome, "A9").exercised > 0);
     assert_eq!(judgement.reasons, ["too few `A9`: 0, expected at least 1"]);
 }
 
@@ -82,12 +73,12 @@ fn liveness_is_not_judged_after_the_end_of_claims() {
     let late = json!([
         { "at": "4990ms", "for": "1s", "lost_write": { "target": "all", "ratio": "100%" } },
     ]);
-    let mut scenario = with(&scenario(&late), &["beyond"], json!(["lost-write"]));
+    let mut scenario = with(&scenario(&late), "beyond", json!(["lost-write"]));
     scenario["workload"] = json!({ "clients": 8, "pause": "1ms" });
     scenario["duration"] = json!("5s");
-    let (outcome, _) = run(&scenario);
+    let outcome = run(&scenario, 1);
     end_of_claims(&outcome);
-    let v1 = outcome.properties.iter().find(|property| property.id == "V1").expect("V1 is judged");
+    let v1 = property(&outcome, "V1");
     assert_eq!((v1.took_ns, v1.verdict), (None, Finding::NotJudged));
 }
 
@@ -98,10 +89,9 @@ fn a_planted_bug_is_found_before_the_disk_lies_and_not_after() {
             { "at": at, "for": "1s", "lost_write": { "target": "all", "ratio": "100%" } },
         ]);
         let mut planted =
-            with(&scenario(&lost_writes), &["mutant"], json!("paxos/promise-not-durable"));
+            with(&scenario(&lost_writes), "mutant", json!("paxos/promise-not-durable"));
         planted["chaos"] = json!({ "for": "14s", "kinds": ["power-loss", "partition"] });
-        let run_seed = |seed| run_of(&*interregnum_paxos::register(), &planted, seed);
-        let caught = (0..20).any(|seed| run_seed(seed).observed == Observed::Violated);
+        let caught = (0..20).any(|seed| run(&planted, seed).observed == Observed::Violated);
         assert_eq!(caught, must_catch, "{at}");
     }
 }
@@ -110,16 +100,16 @@ fn a_planted_bug_is_found_before_the_disk_lies_and_not_after() {
 fn a_caveat_says_that_too_few_nodes_were_left_for_liveness() {
     let gone =
         |node: u8| json!({ "at": "3s", "for": "1s", "blank_disk": { "target": { "node": node } } });
-    let (outcome, _) = run(&scenario(&json!([gone(0), gone(1), gone(2)])));
+    let outcome = run(&scenario(&json!([gone(0), gone(1), gone(2)])), 1);
     let [caveat] = &outcome.caveats[..] else { panic!("{:?}", outcome.caveats) };
     assert!(
         !caveat.ends_claims && caveat.what.starts_with("too few nodes were left"),
         "{caveat:?}"
     );
-    let (outcome, _) = run(&scenario(&json!([gone(0), gone(1)])));
+    let outcome = run(&scenario(&json!([gone(0), gone(1)])), 1);
     assert_eq!(outcome.caveats, []);
-    let few = with(&scenario(&json!([])), &["calm"], json!({ "healed": [0, 3] }));
-    let (outcome, _) = run(&few);
+    let few = with(&scenario(&json!([])), "calm", json!({ "healed": [0, 3] }));
+    let outcome = run(&few, 1);
     let [caveat] = &outcome.caveats[..] else { panic!("{:?}", outcome.caveats) };
     assert!(caveat.what.starts_with("`calm.healed` names too few"), "{caveat:?}");
 }
@@ -127,11 +117,10 @@ fn a_caveat_says_that_too_few_nodes_were_left_for_liveness() {
 #[test]
 fn a_run_in_which_no_client_was_answered_proves_nothing() {
     let alone = |node: u8| json!({ "at": "0s", "partition": { "isolate": { "node": node } } });
-    let mut isolated =
-        with(&scenario(&json!([alone(0), alone(1)])), &["cluster", "nodes"], json!(3));
+    let mut isolated = with(&scenario(&json!([alone(0), alone(1)])), "cluster.nodes", json!(3));
     isolated["duration"] = json!("2s");
     isolated["calm"] = json!({ "healed": [0] });
-    let (outcome, judgement) = run(&isolated);
+    let (outcome, judgement) = judged(&isolated, 1);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
     assert_eq!(judgement.reasons, ["no client was answered"]);
@@ -155,14 +144,14 @@ fn how_long_clients_may_wait_can_be_bounded() {
         "duration": "6s",
     });
     assert_eq!(
-        run(&scenario).1.verdict,
+        judged(&scenario, 1).1.verdict,
         Verdict::Passed,
         "with this seed, nothing else reveals it"
     );
     scenario["expect"] = json!({ "unserved": "1500ms" });
-    let (_, judgement) = run(&scenario);
+    let (_, judgement) = judged(&scenario, 1);
     assert_eq!(judgement.verdict, Verdict::Failed);
     assert!(judgement.reasons[0].starts_with("no client was served for 3."), "{judgement:?}");
     scenario["mutant"] = Value::Null;
-    assert_eq!(run(&scenario).1.verdict, Verdict::Passed);
+    assert_eq!(judged(&scenario, 1).1.verdict, Verdict::Passed);
 }

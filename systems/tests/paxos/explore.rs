@@ -1,5 +1,6 @@
 //! Exhaustive searches of small clusters.
 
+use crate::support::{decode, scenario_of};
 use interregnum_core::Fingerprint;
 use interregnum_paxos::PaxosSystem;
 use interregnum_sim::explore::cluster::{
@@ -7,18 +8,16 @@ use interregnum_sim::explore::cluster::{
 };
 use interregnum_sim::explore::{ExerciseCount, NoWatcher, Search, SearchResult};
 use interregnum_sim::run::verdict::Verdict;
-use interregnum_sim::scenario::Scenario;
 use interregnum_sim::scenario::search::{ExploreSettings, Reductions, SearchBounds, SearchStep};
+use interregnum_sim::scenario::{Mistake, Scenario};
 use interregnum_sim::system::Setup;
+use serde_json::json;
 use std::collections::BTreeSet;
 
 type ClusterSearchResult = SearchResult<SearchStep, SearchFailure>;
 
 fn scenario(nodes: u8) -> Scenario {
-    let text = format!(
-        r#"{{"version": 1, "title": "t", "why": "w", "system": "paxos", "cluster": {{"nodes": {nodes}}}}}"#
-    );
-    serde_json::from_str(&text).expect("a scenario")
+    decode(&scenario_of("paxos", &json!({ "cluster": { "nodes": nodes } })))
 }
 
 /// Searches Paxos on `nodes` nodes. Returns the result and the fingerprints of all decisions.
@@ -89,22 +88,22 @@ fn pauses_and_partitions_add_states_but_no_decisions() {
     }
 }
 
+/// Returns the mistakes in the bounds of a search of two nodes.
+fn mistakes_in(bounds: SearchBounds) -> Vec<Mistake> {
+    let (scenario, settings, load) = (scenario(2), Default::default(), Default::default());
+    let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
+    ClusterModel::new(&PaxosSystem, setup, bounds, Reductions::ALL).err().unwrap_or_default()
+}
+
 #[test]
 fn bounds_that_are_too_large_are_refused() {
-    let (scenario, settings, load) = (scenario(2), Default::default(), Default::default());
-    let system = PaxosSystem;
-    let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-    let bounds = SearchBounds { timers: 32, ..SearchBounds::default() };
-    let refused = ClusterModel::new(&system, setup, bounds, Reductions::ALL).err();
-    let refused: Vec<_> =
-        refused.into_iter().flatten().map(|mistake| mistake.to_string()).collect();
+    let refused = mistakes_in(SearchBounds { timers: 32, ..SearchBounds::default() });
+    let refused: Vec<_> = refused.iter().map(ToString::to_string).collect();
     assert_eq!(refused, ["explore.bounds.timers: found `32`, expected at most 31"]);
 }
 
 #[test]
 fn bounds_without_effect_are_refused() {
-    let (scenario, settings, load) = (scenario(2), Default::default(), Default::default());
-    let system = PaxosSystem;
     let bounds = SearchBounds { timers: 1, ..SearchBounds::default() };
     for (bounds, at) in [
         (SearchBounds { pauses: 1, ..bounds }, "pauses"),
@@ -116,9 +115,7 @@ fn bounds_without_effect_are_refused() {
         (SearchBounds { active: Some(3), ..bounds }, "active"),
         (SearchBounds { unsteady: Some(3), ..bounds }, "unsteady"),
     ] {
-        let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-        let refused = ClusterModel::new(&system, setup, bounds, Reductions::ALL).err();
-        let paths: Vec<_> = refused.into_iter().flatten().map(|mistake| mistake.path).collect();
+        let paths: Vec<_> = mistakes_in(bounds).into_iter().map(|mistake| mistake.path).collect();
         assert_eq!(paths, [format!("explore.bounds.{at}")]);
     }
 }
@@ -127,9 +124,8 @@ fn bounds_without_effect_are_refused() {
 fn results_do_not_depend_on_threads_or_search_order() {
     let (nodes, bounds) = SMALL[0];
     let (scenario, settings, load) = (scenario(nodes), Default::default(), Default::default());
-    let system = PaxosSystem;
     let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-    let model = ClusterModel::new(&system, setup, bounds, Reductions::ALL).expect("it can");
+    let model = ClusterModel::new(&PaxosSystem, setup, bounds, Reductions::ALL).expect("it can");
     let depth_first = Search::of(&model).depth_first();
     for threads in [1, 3] {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");

@@ -1,9 +1,8 @@
 //! Tests of the nodes, records and clocks that faults hit.
 
-use super::runs::{run_of, with};
+use crate::support::{from_file, judged, run, with};
 use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::run::verdict::Verdict;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -12,13 +11,6 @@ fn scenario(faults: &Value) -> Value {
         "version": 1, "title": "Strikes", "system": "paxos", "cluster": { "nodes": 5 },
         "workload": { "clients": 4, "pause": "20ms" }, "faults": faults,
     })
-}
-
-fn run(scenario: &Value, seed: u64) -> (Outcome, Judgement) {
-    let outcome = run_of(&*interregnum_paxos::register(), scenario, seed);
-    let read: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    let judgement = judge(&read, &outcome);
-    (outcome, judgement)
 }
 
 /// Returns the kinds of records that the first listed fault hit.
@@ -35,19 +27,19 @@ fn rot_of_log_records_spares_the_promise() {
             { "at": "2500ms", "for": "200ms", "crash": { "target": { "node": 1 } } },
         ]))
     };
-    let (outcome, _) = run(&rot("2s", &Value::Null), 1);
+    let outcome = run(&rot("2s", &Value::Null), 1);
     assert!(records(&outcome).contains(&"promise"), "{:?}", outcome.scripted);
-    let (outcome, judgement) = run(&rot("2s", &json!("log")), 1);
+    let (outcome, judgement) = judged(&rot("2s", &json!("log")), 1);
     assert_eq!(records(&outcome), ["log"]);
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
     // No entry is accepted yet, so there is no log record to damage, and no other record is damaged instead.
-    let (outcome, judgement) = run(&rot("1ms", &json!("log")), 1);
+    let (outcome, judgement) = judged(&rot("1ms", &json!("log")), 1);
     assert_eq!(records(&outcome), [""; 0]);
     assert_eq!(outcome.idle_faults, [0]);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
     let said = "fault 0: rot (n1) had no effect: the disk had no matching record";
     assert_eq!(judgement.reasons, [said]);
-    let (outcome, _) = run(&rot("1ms", &Value::Null), 1);
+    let outcome = run(&rot("1ms", &Value::Null), 1);
     assert_eq!(records(&outcome), ["format", "pointer", "promise"]);
 }
 
@@ -58,7 +50,7 @@ fn lost_writes_can_be_limited_to_a_kind_of_record() {
         scenario(&json!([{ "at": "1ms", "for": "3s", "lost_write": lost }]))
     };
     for kind in ["promise", "log"] {
-        let (outcome, _) = run(&lost(kind), 1);
+        let outcome = run(&lost(kind), 1);
         assert_eq!(records(&outcome), [kind]);
     }
 }
@@ -81,7 +73,7 @@ fn targets_are_sets() {
         crash("10s", json!(["leader", "follower"])),
     ]));
     for seed in 0..20 {
-        let nodes_hit = nodes_hit(&run(&scenario, seed).0);
+        let nodes_hit = nodes_hit(&run(&scenario, seed));
         let sizes: Vec<_> = nodes_hit.iter().map(BTreeSet::len).collect();
         assert_eq!(sizes, [1, 2, 1, 5, 5], "{seed}: {nodes_hit:?}");
         assert!(nodes_hit[1].is_disjoint(&nodes_hit[2]), "{seed}: {nodes_hit:?}");
@@ -103,9 +95,9 @@ fn a_suspended_machine_does_not_know_that_time_has_passed() {
         let highlights = outcome.highlights.iter().filter(|event| event.node == Some(1));
         highlights.map(|event| event.at_ns / 1_000_000).filter(|at| *at > 3_000).collect::<Vec<_>>()
     };
-    let (paused, _) = run(&suspend(false), 1);
+    let paused = run(&suspend(false), 1);
     assert_eq!(up(&paused)[0], 3_100, "a pause ends when its process crashes");
-    let (suspended, judgement) = run(&suspend(true), 1);
+    let (suspended, judgement) = judged(&suspend(true), 1);
     assert_eq!(up(&suspended)[0], 5_000, "no process starts on a suspended machine");
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
     assert_eq!(suspended.counts["clock-changed"], 2);
@@ -114,18 +106,18 @@ fn a_suspended_machine_does_not_know_that_time_has_passed() {
 #[test]
 fn stale_reads_of_a_suspended_leader_are_expected_and_found() {
     let text = include_str!("../../../scenarios/paxos/tikv-964.json");
-    let file: Value = serde_json::from_str(text).expect("JSON");
-    let (outcome, judgement) = run(&file, 0);
+    let file = from_file(text);
+    let (outcome, judgement) = judged(&file, 0);
     let violation = outcome.violation.expect("a stale read");
     assert_eq!((violation.invariant.as_str(), judgement.verdict), ("A9", Verdict::Passed));
     let broken = violation.broken.expect("a clock stood still");
     assert!(broken.contains("stood still") && broken.contains("within 500 ppm"), "{broken}");
     assert!(outcome.caveats.iter().any(|caveat| caveat.what.starts_with("L1 failed")));
     // If the clock keeps running, the lease has expired when the leader continues.
-    let mut sound = with(&file, &["expect"], json!({}));
+    let mut sound = with(&file, "expect", json!({}));
     sound["faults"][0]["pause"]["clock_stops"] = json!(false);
     sound["beyond"] = json!([]);
-    let (outcome, judgement) = run(&sound, 0);
+    let (outcome, judgement) = judged(&sound, 0);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
 }
@@ -139,7 +131,7 @@ fn load_from_clients_slows_a_node() {
             { "at": "2s", "for": "5s", "slow": slow, "per_message": per_message },
         ]));
         scenario["workload"] = json!({ "clients": clients, "pause": "1ms", "keys": 60 });
-        run(&scenario, 1).0.counts["leader_changes"]
+        run(&scenario, 1).counts["leader_changes"]
     };
     let quiet = leader_changes(60, &Value::Null);
     assert_eq!(leader_changes(1, &json!("3ms")), quiet);

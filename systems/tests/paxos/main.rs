@@ -7,6 +7,7 @@ mod damage;
 mod durability;
 mod explore;
 mod faults;
+mod lease_holder;
 mod leases;
 mod linearizability;
 mod liveness;

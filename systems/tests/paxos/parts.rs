@@ -1,5 +1,6 @@
 //! Tests of single parts of the checks.
 
+use super::script::ballot;
 use interregnum_core::consensus::{ClientId, LogSlot, RequestId};
 use interregnum_core::kv::{Kv, KvQuery};
 use interregnum_core::paxos::{Ballot, Body, Call, ReadMode};
@@ -43,10 +44,6 @@ fn calls_are_found_by_number_despite_gaps() {
 }
 
 const NOW: TrueTime = TrueTime(7);
-
-fn ballot(round: u64, node: u8) -> Ballot {
-    Ballot { round, node: NodeId(node) }
-}
 
 #[test]
 fn an_acceptance_needs_a_proposer_that_reported_to_lead() {

@@ -1,6 +1,7 @@
 //! Tests of the recording of a failing run: it explains the failure and contains nothing else.
 
-use super::runs::{random_faults, run_of};
+use super::runs::random_faults;
+use crate::support::{decode, held};
 use interregnum_sim::campaign::recording::{FailureRecording, record_failure};
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::run::monitor::{Monitor, NoMonitor};
@@ -80,9 +81,8 @@ fn the_neighbour_is_the_same_run_until_the_bug_first_matters() {
 fn a_run_without_a_failure_is_not_recorded() {
     let subject = interregnum_paxos::register();
     let scenario = random_faults(3);
-    let held = run_of(&*subject, &scenario, 1);
-    let scenario: Scenario = serde_json::from_value(scenario).expect("a scenario");
-    assert_eq!(record_failure(&*subject, &scenario, &held, &NoMonitor), None);
+    let outcome = held(&scenario, 1);
+    assert_eq!(record_failure(&*subject, &decode(&scenario), &outcome, &NoMonitor), None);
 }
 
 /// A monitor that cancels after it was asked this many times.

@@ -1,10 +1,7 @@
 //! Tests of Paxos in the simulator: targets of faults, the handling of reads, and mistakes in settings.
 
-use interregnum_paxos::register;
-use interregnum_sim::registry::AnySystem;
-use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine};
-use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::Scenario;
+use crate::support::{assert_refused, from_file, held, mistakes, prepare, property, run, with};
+use interregnum_sim::run::outcome::TraceLine;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -26,30 +23,6 @@ pub(super) fn random_faults(nodes: u8) -> Value {
     })
 }
 
-pub(super) fn with(scenario: &Value, path: &[&str], value: Value) -> Value {
-    let mut changed = scenario.clone();
-    let place = path.iter().fold(&mut changed, |at, field| &mut at[*field]);
-    *place = value;
-    changed
-}
-
-fn run(scenario: &Value, seed: u64) -> Outcome {
-    run_of(&*register(), scenario, seed)
-}
-
-pub(super) fn run_of(subject: &dyn AnySystem, scenario: &Value, seed: u64) -> Outcome {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    match subject.prepare(&scenario) {
-        Ok(prepared) => prepared.run(seed),
-        Err(mistakes) => panic!("{mistakes:?}"),
-    }
-}
-
-fn mistakes(scenario: &Value) -> Vec<Mistake> {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    register().prepare(&scenario).err().unwrap_or_default()
-}
-
 #[test]
 fn a_target_can_name_or_exclude_the_nodes_hit_by_another_fault() {
     let first_fault = json!({ "fault": 0 });
@@ -62,8 +35,7 @@ fn a_target_can_name_or_exclude_the_nodes_hit_by_another_fault() {
             { "at": "4s", "for": "100ms", "crash": { "target": { "other_than": first_fault } } },
         ],
     });
-    let scenario: Scenario = serde_json::from_value(scenario).expect("a scenario");
-    let prepared = register().prepare(&scenario).expect("a good one");
+    let prepared = prepare(&scenario);
     for seed in 0..20 {
         let mut hit_nodes = Vec::new();
         prepared.trace(seed, &mut |line: TraceLine| {
@@ -84,16 +56,15 @@ fn a_target_can_name_or_exclude_the_nodes_hit_by_another_fault() {
 
 #[test]
 fn every_read_goes_through_the_log_without_a_lease() {
-    let scenario = with(&random_faults(3), &["settings", "lease"], Value::Null);
-    let outcome = run(&scenario, 1);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+    let scenario = with(&random_faults(3), "settings.lease", Value::Null);
+    let outcome = held(&scenario, 1);
     assert!(!outcome.counts.contains_key("reads_by_lease"));
     assert!(outcome.counts.contains_key("reads_by_log"));
 }
 
 #[test]
 fn mistakes_name_the_field() {
-    for (path, value) in [
+    let values = [
         ("settings.heartbeat", json!({ "min": "30ms", "max": "20ms" })),
         ("settings.abdication_rounds", json!(1)),
         ("settings.snapshot_every", json!(0)),
@@ -105,31 +76,26 @@ fn mistakes_name_the_field() {
         ("settings.lease.grant", json!("soon")),
         ("workload.keys", json!(0)),
         ("workload.timeout", json!("1ms")),
-    ] {
-        let fields: Vec<_> = path.split('.').collect();
-        let mistakes = mistakes(&with(&random_faults(3), &fields, value));
-        assert!(mistakes.iter().any(|m| m.path.starts_with(path)), "{path}: {mistakes:?}");
-    }
-    assert_eq!(mistakes(&random_faults(3)), []);
+    ];
+    assert_refused(&random_faults(3), &values);
 }
 
 #[test]
 fn several_mistakes_are_reported_at_once() {
-    let scenario = with(&random_faults(3), &["settings", "batch"], json!(0));
-    let scenario = with(&scenario, &["settings", "window"], json!(0));
-    let scenario = with(&scenario, &["workload", "keys"], json!(0));
-    let paths: Vec<_> = mistakes(&scenario).into_iter().map(|mistake| mistake.path).collect();
-    assert_eq!(paths, ["settings.batch", "settings.window", "workload.keys"]);
+    let scenario = with(&random_faults(3), "settings.batch", json!(0));
+    let scenario = with(&scenario, "settings.window", json!(0));
+    let scenario = with(&scenario, "workload.keys", json!(0));
+    assert_eq!(mistakes(&scenario), ["settings.batch", "settings.window", "workload.keys"]);
 }
 
 #[test]
 fn a_stall_is_found_before_the_calm_phase() {
     let text = include_str!("../../../scenarios/paxos/quiet-bridge.json");
-    let sound: Value = serde_json::from_str(text).expect("JSON");
+    let sound = from_file(text);
     let mut planted = sound.clone();
     planted["mutant"] = json!("paxos/never-abdicates");
     for seed in 0..3 {
-        assert_eq!(run(&sound, seed).observed, Observed::Held, "{seed}");
+        held(&sound, seed);
         let stalled = run(&planted, seed).violation.expect("no client is answered");
         assert_eq!(stalled.invariant, "V1");
         assert!(stalled.at_ns < 30_000_000_000, "the calm begins after 30 s: {}", stalled.at_ns);
@@ -142,8 +108,8 @@ fn no_node_takes_over_while_no_fault_changes() {
         "version": 1, "title": "Nothing happens", "system": "paxos", "cluster": { "nodes": 5 },
         "duration": "20s",
     });
-    assert_eq!(run(&sound, 1).observed, Observed::Held);
-    let outbid = run(&with(&sound, &["mutant"], json!("paxos/duels")), 1);
+    held(&sound, 1);
+    let outbid = run(&with(&sound, "mutant", json!("paxos/duels")), 1);
     let outbid = outbid.violation.expect("a node outbids the leader");
     assert_eq!(outbid.invariant, "V1");
     assert!(outbid.what.contains("takes over"), "{}", outbid.what);
@@ -170,7 +136,7 @@ fn a_pointer_is_not_written_before_its_snapshot_is_durable() {
         "duration": "8s",
     });
     for seed in [0x11, 0x14, 0x35] {
-        assert_eq!(run(&scenario, seed).observed, Observed::Held, "{seed:#x}");
+        held(&scenario, seed);
     }
 }
 
@@ -187,9 +153,36 @@ fn extreme_workloads_are_served() {
             "version": 1, "title": "No faults", "system": "paxos", "cluster": { "nodes": 3 },
             "settings": settings, "workload": workload, "disks": disks,
         });
-        for outcome in (0..3).map(|seed| run(&scenario, seed)) {
-            assert_eq!(outcome.observed, Observed::Held, "{settings}: {:?}", outcome.violation);
-            assert!(outcome.properties.iter().any(|it| it.id == "V1" && it.exercised > 0));
+        for seed in 0..3 {
+            assert!(property(&held(&scenario, seed), "V1").exercised > 0);
         }
     }
+}
+
+#[test]
+fn random_faults_reach_the_rare_branches() {
+    let swarm = prepare(&from_file(include_str!("../../../scenarios/paxos/swarm.json")));
+    let mut unreached = vec![
+        "abdicated-unheard",
+        "caught-up-by-entries",
+        "faulty-slot-healed",
+        "grant-withholds-promise",
+        "leader-behind-log-start",
+        "leader-fetches-snapshot",
+        "lease-read-through-log",
+        "one-bad-copy",
+        "quarantined",
+        "recovered-undecided-slot",
+        "repeated-request-answered",
+        "slot-left-open",
+        "snapshot-installed",
+        "stale-snapshot-ignored",
+    ];
+    let reaches_all = (0..200).any(|seed| {
+        let outcome = swarm.run(seed);
+        assert_eq!(outcome.violation, None, "seed {seed}");
+        unreached.retain(|probe| !outcome.counts.contains_key(&format!("probe:paxos/{probe}")));
+        unreached.is_empty()
+    });
+    assert!(reaches_all, "{unreached:?}");
 }

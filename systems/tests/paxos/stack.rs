@@ -1,13 +1,13 @@
 //! Paxos inside a stack. Each node runs two processes: a service that orders its own commands through Paxos, which
 //! uses the second volume, and a client process that restarts.
 
+use crate::support::prepare_for;
 use interregnum_core::consensus::Consensus;
 use interregnum_core::kv::{Kv, KvCommand};
 use interregnum_core::paxos::{self, Config, Paxos, record};
 use interregnum_paxos::{MUTANTS, PaxosSettings, Planted, properties, stack};
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 use std::ops::Range;
 
@@ -151,10 +151,7 @@ impl System for Stack {
 }
 
 fn run(bug: Option<&'static str>, scenario: &Value, seed: u64) -> Outcome {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    let system = register(Stack(bug));
-    let ready = system.prepare(&scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
-    ready.run(seed)
+    prepare_for(&*register(Stack(bug)), scenario).run(seed)
 }
 
 fn scenario() -> Value {

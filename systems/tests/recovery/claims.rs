@@ -1,11 +1,10 @@
 //! Tests the patent's claims about a node that finds a fault, one test for each claim with a known text. The evidence
 //! is the trace of a job with three workers and a spare. One worker crashes for good.
 
-use super::runs::{run, scenario};
-use interregnum_recovery::register;
+use super::runs::scenario;
+use crate::support::{from_file, prepare, run};
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine};
-use interregnum_sim::scenario::Scenario;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// The node that crashes after four seconds.
@@ -16,10 +15,8 @@ struct Trace(Vec<TraceLine>);
 impl Trace {
     fn new() -> Self {
         let faults = json!([{ "at": "4s", "crash": { "target": { "node": 1 } } }]);
-        let scenario: Scenario = serde_json::from_value(scenario(4, faults)).expect("a scenario");
-        let ready = register().prepare(&scenario).unwrap_or_else(|why| panic!("{why:?}"));
         let mut lines = Vec::new();
-        let outcome = ready.trace(1, &mut |line| lines.push(line));
+        let outcome = prepare(&scenario(4, faults)).trace(1, &mut |line| lines.push(line));
         assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
         Self(lines)
     }
@@ -136,7 +133,7 @@ fn claim_3_the_programs_train_a_model_together() {
 #[ignore = "takes a minute, so it runs every night"]
 fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
     let text = include_str!("../../../scenarios/recovery/hour-of-training.json");
-    let mut job: Value = serde_json::from_str(text).expect("a scenario");
+    let mut job = from_file(text);
     let with_faults = run(&job, 0);
     job.as_object_mut().expect("an object").remove("chaos");
     job["duration"] = json!("1h");

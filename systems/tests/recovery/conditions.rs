@@ -1,28 +1,11 @@
 //! Tests that the job passes under unusual conditions: a lossy or slow network, bad clocks, a small window.
 
-use super::runs::{run, scenario};
-use interregnum_recovery::register;
-use interregnum_sim::run::outcome::{Observed, Outcome, PropertyOutcome};
+use super::runs::scenario;
+use crate::support::{constant, held, merged, property, warnings};
 use serde_json::{Value, json};
 
 fn job(nodes: u8, fields: &Value) -> Value {
-    let mut job = scenario(nodes, json!([]));
-    job.as_object_mut().expect("fields").extend(fields.as_object().expect("fields").clone());
-    job
-}
-
-fn held(job: &Value, seed: u64) -> Outcome {
-    let outcome = run(job, seed);
-    assert_eq!(outcome.observed, Observed::Held, "seed {seed}: {:?}", outcome.violation);
-    outcome
-}
-
-fn property<'o>(outcome: &'o Outcome, id: &str) -> &'o PropertyOutcome {
-    outcome.properties.iter().find(|property| property.id == id).expect("a property")
-}
-
-fn constant(time: &str) -> Value {
-    json!({ "min": time, "mean": time, "max": time })
+    merged(scenario(nodes, json!([])), fields)
 }
 
 #[test]
@@ -128,9 +111,7 @@ fn a_window_in_which_no_epoch_can_run_is_warned_of() {
             "settings": { "log": { "window": 1 }, "ranks": nodes, "beat": "100ms" },
             "network": { "delay": constant("300ms") },
         });
-        let scenario = serde_json::from_value(job(nodes, &fields)).expect("a scenario");
-        let prepared = register().prepare(&scenario).expect("a good scenario");
-        prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+        warnings(&job(nodes, &fields))
     };
     assert_eq!(warnings(30), ["settings.log.window"]);
     assert!(warnings(9).is_empty());
@@ -141,9 +122,7 @@ fn a_result_that_takes_more_than_a_day_is_warned_of() {
     for setting in ["task", "checkpoint_every"] {
         let warnings = |steps: u64| {
             let fields = json!({ "settings": { setting: steps } });
-            let scenario = serde_json::from_value(job(4, &fields)).expect("a scenario");
-            let prepared = register().prepare(&scenario).expect("a good scenario");
-            prepared.warnings().into_iter().map(|warning| warning.path).collect::<Vec<_>>()
+            warnings(&job(4, &fields))
         };
         assert_eq!(warnings(1_000_000_000), [format!("settings.{setting}")]);
         assert!(warnings(1_000_000).is_empty());

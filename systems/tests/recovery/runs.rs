@@ -1,40 +1,16 @@
 //! Tests the system in the simulator: the mistakes in settings, and the cost of a fault.
 
-use interregnum_recovery::register;
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::{Mistake, Scenario};
+use crate::support::{assert_refused, held, property, run, scenario_of, with};
 use serde_json::{Value, json};
 
 pub(super) fn scenario(nodes: u8, faults: Value) -> Value {
-    json!({
-        "version": 1,
-        "title": "A job",
-        "system": "recovery",
-        "cluster": { "nodes": nodes },
-        "faults": faults,
-        "duration": "8s",
-    })
-}
-
-pub(super) fn run(scenario: &Value, seed: u64) -> Outcome {
-    let scenario: Scenario = serde_json::from_value(scenario.clone()).expect("a scenario");
-    match register().prepare(&scenario) {
-        Ok(prepared) => prepared.run(seed),
-        Err(mistakes) => panic!("{mistakes:?}"),
-    }
-}
-
-fn mistakes(path: &str, value: Value) -> Vec<Mistake> {
-    let mut changed = scenario(4, json!([]));
-    let place = path.split('.').fold(&mut changed, |at, field| &mut at[field]);
-    *place = value;
-    let scenario: Scenario = serde_json::from_value(changed).expect("a scenario");
-    register().prepare(&scenario).err().unwrap_or_default()
+    let fields = json!({ "cluster": { "nodes": nodes }, "faults": faults, "duration": "8s" });
+    scenario_of("recovery", &fields)
 }
 
 #[test]
 fn mistakes_name_the_field() {
-    for (path, value) in [
+    let values = [
         ("settings.ranks", json!(1)),
         ("settings.ranks", json!(5)),
         ("settings.keepers", json!(0)),
@@ -42,14 +18,8 @@ fn mistakes_name_the_field() {
         ("settings.checkpoint_every", json!(0)),
         ("settings.beat", json!("0ms")),
         ("workload.clients", json!(1_001)),
-    ] {
-        let mistakes = mistakes(path, value.clone());
-        assert!(
-            mistakes.iter().any(|mistake| mistake.path.starts_with(path)),
-            "{path} {value}: {mistakes:?}"
-        );
-    }
-    assert_eq!(mistakes("settings.ranks", json!(4)), []);
+    ];
+    assert_refused(&with(&scenario(4, json!([])), "settings.ranks", json!(4)), &values);
 }
 
 /// One fault must cost exactly one new epoch. Any further epoch would be an unnecessary recovery.
@@ -62,8 +32,7 @@ fn one_fault_costs_one_epoch() {
         // Without a spare, all nodes are healed in the calm phase, so that no node is replaced then.
         scenario["settings"] = json!({ "ranks": 4 });
         for seed in 0..5 {
-            let outcome = run(&scenario, seed);
-            assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
+            let outcome = held(&scenario, seed);
             assert_eq!(outcome.counts["epochs"], 2, "{part:?}, seed {seed}");
         }
     }
@@ -77,8 +46,7 @@ fn a_crashed_proxy_of_a_spare_costs_nothing() {
     let mut job = scenario(4, faults);
     job["calm"] = json!({ "healed": [0, 1, 2, 3] });
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
+        let outcome = held(&job, seed);
         assert_eq!(outcome.counts["epochs"], 1, "seed {seed}");
     }
 }
@@ -94,8 +62,7 @@ fn a_node_that_crashes_once_keeps_its_rank() {
     job["duration"] = json!("12s");
     job["calm"] = json!({ "healed": [0, 1, 2, 3, 4, 5] });
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
+        let outcome = held(&job, seed);
         assert_eq!((outcome.counts["epochs"], outcome.counts["replaced"]), (3, 1), "seed {seed}");
     }
 }
@@ -108,8 +75,7 @@ fn a_stopped_node_may_be_accused() {
         let target = json!({ "target": { "node": 2, "part": "manager" } });
         let job = scenario(4, json!([{ "at": "4s", "for": "5s", kind: target }]));
         for seed in 0..5 {
-            let outcome = run(&job, seed);
-            assert_eq!(outcome.observed, Observed::Held, "{kind} {seed}: {:?}", outcome.violation);
+            held(&job, seed);
         }
     }
 }
@@ -147,14 +113,9 @@ fn work_may_be_lost_only_with_both_copies() {
         let bad_sector = json!({ "at": at, "for": "1s", "bad_sector": target });
         let mut job = scenario(4, json!([bad_sector, crash("4500ms"), crash("4930ms")]));
         job["settings"] = json!({ "checkpoint_every": 40 });
-        let outcome = run(&job, 0);
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-        let lost_steps_property =
-            outcome.properties.iter().find(|property| property.id == "FS12").unwrap();
-        (
-            lost_steps_property.exercised,
-            outcome.counts.get("lost_steps").copied().unwrap_or_default(),
-        )
+        let outcome = held(&job, 0);
+        let lost_steps = outcome.counts.get("lost_steps").copied().unwrap_or_default();
+        (property(&outcome, "FS12").exercised, lost_steps)
     };
     let (exercised, lost) = run_with_damage(json!([1]), "4400ms");
     assert!(exercised > 0 && lost <= 80, "{exercised} {lost}");
@@ -177,8 +138,7 @@ fn damage_to_the_newest_state_leaves_the_one_before() {
     );
     job["calm"] = json!({ "healed": [0, 1, 2, 3] });
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
+        let outcome = held(&job, seed);
         let lost = outcome.counts.get("lost_steps").copied().unwrap_or_default();
         assert!(
             lost <= 30,
@@ -201,8 +161,7 @@ fn a_slow_replacement_is_not_accused() {
     );
     job["calm"] = json!({ "healed": [0, 2, 3] });
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
+        let outcome = held(&job, seed);
         assert_eq!(outcome.counts["epochs"], 2, "seed {seed}");
     }
 }
@@ -219,9 +178,8 @@ fn a_prevented_start_counts_as_a_fault() {
     job["settings"] = json!({ "ranks": 4 });
     job["duration"] = json!("14s");
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
-        let accused = outcome.properties.iter().find(|property| property.id == "FS16").unwrap();
+        let outcome = held(&job, seed);
+        let accused = property(&outcome, "FS16");
         assert!(accused.exercised > 5, "{seed}: {}", accused.exercised);
     }
 }
@@ -239,9 +197,8 @@ fn an_accusation_may_be_passed_on_late() {
     job["settings"] = json!({ "ranks": 4 });
     job["duration"] = json!("20s");
     for seed in 0..5 {
-        let outcome = run(&job, seed);
-        assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
-        let accused = outcome.properties.iter().find(|property| property.id == "FS16").unwrap();
+        let outcome = held(&job, seed);
+        let accused = property(&outcome, "FS16");
         assert!(accused.exercised > 0, "{seed}");
     }
 }

@@ -1,6 +1,7 @@
 //! Tests that counts, lanes and tables include each time in which the job stands still.
 
-use super::runs::{run, scenario};
+use super::runs::scenario;
+use crate::support::run;
 use interregnum_sim::run::outcome::Outcome;
 use serde_json::{Value, json};
 

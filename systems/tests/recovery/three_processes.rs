@@ -1,6 +1,7 @@
 //! Tests a deployment without a process for the communication library: each node has a service, a proxy and a program.
 
 use super::runs::scenario;
+use crate::support::{inner, prepare_for};
 use interregnum_core::Span;
 use interregnum_core::recovery::{Config, LIBRARY, Recovery};
 use interregnum_recovery::{Planted, RecoverySettings, RecoverySystem, ResultLoad};
@@ -8,7 +9,7 @@ use interregnum_sim::check::{Check, Property, View};
 use interregnum_sim::cluster::Deployment;
 use interregnum_sim::registry::register;
 use interregnum_sim::run::outcome::Observed;
-use interregnum_sim::scenario::{Mistake, Scenario};
+use interregnum_sim::scenario::Mistake;
 use interregnum_sim::system::{Setup, SufficientSets, System, Tolerance, Workload};
 use serde_json::json;
 
@@ -16,11 +17,6 @@ type Process = Recovery<Planted>;
 
 /// The built-in system with the default configuration of the core.
 struct ThreeProcesses;
-
-fn built_in<'a>(setup: &Setup<'a, ThreeProcesses>) -> Setup<'a, RecoverySystem> {
-    let Setup { scenario, settings, load, mutant } = *setup;
-    Setup { scenario, settings, load, mutant }
-}
 
 impl System for ThreeProcesses {
     type Process = Process;
@@ -35,7 +31,7 @@ impl System for ThreeProcesses {
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
-        let mut deployment = RecoverySystem.deploy(&built_in(setup))?;
+        let mut deployment = RecoverySystem.deploy(&inner(setup))?;
         deployment.processes.retain(|process| process.id.part != LIBRARY);
         for process in &mut deployment.processes {
             let old = &process.config;
@@ -49,23 +45,23 @@ impl System for ThreeProcesses {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
-        RecoverySystem.workload(&built_in(setup))
+        RecoverySystem.workload(&inner(setup))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
-        RecoverySystem.checks(&built_in(setup))
+        RecoverySystem.checks(&inner(setup))
     }
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        RecoverySystem.tolerance(&built_in(setup))
+        RecoverySystem.tolerance(&inner(setup))
     }
 
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, Process>) -> SufficientSets {
-        RecoverySystem.core(&built_in(setup), view)
+        RecoverySystem.core(&inner(setup), view)
     }
 
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
-        RecoverySystem.calm_bound(&built_in(setup))
+        RecoverySystem.calm_bound(&inner(setup))
     }
 
     fn parts(&self) -> &'static [&'static str] {
@@ -84,8 +80,7 @@ fn the_job_goes_on_and_recovers_from_a_crash() {
     for (faults, epoch_count) in [(json!([]), 1), (crash(node), 2), (crash(proxy), 2)] {
         let mut job = scenario(4, faults);
         job["calm"] = json!({ "healed": [0, 1, 2, 3] });
-        let job: Scenario = serde_json::from_value(job).expect("a scenario");
-        let ready = register(ThreeProcesses).prepare(&job).unwrap_or_else(|why| panic!("{why:?}"));
+        let ready = prepare_for(&*register(ThreeProcesses), &job);
         for seed in 0..3 {
             let outcome = ready.run(seed);
             assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);

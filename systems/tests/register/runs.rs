@@ -1,45 +1,23 @@
 //! Tests of mistakes in settings, of the cost of operations, and of the reports of failures.
 
-use interregnum_register::register;
+use crate::support::{assert_refused, decode, from_file, held, run, scenario_of, with};
 use interregnum_sim::check::HighlightKind;
-use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::scenario::{Mistake, Scenario};
+use interregnum_sim::run::outcome::Observed;
 use serde_json::{Value, json};
 
-fn scenario(settings: Value, workload: Value) -> Scenario {
-    serde_json::from_value(json!({
-        "version": 1,
-        "title": "A quiet cluster",
-        "system": "register",
-        "cluster": { "nodes": 3 },
-        "settings": settings,
-        "workload": workload,
-        "duration": "2s",
-    }))
-    .expect("a scenario")
-}
-
-fn run(scenario: &Scenario) -> Outcome {
-    match register().prepare(scenario) {
-        Ok(prepared) => prepared.run(1),
-        Err(mistakes) => panic!("{mistakes:?}"),
-    }
+fn scenario(workload: Value) -> Value {
+    let fields = json!({ "cluster": { "nodes": 3 }, "workload": workload, "duration": "2s" });
+    scenario_of("register", &fields)
 }
 
 #[test]
 fn mistakes_name_the_field() {
-    let mistakes = |settings, workload| -> Vec<Mistake> {
-        register().prepare(&scenario(settings, workload)).err().unwrap_or_default()
-    };
-    for (settings, workload, path) in [
-        (json!({ "tries": 4 }), json!({}), "settings.tries"),
-        (json!({}), json!({ "blocks": 0 }), "workload.blocks"),
-        (json!({}), json!({ "clients": 1_001 }), "workload.clients"),
-    ] {
-        let mistakes = mistakes(settings, workload);
-        assert!(mistakes.iter().any(|mistake| mistake.path == path), "{path}: {mistakes:?}");
-    }
-    assert_eq!(mistakes(json!({}), json!({})), []);
+    let values = [
+        ("settings.tries", json!(4)),
+        ("workload.blocks", json!(0)),
+        ("workload.clients", json!(1_001)),
+    ];
+    assert_refused(&scenario(json!({})), &values);
 }
 
 /// Compares the messages and disk writes of one operation with the published numbers, for 3 bricks and a single
@@ -53,8 +31,7 @@ fn mistakes_name_the_field() {
 fn operations_cost_what_is_published() {
     let cost = |writes: &str, answered: &str| {
         let alone = json!({ "clients": 1, "writes": writes, "swaps": "0%" });
-        let outcome = run(&scenario(json!({}), alone));
-        assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
+        let outcome = held(&scenario(alone), 1);
         let count = |name| outcome.counts.get(name).copied().unwrap_or(0);
         let operations = count(answered);
         assert!(operations > 20, "{operations}");
@@ -70,7 +47,7 @@ fn operations_cost_what_is_published() {
 #[test]
 fn a_failure_and_the_time_line_number_faults_alike() {
     let text = include_str!("../../../scenarios/audit/register/writes-without-order.json");
-    let outcome = run(&serde_json::from_str(text).expect("a scenario"));
+    let outcome = run(&from_file(text), 1);
     let violation = outcome.violation.expect("the planted bug shows");
     assert!(!violation.faults.is_empty());
     for fault in &violation.faults {
@@ -91,9 +68,8 @@ fn a_failure_that_was_held_back_has_its_own_moment() {
             &["fault 0: crash (n1) at 1.004526s, ended shortly before"],
         ),
     ] {
-        let scenario: Scenario = serde_json::from_str(text).expect("a scenario");
-        let prepared = register().prepare(&scenario).expect("no mistakes");
-        let outcome = prepared.run(scenario.seed.map_or(1, |seed| seed.0));
+        let scenario = from_file(text);
+        let outcome = run(&scenario, decode(&scenario).seed.map_or(1, |seed| seed.0));
         let violation = outcome.violation.expect("the planted bug shows");
         assert_eq!(violation.invariant, property);
         assert_eq!(Some(violation.at_ns), violation.evidence.last().map(|last| last.at_ns));
@@ -108,11 +84,7 @@ fn a_failure_that_was_held_back_has_its_own_moment() {
 #[test]
 fn later_events_neither_change_nor_hide_a_failure_that_was_held_back() {
     let text = include_str!("../../../scenarios/audit/register/reads-before-sync.json");
-    let run_with = |field: &str, value: Value| {
-        let mut file: Value = serde_json::from_str(text).expect("JSON");
-        file[field] = value;
-        run(&serde_json::from_value(file).expect("a scenario"))
-    };
+    let run_with = |field, value| run(&with(&from_file(text), field, value), 1);
     let expected = run_with("title", json!("Unchanged")).violation.expect("RI7 fails");
     for (field, value) in [
         ("max_events", json!(2_048)),
@@ -130,12 +102,11 @@ fn later_events_neither_change_nor_hide_a_failure_that_was_held_back() {
 fn clients_are_served_in_any_number() {
     for clients in [0, 32] {
         let mut crowd =
-            scenario(json!({}), json!({ "clients": clients, "blocks": 1, "writes": "50%" }));
+            decode(&scenario(json!({ "clients": clients, "blocks": 1, "writes": "50%" })));
         crowd.network.delay.min = crowd.network.delay.mean;
         crowd.network.delay.max = Some(crowd.network.delay.mean);
         crowd.disks.sync.min = crowd.disks.sync.mean;
         crowd.disks.sync.max = Some(crowd.disks.sync.mean);
-        let outcome = run(&crowd);
-        assert_eq!(outcome.observed, Observed::Held, "{clients}: {:?}", outcome.violation);
+        held(&json!(crowd), 1);
     }
 }
