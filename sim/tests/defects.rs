@@ -1,6 +1,7 @@
 //! Machines with two common defects: they panic, or they are not deterministic. Both are reported like a violated
 //! property.
 
+use crate::support::CountingCheck;
 use interregnum_sim::campaign::audit::{CatchResult, PreparedBug, try_planted_bug};
 use interregnum_sim::campaign::recording::record_failure;
 use interregnum_sim::campaign::shrink::{ShrinkError, shrink_run};
@@ -39,16 +40,10 @@ struct Greeter {
     greetings: u64,
 }
 
+#[machine]
 impl Machine for Greeter {
     type Config = Defect;
     type Message = u64;
-    type Timer = ();
-    type Record = ();
-    type Ticket = Never;
-    type Call = ();
-    type Reply = ();
-    type Notice = Never;
-    type Fact = Never;
 
     fn boot(_: &Defect, _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
         cx.arm((), Window::exactly(Span::millis(100)));
@@ -78,23 +73,6 @@ impl Machine for Greeter {
 
 static GREETS: Property = Property::invariant("G1", "nodes greet", "a greeting arrives");
 
-/// Counts greetings and never fails.
-struct GreetingCheck(PropertyCounts);
-
-impl Check<Greeter> for GreetingCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Delivered])
-    }
-
-    fn observe(&mut self, _: &Event<'_, Greeter>, view: View<'_, Greeter>, _: &mut Report) {
-        self.0.exercised(view.now());
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.0.clone()]
-    }
-}
-
 impl System for Defect {
     type Process = Greeter;
     type Settings = NoOptions;
@@ -120,7 +98,7 @@ impl System for Defect {
     }
 
     fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<Greeter>>> {
-        vec![Box::new(GreetingCheck(PropertyCounts::new(&GREETS)))]
+        vec![Box::new(CountingCheck(EventKind::Delivered, PropertyCounts::new(&GREETS)))]
     }
 
     fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {

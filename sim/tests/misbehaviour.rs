@@ -1,5 +1,6 @@
 //! The simulator's treatment of misbehaving machines, and its fingerprints.
 
+use crate::support::{self, trace};
 use interregnum_sim::campaign::{SimulatorFailure, run_once};
 use interregnum_sim::prelude::*;
 use interregnum_sim::registry::PreparedScenario;
@@ -34,16 +35,11 @@ enum Behaviour {
 #[derive(Debug)]
 struct TestMachine;
 
+#[machine]
 impl Machine for TestMachine {
     type Config = Behaviour;
     type Message = Vec<u8>;
-    type Timer = ();
     type Record = u8;
-    type Ticket = ();
-    type Call = Never;
-    type Reply = ();
-    type Notice = ();
-    type Fact = Never;
 
     fn boot(_: &Behaviour, _: &DiskImage<u8>, cx: &mut Context<'_, Self>) -> Self {
         cx.arm((), Window::exactly(Span::millis(100)));
@@ -165,10 +161,6 @@ impl System for Behaviour {
     fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
         if matches!(self, Behaviour::RecoversLate) { Span::MAX } else { Span::secs(1) }
     }
-
-    fn resolve(&self, _: &str, _: Option<&Value>, _: View<'_, TestMachine>) -> Vec<ProcessId> {
-        Vec::new()
-    }
 }
 
 fn scenario(extra_fields: &[(&str, Value)]) -> Scenario {
@@ -181,9 +173,7 @@ fn scenario(extra_fields: &[(&str, Value)]) -> Scenario {
 }
 
 fn prepare(behaviour: Behaviour, extra_fields: &[(&str, Value)]) -> Box<dyn PreparedScenario> {
-    register(behaviour)
-        .prepare(&scenario(extra_fields))
-        .unwrap_or_else(|mistakes| panic!("{mistakes:?}"))
+    support::prepare(behaviour, &scenario(extra_fields))
 }
 
 fn run(behaviour: Behaviour, extra_fields: &[(&str, Value)]) -> Outcome {
@@ -296,23 +286,13 @@ fn unknown_ids_do_no_harm() {
 #[test]
 fn removing_a_fault_changes_no_other_random_value() {
     let fault = json!([{ "at": "4s", "for": "100ms", "loss": { "ratio": "100%" } }]);
-    let lines = |faults: Value| {
-        let scenario = json!({
-            "version": 1, "title": "misbehaving", "system": "misbehaving", "cluster": { "nodes": 2 },
-            "faults": faults, "duration": "5s",
-        });
-        let scenario: Scenario = serde_json::from_value(scenario).unwrap();
-        let prepared = register(Behaviour::Sends(1)).prepare(&scenario).ok().unwrap();
-        let mut lines = Vec::new();
-        prepared.trace(7, &mut |line| lines.push(line));
-        lines.retain(|line| line.kind == "delivered");
-        lines
+    let delivery_times = |faults: Value| -> Vec<u64> {
+        let prepared =
+            prepare(Behaviour::Sends(1), &[("faults", faults), ("duration", json!("5s"))]);
+        let lines = trace(&*prepared, 7).1.into_iter();
+        lines.filter(|line| line.kind == "delivered").map(|line| line.at_ns).collect()
     };
-    let (with_fault, without_fault) = (lines(fault), lines(json!([])));
+    let (with_fault, without_fault) = (delivery_times(fault), delivery_times(json!([])));
     assert!(with_fault.len() < without_fault.len());
-    let times = |lines: &[interregnum_sim::run::outcome::TraceLine]| -> Vec<u64> {
-        lines.iter().map(|line| line.at_ns).collect()
-    };
-    let without_fault = times(&without_fault);
-    assert!(times(&with_fault).iter().all(|at| without_fault.contains(at)), "a delay has changed");
+    assert!(with_fault.iter().all(|at| without_fault.contains(at)), "a delay has changed");
 }

@@ -1,7 +1,7 @@
 //! A sync that outlives its process must not take an error that is meant for the next life.
 
+use crate::support::{no_clients, prepare, trace};
 use interregnum_sim::prelude::*;
-use interregnum_sim::run::outcome::TraceLine;
 use interregnum_sim::scenario::Scenario;
 use serde_json::json;
 
@@ -9,16 +9,11 @@ use serde_json::json;
 #[derive(Debug)]
 struct Writer;
 
+#[machine]
 impl Machine for Writer {
-    type Config = ();
-    type Message = Never;
     type Timer = u64;
     type Record = u8;
     type Ticket = u64;
-    type Call = ();
-    type Reply = ();
-    type Notice = Never;
-    type Fact = Never;
 
     fn boot((): &(), image: &DiskImage<u8>, cx: &mut Context<'_, Self>) -> Self {
         let place = DiskPlace::local(0, 0);
@@ -55,8 +50,7 @@ impl System for Writer {
     }
 
     fn workload(&self, _: &Setup<'_, Self>) -> Result<Box<dyn Workload<Self>>, Vec<Mistake>> {
-        let call = |_: Client, _: &mut ClientContext<'_, Self>| {};
-        Ok(Box::new(ClosedLoop { clients: 0, pause: Span::ZERO, patience: Span::ZERO, call }))
+        Ok(no_clients())
     }
 
     fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self>>> {
@@ -90,11 +84,10 @@ fn a_sync_of_an_earlier_life_leaves_the_error_to_the_present_one() {
         ],
     }))
     .unwrap();
-    let prepared = register(Writer).prepare(&scenario).unwrap();
+    let prepared = prepare(Writer, &scenario);
     let mut runs_with_loss = 0;
     for seed in 0..100 {
-        let mut lines = Vec::new();
-        prepared.trace(seed, &mut |line: TraceLine| lines.push(line));
+        let (_, lines) = trace(&*prepared, seed);
         if lines.iter().any(|line| line.kind == "forgotten") {
             runs_with_loss += 1;
             let result = lines.iter().find(|line| line.kind == "disk-done").unwrap();

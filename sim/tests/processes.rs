@@ -1,6 +1,7 @@
 //! Tests of several processes on one node. If one ends, the others are notified, after all of its earlier notices.
 //! Faults hit the processes that their targets name.
 
+use crate::support::{no_clients, prepare, trace};
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::outcome::TraceLine;
 use interregnum_sim::scenario::Scenario;
@@ -16,18 +17,11 @@ enum ManagedProcess {
     Worker,
 }
 
+#[machine]
 impl Machine for ManagedProcess {
-    type Config = ();
-    type Message = Never;
-    type Timer = ();
-    type Record = Never;
-    type Ticket = Never;
-    type Call = Never;
-    type Reply = Never;
     type Notice = Life;
-    type Fact = Never;
 
-    fn boot((): &(), _: &DiskImage<Never>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot((): &(), _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
         if cx.me().part == Part::MAIN {
             cx.arm((), Window::exactly(Span::millis(250)));
             return Self::Manager { waits_for_exit: false, next_life: Life(0) };
@@ -97,8 +91,7 @@ impl System for ManagementSystem {
         &self,
         _: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<ManagedProcess>>, Vec<Mistake>> {
-        let call = |_, _: &mut ClientContext<'_, ManagedProcess>| {};
-        Ok(Box::new(ClosedLoop { clients: 0, pause: Span::ZERO, patience: Span::ZERO, call }))
+        Ok(no_clients())
     }
 
     fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<ManagedProcess>>> {
@@ -150,11 +143,7 @@ fn run(fault: &Value) -> Vec<TraceLine> {
     let fields = fault.as_object().unwrap().clone();
     scenario["faults"][0].as_object_mut().unwrap().extend(fields);
     let scenario: Scenario = serde_json::from_value(scenario).unwrap();
-    let prepared = register(ManagementSystem)
-        .prepare(&scenario)
-        .unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
-    let mut lines = Vec::new();
-    let outcome = prepared.trace(1, &mut |line| lines.push(line));
+    let (outcome, lines) = trace(&*prepare(ManagementSystem, &scenario), 1);
     assert_eq!(outcome.idle_faults, [0_usize; 0]);
     lines
 }

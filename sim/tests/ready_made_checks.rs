@@ -32,16 +32,11 @@ struct Server {
     pending_calls: Vec<CallId>,
 }
 
+#[machine]
 impl Machine for Server {
     type Config = Behaviour;
-    type Message = Never;
-    type Timer = ();
     type Record = u64;
-    type Ticket = ();
-    type Call = ();
     type Reply = Reply;
-    type Notice = Never;
-    type Fact = Never;
 
     fn boot(_: &Behaviour, _: &DiskImage<u64>, cx: &mut Context<'_, Self>) -> Self {
         let (place, life) = (DiskPlace::local(0, 0), cx.life());

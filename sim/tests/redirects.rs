@@ -33,18 +33,13 @@ struct Config {
     nodes: u8,
 }
 
+#[machine]
 impl Machine for Calculator {
     type Config = Config;
-    type Message = ();
-    type Timer = ();
-    type Record = Never;
-    type Ticket = Never;
     type Call = u64;
     type Reply = Reply;
-    type Notice = Never;
-    type Fact = Never;
 
-    fn boot(config: &Config, _: &DiskImage<Never>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot(config: &Config, _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
         cx.arm((), Window::exactly(HEARTBEAT_INTERVAL));
         Self { last_heard: vec![cx.now(); config.nodes.into()] }
     }

@@ -1,5 +1,6 @@
 //! Restarts after crashes and power failures, and faults that had no effect.
 
+use crate::support::{CountingCheck, prepare, trace};
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::outcome::{Caveat, Observed, Outcome, TraceLine};
 use interregnum_sim::run::verdict::{Verdict, judge};
@@ -12,16 +13,9 @@ const STARTED_MARK: DiskPlace = DiskPlace::local(0, 0);
 #[derive(Debug)]
 struct Server;
 
+#[machine]
 impl Machine for Server {
-    type Config = ();
-    type Message = Never;
-    type Timer = ();
     type Record = u8;
-    type Ticket = ();
-    type Call = ();
-    type Reply = ();
-    type Notice = ();
-    type Fact = Never;
 
     fn boot((): &(), image: &DiskImage<u8>, cx: &mut Context<'_, Self>) -> Self {
         if image.record(STARTED_MARK).is_none() {
@@ -43,22 +37,6 @@ impl Machine for Server {
 }
 
 static BOOTS: Property = Property::invariant("B1", "processes boot", "a process boots");
-
-struct BootCheck(PropertyCounts);
-
-impl Check<Server> for BootCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Booted])
-    }
-
-    fn observe(&mut self, _: &Event<'_, Server>, view: View<'_, Server>, _: &mut Report) {
-        self.0.exercised(view.now());
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.0.clone()]
-    }
-}
 
 /// Two nodes. Each has a server, and a spare process that runs only after it is spawned. Nothing spawns it.
 struct ServerSystem;
@@ -94,7 +72,7 @@ impl System for ServerSystem {
     }
 
     fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<Server>>> {
-        vec![Box::new(BootCheck(PropertyCounts::new(&BOOTS)))]
+        vec![Box::new(CountingCheck(EventKind::Booted, PropertyCounts::new(&BOOTS)))]
     }
 
     fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
@@ -107,10 +85,6 @@ impl System for ServerSystem {
 
     fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
         Span::secs(1)
-    }
-
-    fn resolve(&self, _: &str, _: Option<&Value>, _: View<'_, Server>) -> Vec<ProcessId> {
-        Vec::new()
     }
 
     fn parts(&self) -> &'static [&'static str] {
@@ -127,11 +101,7 @@ fn scenario(faults: &Value) -> Scenario {
 }
 
 fn run(faults: Value) -> (Outcome, Vec<TraceLine>) {
-    let scenario = scenario(&faults);
-    let prepared =
-        register(ServerSystem).prepare(&scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
-    let mut lines = Vec::new();
-    let outcome = prepared.trace(1, &mut |line| lines.push(line));
+    let (outcome, lines) = trace(&*prepare(ServerSystem, &scenario(&faults)), 1);
     assert_eq!(outcome.observed, Observed::Held);
     (outcome, lines)
 }
@@ -217,7 +187,7 @@ fn a_fault_that_cannot_have_an_effect_is_reported_before_and_after_the_run() {
         { "at": "1s", "for": "1s", "crash": { "target": "all" }, "when": { "seam": "start" } },
         { "at": "1s", "for": "1s", "clock_rate": { "target": "all", "ppm": 1000 } },
     ]);
-    let warnings = register(ServerSystem).prepare(&scenario(&faults)).unwrap().warnings();
+    let warnings = prepare(ServerSystem, &scenario(&faults)).warnings();
     let warnings: Vec<_> = warnings.iter().map(|warning| warning.to_string()).collect();
     let no_effect = "the fault can have no effect";
     assert_eq!(warnings.len(), 2, "{warnings:?}");

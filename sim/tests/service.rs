@@ -1,6 +1,7 @@
 //! The measurement of outages: during a start, after faults, with a node that all others need, and with links that the
 //! calm phase cuts.
 
+use crate::support::prepare;
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::latency::Outage;
 use interregnum_sim::run::outcome::{Observed, Outcome};
@@ -21,19 +22,13 @@ struct Node {
     has_started: bool,
 }
 
+#[machine]
 impl Machine for Node {
     /// The time that a start takes.
     type Config = Span;
     type Message = CallId;
-    type Timer = ();
-    type Record = Never;
-    type Ticket = Never;
-    type Call = ();
-    type Reply = ();
-    type Notice = Never;
-    type Fact = Never;
 
-    fn boot(start_duration: &Span, _: &DiskImage<Never>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot(start_duration: &Span, _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
         cx.arm((), Window::exactly(*start_duration));
         Self { has_started: false }
     }
@@ -112,9 +107,7 @@ fn run(start_duration: Span, faults: &Value, seed: u64) -> (Outcome, Vec<String>
         "faults": faults, "duration": "12s", "expect": { "unserved": "200ms" },
     });
     let scenario: Scenario = serde_json::from_value(scenario).unwrap();
-    let store = register(Store { start_duration });
-    let prepared = store.prepare(&scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
-    let outcome = prepared.run(seed);
+    let outcome = prepare(Store { start_duration }, &scenario).run(seed);
     let reasons = judge(&scenario, &outcome).reasons;
     (outcome, reasons)
 }

@@ -8,3 +8,4 @@ mod ready_made_checks;
 mod redirects;
 mod restarts;
 mod service;
+mod support;

@@ -27,6 +27,7 @@ pub(crate) enum Notice {
     Stored(u64),
 }
 
+#[machine]
 impl Machine for Toy {
     /// The planted bug: if true, the agent answers before the worker has stored the number.
     type Config = bool;
@@ -37,7 +38,6 @@ impl Machine for Toy {
     type Call = u64;
     type Reply = u64;
     type Notice = Notice;
-    type Fact = ();
 
     fn boot(_: &bool, image: &DiskImage<u64>, cx: &mut Context<'_, Self>) -> Self {
         if cx.me().part == AGENT {
