@@ -9,7 +9,7 @@ use crate::Error;
 use crate::faults::{DiskOperation, FaultInjector};
 use crate::journal::{self, Journal};
 use crate::progress::{Progress, Report, Reports};
-use crate::step::random_number;
+use crate::random::random_number;
 use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{DiskImage, DiskOutcome, DiskPlace, DiskSlot, SlotContent, Volume};
 use redb::{
@@ -150,7 +150,7 @@ impl Disk {
         if old_id == 0 {
             // From the commit on, a missing journal is an error.
             Journal::create(path, 0)?;
-            crate::folder::sync_folder(path.parent().unwrap_or(path))?;
+            sync_folder(path.parent().unwrap_or(path))?;
         }
         let mut tables = Tables::open(&transaction)?;
         if old_id != 0 {
@@ -401,4 +401,8 @@ impl<'t> Tables<'t> {
         self.change_counts.insert(volume, before + count)?;
         Ok(count)
     }
+}
+
+pub(crate) fn sync_folder(path: &Path) -> Result<(), Error> {
+    fs::File::open(path).and_then(|folder| folder.sync_all()).map_err(Error::with_path(path))
 }

@@ -6,7 +6,7 @@
 //! `progress`.
 
 use crate::Error;
-use crate::disk::{Disk, OUTDATED};
+use crate::disk::{Disk, OUTDATED, sync_folder};
 use crate::journal::Journal;
 use crate::progress::Progress;
 use interregnum_core::{DiskImage, DiskPlace, Life, NodeId, NodePart, ProcessId};
@@ -190,8 +190,4 @@ fn replace_with_copy(file: &Path, copy: &Path) -> Result<(), Error> {
     }
     target.sync_all().map_err(Error::with_path(copy))?;
     fs::rename(copy, file).map_err(Error::with_path(file))
-}
-
-pub(crate) fn sync_folder(path: &Path) -> Result<(), Error> {
-    File::open(path).and_then(|folder| folder.sync_all()).map_err(Error::with_path(path))
 }

@@ -9,11 +9,12 @@
 //! | `disk`, `journal` | store records; they are durable after a sync |
 //! | `progress` | finds nodes whose disks have gone back in time |
 //! | `keys`, `secure` | the secret keys of a cluster, and encrypted connections |
-//! | `links`, `peers`, `address`, `listener` | outgoing and incoming connections |
+//! | `links`, `peers`, `address`, `listener`, `counters` | outgoing and incoming connections |
 //! | `node` | the main loop: passes inputs to the machine and carries out its effects |
 //! | `control` | lets the program around a node give it inputs and follow its steps |
 //! | `local` | a process without disk and connections, whose owner passes its notices on |
 //! | `step` | the clock, random numbers and effects of one step |
+//! | `random` | random numbers from the operating system |
 //! | `recorder`, `replay` | record the inputs of the machine, for `interregnum judge`, and execute them again |
 //! | `client` | lets other programs call a node |
 //! | `faults` | injects faults into a node, for tests |
@@ -27,6 +28,7 @@ mod address;
 mod client;
 mod clock;
 mod control;
+mod counters;
 mod disk;
 mod error;
 mod faults;
@@ -39,6 +41,7 @@ mod local;
 mod node;
 mod peers;
 mod progress;
+mod random;
 mod recorder;
 mod replay;
 mod secure;
@@ -47,13 +50,13 @@ mod step;
 pub use client::Client;
 pub use clock::now;
 pub use control::{NodeControl, NodeHooks};
+pub use counters::ConnectionCounters;
 pub use error::Error;
 pub use faults::{ClockFaults, DiskFault, DiskOperation, LinkEffect, LinkFault, NodeFaults};
 pub use folder::{DataFolder, Identity};
 pub use keys::{Key, Keys};
-pub use listener::ConnectionCounters;
 pub use local::LocalProcess;
 pub use node::{ClusterSettings, Node};
+pub use random::random_number;
 pub use recorder::{RunningRecording, read_recording, write_recording};
 pub use replay::{ReplayedProcess, replay};
-pub use step::random_number;

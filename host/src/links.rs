@@ -4,8 +4,8 @@
 //! are lost. While a process cannot be reached, messages to it are dropped. Machines must expect lost messages anyway.
 
 use crate::address::Address;
+use crate::counters::ConnectionCounters;
 use crate::keys::Keys;
-use crate::listener::ConnectionCounters;
 use crate::progress::{Progress, Report};
 use crate::secure::{self, Reader, Timeouts, Writer};
 use interregnum_core::encoded::{decode, encode};

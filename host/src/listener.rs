@@ -5,6 +5,7 @@
 //! milliseconds.
 
 use crate::Error;
+use crate::counters::ConnectionCounters;
 use crate::disk::Completion;
 use crate::folder::Identity;
 use crate::keys::Keys;
@@ -17,7 +18,7 @@ use interregnum_core::encoded::decode;
 use interregnum_core::{CallId, Life, NodePart, ProcessId};
 use std::collections::VecDeque;
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -50,48 +51,6 @@ pub(crate) enum NodeEvent {
     ClockFault,
     /// Another process has seen a later state of this one's disk.
     Outdated,
-}
-
-/// Counters of a node's connections.
-#[derive(Debug, Default)]
-pub struct ConnectionCounters {
-    refused_connections: AtomicU64,
-    dropped_frames: AtomicU64,
-    opened_connections: AtomicU64,
-}
-
-impl ConnectionCounters {
-    /// Returns the number of refused connections: without the right key, from other clusters, from outdated nodes, and over
-    /// the limits.
-    #[must_use]
-    pub fn refused_connections(&self) -> u64 {
-        self.refused_connections.load(Relaxed)
-    }
-
-    /// Returns the number of messages and answers that were dropped because the receiver could not be reached in time.
-    /// Those that were under way when a connection broke are not counted.
-    #[must_use]
-    pub fn dropped_frames(&self) -> u64 {
-        self.dropped_frames.load(Relaxed)
-    }
-
-    /// Returns the number of connections that this process has opened. It grows each time one has broken.
-    #[must_use]
-    pub fn opened_connections(&self) -> u64 {
-        self.opened_connections.load(Relaxed)
-    }
-
-    pub(crate) fn add_opened_connection(&self) {
-        self.opened_connections.fetch_add(1, Relaxed);
-    }
-
-    fn add_refused_connection(&self) {
-        self.refused_connections.fetch_add(1, Relaxed);
-    }
-
-    pub(crate) fn add_dropped_frames(&self, count: usize) {
-        self.dropped_frames.fetch_add(count as u64, Relaxed);
-    }
 }
 
 pub(crate) struct Listener {

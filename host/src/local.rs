@@ -2,8 +2,9 @@
 
 use crate::Error;
 use crate::clock::{NodeClocks, now};
+use crate::random::random_number;
 use crate::recorder::Recorder;
-use crate::step::{StepHost, begin_life, random_number};
+use crate::step::{StepHost, begin_life};
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, checksum};
 use interregnum_core::recorded::RecordedInput;
 use interregnum_core::{

@@ -6,16 +6,18 @@
 use crate::Error;
 use crate::clock::{NodeClocks, now};
 use crate::control::{NodeControl, NodeHooks};
+use crate::counters::ConnectionCounters;
 use crate::disk::{Completion, Operation};
 use crate::faults::{FaultInjector, NodeFaults};
 use crate::folder::DataFolder;
 use crate::keys::Keys;
 use crate::links::{Control, Hello, Link, Peer, encode_frame};
-use crate::listener::{ConnectionCounters, Listener, NodeEvent};
+use crate::listener::{Listener, NodeEvent};
 use crate::peers::Peers;
+use crate::random::random_number;
 use crate::recorder::Recorder;
 use crate::secure::Timeouts;
-use crate::step::{StepHost, begin_life, random_number};
+use crate::step::{StepHost, begin_life};
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, ProcessRng, checksum};
 use interregnum_core::recorded::{ClockPeriod, RecordedInput};
 use interregnum_core::{

@@ -1,6 +1,5 @@
 //! The clock, the random numbers and the collected effects of a machine's step.
 
-use crate::Error;
 use crate::clock::{NodeClocks, now};
 use crate::recorder::Recorder;
 use interregnum_core::encoded::{EncodedMachine, ProcessRng};
@@ -63,12 +62,4 @@ impl Host<EncodedMachine> for StepHost {
     fn emit(&mut self, effect: Effect<EncodedMachine>) {
         self.effects.push(effect);
     }
-}
-
-/// Returns a random number from the operating system.
-///
-/// # Errors
-/// If the operating system cannot provide one.
-pub fn random_number() -> Result<u64, Error> {
-    getrandom::u64().map_err(Error::new)
 }
