@@ -1,6 +1,6 @@
 //! The command line.
 
-use crate::cluster::{Member, parse_member, parse_term};
+use crate::cluster::{Member, Place, parse_member, parse_term, parse_time};
 use clap::{Parser, Subcommand, ValueEnum};
 use interregnum_core::Span;
 use interregnum_core::leadership::RoleName;
@@ -16,18 +16,6 @@ pub(crate) struct Args {
     pub(crate) place: Place,
     #[command(subcommand)]
     pub(crate) command: Command,
-}
-
-/// The cluster and the node that a command uses.
-#[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Cluster", about = None, long_about = None)]
-pub(crate) struct Place {
-    /// The folder with cluster.toml [default: the current one if it has that file, else /var/lib/regent]
-    #[arg(long, global = true, env = "REGENT_DIR", value_name = "FOLDER")]
-    pub(crate) dir: Option<PathBuf>,
-    /// The node on this computer [default: the first one whose service runs]
-    #[arg(long, global = true, env = "REGENT_NODE", value_name = "NAME")]
-    pub(crate) node: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -196,12 +184,4 @@ pub(crate) fn parse_role(name: &str) -> Result<RoleName, String> {
     }
     RoleName::new(name)
         .ok_or_else(|| format!("found {} bytes, expected 1 to {}", name.len(), RoleName::MAX_BYTES))
-}
-
-pub(crate) fn parse_time(text: &str) -> Result<Span, String> {
-    let expected = || format!("found `{text}`, expected a time such as 500ms, 10s or 2m");
-    // The micro sign and the Greek letter look the same.
-    let ascii = text.replace(['\u{b5}', '\u{3bc}'], "u");
-    let duration = humantime::parse_duration(&ascii).map_err(|_| expected())?;
-    u64::try_from(duration.as_nanos()).map(Span::nanos).map_err(|_| expected())
 }

@@ -9,7 +9,6 @@
 //! | `a/generation-0/p2/` | the recordings of the programs that had the number 2 |
 
 use crate::address;
-use crate::args::{Place, parse_time};
 use crate::exit::Failure;
 use interregnum_core::encoded::checksum;
 use interregnum_core::{NodeId, NodePart, NodeSet, ProcessId, Span};
@@ -29,6 +28,18 @@ const MAX_NAME_BYTES: usize = 32;
 const MAX_GENERATION: u32 = i32::MAX as u32;
 /// The size at which the recordings of one process end.
 const RECORDING_BYTES: u64 = 256 << 20;
+
+/// The cluster and the node that a command uses.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Cluster", about = None, long_about = None)]
+pub(crate) struct Place {
+    /// The folder with cluster.toml [default: the current one if it has that file, else /var/lib/regent]
+    #[arg(long, global = true, env = "REGENT_DIR", value_name = "FOLDER")]
+    pub(crate) dir: Option<PathBuf>,
+    /// The node on this computer [default: the first one whose service runs]
+    #[arg(long, global = true, env = "REGENT_NODE", value_name = "NAME")]
+    pub(crate) node: Option<String>,
+}
 
 /// A node in `cluster.toml`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -93,6 +104,14 @@ fn parse_name(name: &str) -> Result<String, String> {
             "found `{name}`, expected a name of 1 to {MAX_NAME_BYTES} ASCII letters, digits, `-` and `_`"
         )),
     }
+}
+
+pub(crate) fn parse_time(text: &str) -> Result<Span, String> {
+    let expected = || format!("found `{text}`, expected a time such as 500ms, 10s or 2m");
+    // The micro sign and the Greek letter look the same.
+    let ascii = text.replace(['\u{b5}', '\u{3bc}'], "u");
+    let duration = humantime::parse_duration(&ascii).map_err(|_| expected())?;
+    u64::try_from(duration.as_nanos()).map(Span::nanos).map_err(|_| expected())
 }
 
 pub(crate) fn parse_term(text: &str) -> Result<Span, String> {

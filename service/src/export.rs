@@ -3,8 +3,8 @@
 //! The simulator numbers its roles. So the recordings are executed twice: with names, which must give the messages that
 //! really arrived, and with numbers in the order of the names, which gives the messages that the simulator expects.
 
-use crate::args::{ExportArgs, Place};
-use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, write_whole};
+use crate::args::ExportArgs;
+use crate::cluster::{Cluster, KEY_FILE, Place, SETTINGS_FILE, write_whole};
 use crate::election::{self, CLOCK_ERROR, Election, Process, encode_call, heartbeat};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;

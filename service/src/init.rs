@@ -2,8 +2,10 @@
 //!
 //! A data folder cannot be copied, so each computer creates its own.
 
-use crate::args::{InitArgs, Place};
-use crate::cluster::{Cluster, KEY_FILE, SETTINGS_FILE, Settings, default_term, write_whole};
+use crate::args::InitArgs;
+use crate::cluster::{
+    Cluster, KEY_FILE, Place, SETTINGS_FILE, Settings, default_term, write_whole,
+};
 use crate::election::Election;
 use crate::exit::{self, Failure, Outcome};
 use crate::protocol::PeerRequest;

@@ -1,7 +1,6 @@
 //! Lines of JSON on a Unix socket.
 
-use crate::args::Place;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure};
 use crate::protocol::{Request, Response};
 use interregnum_core::NodeId;

@@ -21,8 +21,8 @@ mod program;
 pub(crate) use guard::guard;
 pub(crate) use launch::launch;
 
-use crate::args::{LeadArgs, Place};
-use crate::cluster::Cluster;
+use crate::args::LeadArgs;
+use crate::cluster::{Cluster, Place};
 use crate::election::{beat, duration};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;

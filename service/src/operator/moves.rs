@@ -1,8 +1,8 @@
 //! `regent move` and `regent drain`. Both wait until the programs have stopped.
 
 use super::ask_status;
-use crate::args::{DrainArgs, MoveArgs, Place};
-use crate::cluster::Cluster;
+use crate::args::{DrainArgs, MoveArgs};
+use crate::cluster::{Cluster, Place};
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;

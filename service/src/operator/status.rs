@@ -2,8 +2,8 @@
 
 use super::ask_status;
 use super::restart::await_restartable;
-use crate::args::{Format, Place, StatusArgs};
-use crate::cluster::Cluster;
+use crate::args::{Format, StatusArgs};
+use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};

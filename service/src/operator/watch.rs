@@ -1,7 +1,7 @@
 //! `regent watch`.
 
-use crate::args::{Format, Place, WatchArgs};
-use crate::cluster::Cluster;
+use crate::args::{Format, WatchArgs};
+use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{Request, Response};

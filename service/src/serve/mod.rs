@@ -24,8 +24,8 @@ mod table;
 
 pub(crate) use program_file::ProgramFile;
 
-use crate::args::{Place, ServeArgs};
-use crate::cluster::{Cluster, SETTINGS_FILE, Settings};
+use crate::args::ServeArgs;
+use crate::cluster::{Cluster, Place, SETTINGS_FILE, Settings};
 use crate::election::{Election, duration, heartbeat};
 use crate::exit::{Failure, Outcome};
 use crate::{address, log};
