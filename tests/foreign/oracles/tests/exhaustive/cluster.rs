@@ -1,36 +1,54 @@
 //! Paxos on the simulator's own machines and disks, within bounds.
 
-use crate::{agree_on_all, agree_on_flaw, ours, peer};
-use interregnum_paxos::{KvLoad, MUTANTS, PaxosSettings, PaxosSystem};
+use crate::{peer, pool};
+use interregnum_paxos::{MUTANTS, PaxosSystem};
 use interregnum_sim::check::PlantedBug;
 use interregnum_sim::explore::cluster::ClusterModel;
+use interregnum_sim::explore::{Model, Search, SearchEnd, StateKey};
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::scenario::search::{Reductions, SearchBounds};
-use interregnum_sim::system::{ExplorableSystem, Setup};
+use interregnum_sim::system::Setup;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A model of which nothing is borrowed for less than ever, for stateright keeps what it searches.
-pub(crate) fn model<S>(
-    system: S,
+/// Returns a model whose settings are leaked, because stateright requires `'static`.
+pub(crate) fn model(
     mutant: Option<&'static PlantedBug>,
     nodes: u8,
     bounds: SearchBounds,
     reductions: Reductions,
-) -> ClusterModel<'static, S>
-where
-    S: ExplorableSystem<Settings = PaxosSettings, Load = KvLoad>,
-{
+) -> ClusterModel<'static, PaxosSystem> {
     let text = format!(
         r#"{{"version": 1, "title": "t", "why": "w", "system": "paxos", "cluster": {{"nodes": {nodes}}}}}"#
     );
     let scenario: &Scenario = Box::leak(serde_json::from_str(&text).expect("a scenario"));
     let (settings, load) = (Box::leak(Box::default()), Box::leak(Box::default()));
     let setup = Setup { scenario, settings, load, mutant };
-    let model = ClusterModel::new(Box::leak(Box::new(system)), setup, bounds, reductions);
+    let model = ClusterModel::new(&PaxosSystem, setup, bounds, reductions);
     model.expect("it can be searched")
 }
 
-/// All but that a state with less left of the budgets is left out: only our own search knows of that.
+/// Searches a correct model breadth-first with one and two threads, and depth-first. Returns the states of each search.
+fn visited_states<M: Model>(model: &M) -> [BTreeSet<StateKey>; 3] {
+    [Some(1), Some(2), None].map(|threads| {
+        let mut keys = BTreeSet::new();
+        let visit = |state: &M::State| assert!(keys.insert(model.key(state)), "visited twice");
+        let result = match threads {
+            Some(threads) => Search::of(model).breadth_first_with(&pool(threads), visit),
+            None => Search::of(model).depth_first_with(visit),
+        };
+        assert!(result.is_complete(), "{:?}", result.end);
+        assert_eq!(result.states, keys.len() as u64);
+        assert_eq!(result.distinct, fingerprints(&keys).len() as u64);
+        keys
+    })
+}
+
+fn fingerprints(keys: &BTreeSet<StateKey>) -> BTreeSet<u128> {
+    keys.iter().map(|key| key.print).collect()
+}
+
+/// All reductions except the one that stateright lacks: to skip a state that was reached with larger budgets before.
 const EQUAL: Reductions = Reductions { budgets: false, ..Reductions::ALL };
 
 fn small() -> [(u8, SearchBounds); 6] {
@@ -45,7 +63,7 @@ fn small() -> [(u8, SearchBounds); 6] {
     ]
 }
 
-/// Small enough only where much is left out.
+/// Returns clusters that are too large to search without reductions.
 fn larger() -> [(u8, SearchBounds); 6] {
     let none = SearchBounds { active: Some(1), unsteady: Some(1), ..SearchBounds::default() };
     [
@@ -59,35 +77,39 @@ fn larger() -> [(u8, SearchBounds); 6] {
 }
 
 #[test]
-fn both_count_the_states_of_clusters() {
+fn both_visit_the_same_states() {
+    let count_states = |nodes, bounds, reductions| {
+        let model = Arc::new(model(None, nodes, bounds, reductions));
+        let theirs = peer::search(&model).expect("no failure");
+        for ours in visited_states(&*model) {
+            assert!(ours == theirs, "{nodes} nodes, {bounds:?}, {reductions:?}");
+        }
+        theirs.len()
+    };
     for (nodes, bounds) in small() {
-        let model = |reductions| model(PaxosSystem, None, nodes, bounds, reductions);
-        let name = format!("{nodes} nodes, {}", serde_json::to_string(&bounds).expect("json"));
-        let reduced = agree_on_all(&format!("{name}, reduced"), model(EQUAL));
-        let all = agree_on_all(&name, model(Reductions::NONE));
-        assert!(reduced <= all, "{name}");
+        assert!(
+            count_states(nodes, bounds, EQUAL) <= count_states(nodes, bounds, Reductions::NONE)
+        );
     }
     for (nodes, bounds) in larger() {
-        let name = format!("{nodes} nodes, {}", serde_json::to_string(&bounds).expect("json"));
-        agree_on_all(&name, model(PaxosSystem, None, nodes, bounds, EQUAL));
+        count_states(nodes, bounds, EQUAL);
     }
 }
 
-/// Where ours does not go on from a state with less left of every budget than before, it still finds every
-/// fingerprint that stateright finds, which goes on from all.
+/// Our search skips a state that it has reached with larger budgets before. Stateright does not.
 #[test]
-fn a_state_with_less_left_leads_to_nothing_new() {
-    let mut spared = 0;
+fn a_state_with_smaller_budgets_leads_to_no_new_fingerprint() {
+    let mut skipped = [0; 3];
     for (nodes, bounds) in small().into_iter().chain(larger()) {
-        let model = Arc::new(model(PaxosSystem, None, nodes, bounds, Reductions::ALL));
-        let (ours, theirs) = (ours(&*model), peer::search(&model));
-        println!("{nodes} nodes: {} states, {:?} in stateright", ours.states, theirs.count);
-        assert!(ours.is_complete() && !theirs.count.is_wrong);
-        assert_eq!(ours.distinct, theirs.count.prints, "{nodes} nodes, {bounds:?}");
-        assert!(ours.states <= theirs.count.keys);
-        spared += theirs.count.keys - ours.states;
+        let model = Arc::new(model(None, nodes, bounds, Reductions::ALL));
+        let theirs = peer::search(&model).expect("no failure");
+        for (ours, skipped) in visited_states(&*model).iter().zip(&mut skipped) {
+            assert!(ours.is_subset(&theirs), "{nodes} nodes, {bounds:?}");
+            assert!(fingerprints(ours) == fingerprints(&theirs), "{nodes} nodes, {bounds:?}");
+            *skipped += theirs.len() - ours.len();
+        }
     }
-    assert!(spared > 100, "only {spared} states were left out");
+    assert!(skipped.iter().all(|states| *states > 100), "too few states were skipped: {skipped:?}");
 }
 
 #[test]
@@ -103,7 +125,16 @@ fn both_find_a_planted_bug() {
     };
     assert!(mutant.is_some());
     for reductions in [EQUAL, Reductions::ALL] {
-        let model = model(PaxosSystem, mutant, 2, bounds, reductions);
-        agree_on_flaw("a minority is taken for a quorum", model);
+        let model = Arc::new(model(mutant, 2, bounds, reductions));
+        let shortest = peer::search(&model).expect_err("a failure");
+        let search = Search::of(&*model);
+        for threads in [1, 2] {
+            let result = search.breadth_first(&pool(threads));
+            assert!(matches!(result.end, SearchEnd::Wrong(_)), "{:?}", result.end);
+            assert_eq!(result.trace.len(), shortest);
+        }
+        let result = search.depth_first();
+        assert!(matches!(result.end, SearchEnd::Wrong(_)), "{:?}", result.end);
+        assert!(result.trace.len() >= shortest);
     }
 }

@@ -1,6 +1,5 @@
-//! One of our models as one of stateright's.
+//! Lets stateright search one of our models.
 
-use crate::Count;
 use interregnum_sim::explore::{Model, StateKey, StepResult};
 use stateright::{Checker, Model as Peer, Property};
 use std::collections::BTreeSet;
@@ -8,20 +7,37 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, Mutex};
 
-/// A model, for stateright.
-struct Told<M: Model> {
-    model: Arc<M>,
-    /// The one workspace: one thread uses it.
-    workspace: Mutex<M::Workspace>,
-    /// All fingerprints so far, whatever the budgets.
-    prints: Arc<Mutex<BTreeSet<u128>>>,
+const NO_FAILURE: &str = "no step fails";
+
+/// Searches a model breadth-first. Returns its states or, if it fails, the length of the shortest trace.
+pub(crate) fn search<M: Model + Send + 'static>(
+    model: &Arc<M>,
+) -> Result<BTreeSet<StateKey>, usize> {
+    let workspace = Mutex::new(model.workspace());
+    let adapter = Adapter { model: Arc::clone(model), workspace, keys: Mutex::default() };
+    let checker = adapter.checker().threads(1).spawn_bfs().join();
+    if let Some(path) = checker.discovery(NO_FAILURE) {
+        return Err(path.into_actions().len());
+    }
+    let keys = checker.model().keys.lock().expect("no panic").clone();
+    assert_eq!(keys.len(), checker.unique_state_count());
+    Ok(keys)
 }
 
-/// A state, known by its key alone.
-pub(crate) struct Seen<M: Model> {
-    pub(crate) key: StateKey,
-    /// Nothing, if something is wrong with it.
-    pub(crate) state: Option<Arc<M::State>>,
+/// One of our models as one of stateright's.
+struct Adapter<M: Model> {
+    model: Arc<M>,
+    /// One workspace is enough, because one thread searches.
+    workspace: Mutex<M::Workspace>,
+    /// The states that stateright has checked.
+    keys: Mutex<BTreeSet<StateKey>>,
+}
+
+/// A state, which stateright identifies by its key.
+struct Seen<M: Model> {
+    key: StateKey,
+    /// `None` after a step that failed.
+    state: Option<Arc<M::State>>,
 }
 
 /// A choice, by its number among those of its state.
@@ -58,17 +74,16 @@ impl<C> PartialEq for Nth<C> {
     }
 }
 
-impl<M: Model> Peer for Told<M> {
+impl<M: Model> Peer for Adapter<M> {
     type State = Seen<M>;
     type Action = Nth<M::Choice>;
 
     fn init_states(&self) -> Vec<Seen<M>> {
-        // A state is begun in a workspace that nothing has been worked out in.
+        // Stateright calls this again to rebuild a trace, and the first state needs a fresh workspace.
         let mut workspace = self.model.workspace();
         let state = self.model.initial(&mut workspace);
         *self.workspace.lock().expect("no panic") = workspace;
         let key = self.model.key(&state);
-        self.prints.lock().expect("no panic").insert(key.print);
         vec![Seen { key, state: Some(Arc::new(state)) }]
     }
 
@@ -86,7 +101,6 @@ impl<M: Model> Peer for Told<M> {
         match self.model.step(&mut workspace, state, &choice, &mut cuts) {
             StepResult::Same | StepResult::Beyond(_) => None,
             StepResult::To(key) => {
-                self.prints.lock().expect("no panic").insert(key.print);
                 let next = self.model.build(&mut workspace, state);
                 Some(Seen { key, state: Some(Arc::new(next)) })
             }
@@ -95,46 +109,9 @@ impl<M: Model> Peer for Told<M> {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always(NOTHING_WRONG, |_, seen: &Seen<M>| seen.state.is_some())]
+        vec![Property::always(NO_FAILURE, |adapter: &Self, seen: &Seen<M>| {
+            adapter.keys.lock().expect("no panic").insert(seen.key);
+            seen.state.is_some()
+        })]
     }
-}
-
-const NOTHING_WRONG: &str = "nothing is wrong";
-
-/// What stateright finds.
-pub(crate) struct Found {
-    pub(crate) count: Count,
-    /// How many choices lead to what is wrong.
-    pub(crate) trace: Option<usize>,
-}
-
-/// Has stateright search a model, breadth first.
-pub(crate) fn search<M: Model + Send + 'static>(model: &Arc<M>) -> Found {
-    let prints = Arc::new(Mutex::new(BTreeSet::new()));
-    let checker = told(model, &prints).checker().threads(1).spawn_bfs().join();
-    let trace = checker.discovery(NOTHING_WRONG).map(|path| path.into_actions().len());
-    let prints = prints.lock().expect("no panic").len();
-    let count = Count {
-        keys: checker.unique_state_count() as u64,
-        prints: prints as u64,
-        is_wrong: trace.is_some(),
-    };
-    Found { count, trace }
-}
-
-/// Has stateright search a model depth first, taking states with equal representatives for the same; how many
-/// representatives there are.
-pub(crate) fn search_symmetric<M: Model + Send + 'static>(
-    model: &Arc<M>,
-    representative: fn(&Seen<M>) -> Seen<M>,
-) -> usize {
-    let told = told(model, &Arc::default());
-    let checker = told.checker().threads(1).symmetry_fn(representative).spawn_dfs().join();
-    assert!(checker.discovery(NOTHING_WRONG).is_none());
-    checker.unique_state_count()
-}
-
-fn told<M: Model>(model: &Arc<M>, prints: &Arc<Mutex<BTreeSet<u128>>>) -> Told<M> {
-    let workspace = Mutex::new(model.workspace());
-    Told { model: Arc::clone(model), workspace, prints: Arc::clone(prints) }
 }

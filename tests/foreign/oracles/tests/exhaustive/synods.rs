@@ -5,6 +5,7 @@
 //! the end, but who can know of it while who else does not.
 
 use crate::cluster::model;
+use crate::pool;
 use crate::synod::{self, Extent, Outcome};
 use interregnum_paxos::PaxosSystem;
 use interregnum_sim::explore::Search;
@@ -38,10 +39,9 @@ fn ours(extent: Extent) -> (BTreeSet<Outcome>, u64) {
         ..SearchBounds::default()
     };
     let nodes = u8::try_from(extent.nodes).expect("few");
-    let model = model(PaxosSystem, None, nodes, bounds, Reductions::ALL);
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("threads");
+    let model = model(None, nodes, bounds, Reductions::ALL);
     let mut outcomes = BTreeSet::new();
-    let found = Search::of(&model).breadth_first_with(&pool, |state| {
+    let found = Search::of(&model).breadth_first_with(&pool(2), |state| {
         // Every client asks once, so that the session whose slot is the lowest is that of the first entry.
         let first = ClusterModel::<PaxosSystem>::machines(state).map(|machine| {
             let (_, replica) = machine?.applied_state();

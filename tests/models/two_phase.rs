@@ -1,37 +1,57 @@
-//! Two-phase commit, as Gray and Lamport specify it in "Consensus on Transaction Commit" (2004).
+//! Tests the exhaustive search with a model whose states other checkers have counted: two-phase commit, as Gray and
+//! Lamport specify it in "Consensus on Transaction Commit" (2004).
 //!
 //! A transaction manager and some resource managers share a pool of messages. Messages are never removed from it. The
 //! same specification comes with TLA+ (`TwoPhase`) and with stateright (the example `2pc`).
 
-use crate::key_of;
-use interregnum_sim::explore::{Model, StateKey, StepResult};
+use interregnum_core::Fingerprint;
+use interregnum_sim::explore::{Model, Search, SearchEnd, SearchResult, StateKey, StepResult};
+
+#[test]
+fn the_number_of_states_is_that_of_tlc_and_stateright() {
+    for (managers, states) in [(3, 288), (5, 8_832), (7, 296_448)] {
+        let results = search(&TwoPhase { managers, hasty: false });
+        for result in &results {
+            assert!(result.is_complete(), "{:?}", result.end);
+            assert_eq!((result.states, result.distinct), (states, states));
+            assert_eq!(result.transitions, results[0].transitions);
+        }
+    }
+}
+
+/// The shortest failure has nine steps: three resource managers become ready and are heard, the transaction manager
+/// commits, the fourth aborts, and another one receives the decision.
+#[test]
+fn a_commit_without_the_last_resource_manager_is_caught() {
+    let results = search(&TwoPhase { managers: 4, hasty: true });
+    assert!(results.iter().all(|result| matches!(result.end, SearchEnd::Wrong(_))));
+    let [one_thread, two_threads, depth_first] = results.map(|result| result.trace.len());
+    assert_eq!((one_thread, two_threads), (9, 9));
+    assert!(depth_first >= 9);
+}
+
+/// Searches breadth-first with one and two threads, and depth-first.
+fn search(model: &TwoPhase) -> [SearchResult<Choice, &'static str>; 3] {
+    let pool = |threads| rayon::ThreadPoolBuilder::new().num_threads(threads).build().unwrap();
+    let search = Search::of(model);
+    [search.breadth_first(&pool(1)), search.breadth_first(&pool(2)), search.depth_first()]
+}
 
 /// The greatest number of resource managers.
-pub const MOST: usize = 16;
+const MOST: usize = 16;
 
 /// The model of a transaction.
 #[derive(Clone, Copy, Debug)]
-pub struct TwoPhase {
+struct TwoPhase {
     /// The number of resource managers, at most [`MOST`].
-    pub managers: u8,
-    /// The symmetry to use.
-    pub symmetry: Symmetry,
+    managers: u8,
     /// A planted bug: the transaction manager does not wait for the last resource manager.
-    pub hasty: bool,
-}
-
-/// The states that count as equal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Symmetry {
-    /// Only identical states.
-    None,
-    /// States that differ only in the numbering of the resource managers.
-    Full,
+    hasty: bool,
 }
 
 /// The state of a resource manager.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Manager {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Manager {
     /// The resource manager works on the transaction.
     Working,
     /// The resource manager is ready to commit.
@@ -44,7 +64,7 @@ pub enum Manager {
 
 /// The decision of the transaction manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+enum Decision {
     /// There is no decision yet.
     Open,
     /// The transaction commits, and the message is in the pool.
@@ -55,20 +75,20 @@ pub enum Decision {
 
 /// The state of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct State {
+struct State {
     /// The resource managers. Those beyond the number in the model stay in `Working`.
-    pub managers: [Manager; MOST],
+    managers: [Manager; MOST],
     /// The resource managers that the transaction manager knows to be ready, one bit for each.
     known_ready: u16,
     /// The resource managers that have sent a message that they are ready, one bit for each.
     ready: u16,
     /// The decision of the transaction manager.
-    pub decision: Decision,
+    decision: Decision,
 }
 
 /// A step of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Choice {
+enum Choice {
     /// The transaction manager decides to commit.
     Commit,
     /// The transaction manager decides to abort.
@@ -101,15 +121,16 @@ impl Model for TwoPhase {
     fn key(&self, state: &State) -> StateKey {
         let readiness_bits = u64::from(state.known_ready) << 16 | u64::from(state.ready);
         let manager_bits =
-            state.managers.iter().fold(0, |bits, manager| bits << 2 | *manager as u64);
-        key_of(&[manager_bits, readiness_bits << 2 | state.decision as u64])
+            state.managers.iter().fold(0_u64, |bits, manager| bits << 2 | *manager as u64);
+        StateKey::of(Fingerprint::of(&(manager_bits, readiness_bits, state.decision as u64)).0)
     }
 
     fn choices(&self, state: &State, choices: &mut Vec<Choice>, _: &mut [u64]) {
         let is_open = state.decision == Decision::Open;
         // With the planted bug, the last resource manager counts as ready from the beginning.
         let assumed_ready = u16::from(self.hasty) << (self.managers - 1);
-        if is_open && state.known_ready | assumed_ready == self.all_managers() {
+        let all_managers = u16::MAX >> (16 - self.managers);
+        if is_open && state.known_ready | assumed_ready == all_managers {
             choices.push(Choice::Commit);
         }
         if is_open {
@@ -158,61 +179,11 @@ impl Model for TwoPhase {
         if has(Manager::Committed) && has(Manager::Aborted) {
             return StepResult::Wrong("one resource manager has committed and another has aborted");
         }
-        if self.symmetry == Symmetry::Full {
-            next_state = self.sorted(next_state);
-        }
         *next = Some(next_state);
         StepResult::To(self.key(&next_state))
     }
 
     fn build(&self, next: &mut Option<State>, state: &State) -> State {
         next.unwrap_or(*state)
-    }
-}
-
-impl TwoPhase {
-    /// Returns the model without symmetry and without the planted bug.
-    #[must_use]
-    pub const fn of(managers: u8) -> Self {
-        Self { managers, symmetry: Symmetry::None, hasty: false }
-    }
-
-    /// Returns a set with a bit for each resource manager of the model.
-    const fn all_managers(&self) -> u16 {
-        u16::MAX >> (16 - self.managers)
-    }
-
-    /// Renumbers the resource managers in the order of their complete states.
-    fn sorted(&self, mut state: State) -> State {
-        let count = usize::from(self.managers);
-        let mut each = [(Manager::Working, false, false); MOST];
-        for (number, (each, manager)) in each.iter_mut().zip(state.managers).enumerate() {
-            *each = (manager, state.known_ready & 1 << number != 0, state.ready & 1 << number != 0);
-        }
-        each[..count].sort_unstable();
-        (state.known_ready, state.ready) = (0, 0);
-        for (number, (manager, known_ready, ready)) in each.into_iter().enumerate() {
-            state.managers[number] = manager;
-            state.known_ready |= u16::from(known_ready) << number;
-            state.ready |= u16::from(ready) << number;
-        }
-        state
-    }
-}
-
-impl State {
-    /// Renumbers the resource managers only by their own state, like stateright's example. Two states that differ only
-    /// in the numbering may then still differ.
-    #[must_use]
-    pub fn half_sorted(&self) -> Self {
-        let mut order: [usize; MOST] = std::array::from_fn(|number| number);
-        order.sort_by_key(|number| self.managers[*number]);
-        let mut state = Self { known_ready: 0, ready: 0, ..*self };
-        for (to, from) in order.into_iter().enumerate() {
-            state.managers[to] = self.managers[from];
-            state.known_ready |= (self.known_ready >> from & 1) << to;
-            state.ready |= (self.ready >> from & 1) << to;
-        }
-        state
     }
 }
