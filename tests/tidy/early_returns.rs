@@ -1,16 +1,19 @@
 //! Finds tests that can return early. The test runner counts such a test as passed, although it has not run.
 
 use crate::assert_none;
-use crate::tokens::{body, group, is_punct, line, parse, visit_levels};
-use crate::tree::files;
-use proc_macro2::{Delimiter, TokenStream, TokenTree};
+use crate::source::has_word;
+use crate::tree::rust_files;
+use syn::punctuated::Punctuated;
+use syn::visit::{self, Visit};
+use syn::{Expr, ExprClosure, ExprReturn, ImplItemFn, ItemFn, Macro, Token};
 
 #[test]
 fn no_test_returns_early() {
     let mut problems = Vec::new();
-    for file in files().iter().filter(|file| file.is_rust()) {
-        let lines = early_returns(&parse(file));
-        problems.extend(lines.iter().map(|line| format!("{}:{line}", file.path)));
+    // Parsing all files would take seconds.
+    for file in rust_files().filter(|it| it.text.contains("#[test]") && it.text.contains("return"))
+    {
+        problems.extend(early_returns(&file.text).iter().map(|it| format!("{}: {it}", file.path)));
     }
     assert_none(
         "Let the test fail, or ignore it with a reason, as CONTRIBUTING.md says:",
@@ -18,41 +21,47 @@ fn no_test_returns_early() {
     );
 }
 
-/// Returns the lines on which a test says `return`. Tests with parameters are left out: `proptest` calls them for each
-/// case, and a return ends only that case.
-fn early_returns(tokens: &TokenStream) -> Vec<usize> {
-    let mut lines = Vec::new();
-    visit_levels(tokens, &mut |level| {
-        for (index, token) in level.iter().enumerate() {
-            if group(token, Delimiter::Bracket).is_none_or(|it| it.stream().to_string() != "test") {
-                continue;
-            }
-            let rest = &level[index + 1..];
-            let parameters = rest.iter().find_map(|token| group(token, Delimiter::Parenthesis));
-            if let (Some(parameters), Some(body)) = (parameters, body(rest))
-                && parameters.stream().is_empty()
-            {
-                add_returns(body.stream(), &mut lines);
-            }
-        }
-    });
-    lines
+/// Returns the names of the tests that say `return`, except in a closure or an inner function. Tests in `proptest!` are
+/// left out, because a return ends only one of their cases.
+fn early_returns(text: &str) -> Vec<String> {
+    let mut returns = Returns::default();
+    returns.visit_file(&syn::parse_file(text).expect("the file is Rust"));
+    returns.found
 }
 
-/// Adds the lines with `return`, except those in the block of a closure or of an inner function.
-fn add_returns(tokens: TokenStream, lines: &mut Vec<usize>) {
-    let (mut follows_bar, mut is_in_function) = (false, false);
-    for token in tokens {
-        match &token {
-            TokenTree::Group(group) if is_in_function => {
-                is_in_function = group.delimiter() != Delimiter::Brace;
-            }
-            TokenTree::Group(group) if !follows_bar => add_returns(group.stream(), lines),
-            TokenTree::Ident(word) if word == "fn" => is_in_function = true,
-            TokenTree::Ident(word) if word == "return" => lines.push(line(&token)),
-            _ => {}
+#[derive(Default)]
+struct Returns {
+    /// The name of the function that is being visited, if it is a test.
+    test: Option<String>,
+    found: Vec<String>,
+}
+
+impl Visit<'_> for Returns {
+    fn visit_item_fn(&mut self, function: &ItemFn) {
+        let is_test = function.attrs.iter().any(|attribute| attribute.path().is_ident("test"));
+        let test = is_test.then(|| function.sig.ident.to_string());
+        let outer = std::mem::replace(&mut self.test, test);
+        visit::visit_item_fn(self, function);
+        self.test = outer;
+    }
+
+    fn visit_expr_return(&mut self, _: &ExprReturn) {
+        self.found.extend(self.test.clone());
+    }
+
+    fn visit_expr_closure(&mut self, _: &ExprClosure) {}
+
+    fn visit_impl_item_fn(&mut self, _: &ImplItemFn) {}
+
+    fn visit_macro(&mut self, call: &Macro) {
+        let text = call.tokens.to_string();
+        if let Ok(arguments) = call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated)
+        {
+            arguments.iter().for_each(|argument| self.visit_expr(argument));
+        } else if call.path.is_ident("macro_rules") && text.contains("[test]") {
+            // The body of a macro cannot be parsed, so every `return` counts.
+            self.found.extend(has_word(&text, "return").then(|| "a macro".to_owned()));
         }
-        follows_bar = is_punct(&token, '|');
     }
 }
 
@@ -63,6 +72,8 @@ fn only_returns_from_tests_are_found() {
         #[test] #[other(x)] fn two() { let Some(x) = y else { return }; }\n\
         #[test] fn closure() { f(|x| { return x; }); fn inner() { return; } }\n\
         proptest! { #[test] fn cases(x in 0..3) { return Ok(()); } }\n\
+        #[test] fn three() { assert!(match x { 0 => return, _ => true }); }\n\
+        macro_rules! tests { ($name:ident) => { #[test] fn $name() { return; } } }\n\
         fn helper() { return; }";
-    assert_eq!(early_returns(&source.parse().unwrap()), [1, 2]);
+    assert_eq!(early_returns(source), ["one", "two", "three", "a macro"]);
 }

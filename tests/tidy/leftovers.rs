@@ -1,6 +1,7 @@
 //! Finds unfinished work, and words about the development environment that mean nothing to readers.
 
 use crate::assert_none;
+use crate::source::has_word;
 use crate::tree::files;
 
 /// Marks of unfinished work. They are split here, so that the check does not find this file.
@@ -70,16 +71,6 @@ fn search(check: impl Fn(&str, &str) -> Option<&'static str>) -> Vec<String> {
         }
     }
     problems
-}
-
-/// Returns true if `line` contains `word` as a whole word.
-fn has_word(line: &str, word: &str) -> bool {
-    let adjoins = |c: char| c.is_alphanumeric() || c == '_';
-    line.match_indices(word).any(|(at, _)| {
-        let begins = !line[..at].ends_with(adjoins);
-        let ends = !word.ends_with(adjoins) || !line[at + word.len()..].starts_with(adjoins);
-        begins && ends
-    })
 }
 
 #[test]

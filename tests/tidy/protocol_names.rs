@@ -1,19 +1,15 @@
 //! Checks that the simulator, the reports and the command name no protocol. Only a protocol's own folders and the table
 //! of systems may do that. So systems of other crates are treated exactly like built-in ones.
 //!
-//! Only identifiers and strings are checked. Comments may contain examples.
+//! Lines of comments are not checked, so that they can give examples.
 
 use crate::assert_none;
-use crate::tokens::{group, is_punct, line, parse, visit_levels};
-use crate::tree::{folders_of, rust_files_under, systems};
-use proc_macro2::{Delimiter, TokenStream, TokenTree};
+use crate::source::{names_after, without_comments};
+use crate::tree::{rust_files_under, systems};
 
 /// The folders in which no protocol may be named.
 const GENERIC_FOLDERS: [&str; 5] =
     ["sim/src", "sim/scenario/src", "reports/src", "testkit/src", "src"];
-
-/// The folders of the core that contain no protocol.
-const NOT_PROTOCOLS: [&str; 1] = ["compat"];
 
 /// Protocols that this project does not contain, or only as a foreign crate.
 const OTHER_PROTOCOLS: [&str; 5] = ["raft", "zab", "vsr", "omnipaxos", "multipaxos"];
@@ -24,10 +20,11 @@ const ORDINARY_WORDS: [&str; 4] = ["election", "leadership", "recovery", "regist
 
 #[test]
 fn protocols_are_named_only_in_their_own_folders() {
-    let protocols = protocols();
+    let names = systems().into_iter().chain(OTHER_PROTOCOLS);
+    let protocols: Vec<_> = names.map(|name| name.replace('-', "_")).collect();
     let mut problems = Vec::new();
     for file in GENERIC_FOLDERS.into_iter().flat_map(rust_files_under) {
-        let mentions = protocol_mentions(&parse(file), &protocols);
+        let mentions = protocol_mentions(&file.text, &protocols);
         problems
             .extend(mentions.iter().map(|(line, name)| format!("{}:{line}: `{name}`", file.path)));
     }
@@ -37,62 +34,27 @@ fn protocols_are_named_only_in_their_own_folders() {
     );
 }
 
-/// Returns the names of all protocols in snake case.
-fn protocols() -> Vec<String> {
-    let mut names = folders_of("core/src");
-    names.retain(|name| !NOT_PROTOCOLS.contains(name));
-    names.extend(OTHER_PROTOCOLS);
-    let systems = systems().into_iter().map(|system| system.replace('-', "_"));
-    names.into_iter().map(str::to_owned).chain(systems).collect()
-}
-
 /// Returns the lines that name a protocol.
-fn protocol_mentions(tokens: &TokenStream, protocols: &[String]) -> Vec<(usize, String)> {
+fn protocol_mentions<'p>(text: &str, protocols: &'p [String]) -> Vec<(usize, &'p String)> {
+    let code = without_comments(text);
     let mut mentions = Vec::new();
-    visit_levels(tokens, &mut |level| {
-        if is_documentation(level) {
-            return;
-        }
-        for (index, token) in level.iter().enumerate() {
-            let text = match token {
-                TokenTree::Ident(_) | TokenTree::Literal(_) => token.to_string(),
-                _ => continue,
-            };
-            let words = split_words(&text);
-            let next_modules = next_modules(&text, &level[index + 1..]);
-            for protocol in protocols {
-                let is_named = if ORDINARY_WORDS.contains(&&**protocol) {
-                    contains_name(&words, &format!("{protocol}_system"))
-                        || next_modules.iter().any(|module| module == protocol)
-                } else {
-                    contains_name(&words, protocol)
-                };
-                if is_named {
-                    mentions.push((line(token), protocol.clone()));
-                    break;
-                }
-            }
-        }
-    });
-    mentions
-}
-
-/// Returns true for the content of `#[doc = "..."]`, the form that documentation has in tokens.
-fn is_documentation(level: &[TokenTree]) -> bool {
-    matches!(level, [TokenTree::Ident(first), equals, ..] if first == "doc" && is_punct(equals, '='))
-}
-
-/// Returns the modules that follow in a path, if `text` contains protocols. A group of imports gives several.
-fn next_modules(text: &str, rest: &[TokenTree]) -> Vec<String> {
-    let [colon, second, next, ..] = rest else { return Vec::new() };
-    let has_protocols = ["interregnum_core", "systems"].contains(&text);
-    if !has_protocols || !is_punct(colon, ':') || !is_punct(second, ':') {
-        return Vec::new();
+    for (line, module) in
+        ["interregnum_core::", "systems::"].map(|it| names_after(it, &code)).concat()
+    {
+        mentions.extend(protocols.iter().find(|name| *name == module).map(|name| (line, name)));
     }
-    let Some(imports) = group(next, Delimiter::Brace) else { return vec![next.to_string()] };
-    let imports: Vec<_> = imports.stream().into_iter().collect();
-    let heads = imports.split(|token| is_punct(token, ',')).filter_map(<[_]>::first);
-    heads.map(ToString::to_string).collect()
+    for (text, line) in code.lines().zip(1..) {
+        // The words of a name have no punctuation between them: `register(system)` is none.
+        let phrases = text.split(|c: char| c.is_ascii_punctuation() && !"_-".contains(c));
+        for words in phrases.map(split_words).filter(|words| !words.is_empty()) {
+            let is_named = |protocol: &&String| {
+                let suffix = if ORDINARY_WORDS.contains(&&***protocol) { "_system" } else { "" };
+                contains_name(&words, &format!("{protocol}{suffix}"))
+            };
+            mentions.extend(protocols.iter().find(is_named).map(|name| (line, name)));
+        }
+    }
+    mentions
 }
 
 /// Splits an identifier or a text into words in lower case.
@@ -129,6 +91,7 @@ fn names_are_found_in_any_case_but_ordinary_words_are_not() {
         ("fn draft() { register(aircraft, \"of the election\") }", false),
         ("use interregnum_core::{time::Span, Machine};", false),
         ("use crate::systems::{self, registry};", false),
+        ("registry.register(system)", false),
         ("let DISK_PAXOS = 1;", true),
         ("impl PaxosSystem {}", true),
         ("vec![\"disk-paxos/torn\"]", true),
@@ -139,7 +102,7 @@ fn names_are_found_in_any_case_but_ordinary_words_are_not() {
     ];
     let protocols = ["disk_paxos", "election", "paxos", "raft", "register"].map(str::to_owned);
     for (source, is_named) in lines {
-        let mentions = protocol_mentions(&source.parse().unwrap(), &protocols);
+        let mentions = protocol_mentions(source, &protocols);
         assert_eq!(!mentions.is_empty(), is_named, "{source}: {mentions:?}");
     }
 }

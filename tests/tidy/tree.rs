@@ -13,10 +13,6 @@ pub(crate) struct File {
 }
 
 impl File {
-    pub(crate) fn is_rust(&self) -> bool {
-        self.path.ends_with(".rs")
-    }
-
     pub(crate) fn is_under(&self, folder: &str) -> bool {
         self.path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
     }
@@ -41,9 +37,14 @@ pub(crate) fn files() -> &'static [File] {
     &FILES
 }
 
+/// Returns all Rust files.
+pub(crate) fn rust_files() -> impl Iterator<Item = &'static File> {
+    files().iter().filter(|file| file.path.ends_with(".rs"))
+}
+
 /// Returns the Rust files below a folder.
 pub(crate) fn rust_files_under(folder: &str) -> impl Iterator<Item = &'static File> {
-    files().iter().filter(move |file| file.is_rust() && file.is_under(folder))
+    rust_files().filter(move |file| file.is_under(folder))
 }
 
 /// Returns the file at `path`.
@@ -70,7 +71,7 @@ pub(crate) fn systems() -> Vec<&'static str> {
 }
 
 /// Returns the root of the repository. It is read at run time, because the repository may have moved since the build.
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into()).into()
 }
 
