@@ -59,8 +59,6 @@ impl From<&str> for Target {
     }
 }
 
-const ALL: Ratio = Ratio::ppm(1_000_000);
-
 const fn share(percent: u32) -> Ratio {
     Ratio::ppm(percent.saturating_mul(10_000))
 }
@@ -103,7 +101,8 @@ impl Fault {
             clock_step: ClockStep { target, forward: Some(Duration(forward)), back: None };
         clock_step_back(target: Target, back: Span) =>
             clock_step: ClockStep { target, forward: None, back: Some(Duration(back)) };
-        torn_write(target: Target) => torn_write: TornWrite { target, records: None, ratio: ALL, after_effects: None };
+        torn_write(target: Target) =>
+            torn_write: TornWrite { target, records: None, ratio: Ratio::ONE, after_effects: None };
         rot(target: Target, percent: u32) =>
             rot: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
         bad_sector(target: Target, percent: u32) =>

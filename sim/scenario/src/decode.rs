@@ -10,7 +10,7 @@ use super::Mistake;
 use super::decode_error::{DecodeError, Location, MistakeKind};
 use super::document::{Document, SkippedValues, byte_range, underlined_range};
 use super::located_mistake::{LocatedMistake, MAX_MISTAKES, quote, suggest_name};
-use jsonc_parser::ast::{Array, Object, Value};
+use jsonc_parser::ast::{Object, Value};
 use jsonc_parser::common::Ranged;
 use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::de::{
@@ -180,14 +180,6 @@ impl<'d> ValueDeserializer<'d> {
         }
     }
 
-    fn array_entries(&self, array: &'d Array<'d>) -> ArrayEntries<'d> {
-        ArrayEntries {
-            remaining: array.elements.iter(),
-            read_count: 0,
-            corrections: self.corrections,
-        }
-    }
-
     fn visit<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
         match self.value {
             Value::StringLit(text) => visitor.visit_str(&text.value),
@@ -195,7 +187,8 @@ impl<'d> ValueDeserializer<'d> {
             Value::NullKeyword(_) => visitor.visit_unit(),
             Value::Object(object) => visitor.visit_map(self.object_fields(object)),
             Value::Array(array) => {
-                let mut entries = self.array_entries(array);
+                let (remaining, corrections) = (array.elements.iter(), self.corrections);
+                let mut entries = ArrayEntries { remaining, read_count: 0, corrections };
                 let value = visitor.visit_seq(&mut entries)?;
                 entries.expect_end().map(|()| value)
             }
@@ -285,7 +278,6 @@ impl<'de> de::Deserializer<'de> for ValueDeserializer<'_> {
 fn describe_object(fields: &[&str]) -> String {
     const MAX_NAMED: usize = 4;
     match fields {
-        [] => "an object".to_owned(),
         [only] => format!("an object with `{only}`"),
         [others @ .., last] if fields.len() <= MAX_NAMED => {
             format!("an object with `{}` and `{last}`", others.join("`, `"))
@@ -377,13 +369,10 @@ impl<'de> de::SeqAccess<'de> for ArrayEntries<'_> {
         seed: T,
     ) -> Result<Option<T::Value>, DecodeError> {
         let skipped = &self.corrections.skipped;
-        match self.remaining.find(|value| !skipped.contains(&value.start())) {
-            Some(value) => {
-                self.read_count += 1;
-                seed.deserialize(ValueDeserializer { value, corrections: self.corrections })
-                    .map(Some)
-            }
-            None => Ok(None),
-        }
+        let Some(value) = self.remaining.find(|value| !skipped.contains(&value.start())) else {
+            return Ok(None);
+        };
+        self.read_count += 1;
+        seed.deserialize(ValueDeserializer { value, corrections: self.corrections }).map(Some)
     }
 }

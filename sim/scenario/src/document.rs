@@ -4,7 +4,7 @@
 //! to a tree with the byte range of each value and key. This tree also keeps duplicate keys. The offset of a value's
 //! first byte serves as its identity, because no two values share it.
 
-use super::located_mistake::{LocatedMistake, quote};
+use super::located_mistake::{LocatedMistake, MAX_MISTAKES, quote};
 use jsonc_parser::ast::{Object, ObjectProp, Value};
 use jsonc_parser::common::Ranged;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
@@ -48,7 +48,7 @@ impl<'t> Document<'t> {
         }
         let parser_mistake =
             |span, message: String| LocatedMistake::new(text, span, String::new(), message);
-        let parsed = parse_to_ast(text, &CollectOptions::default(), &strict_json_options())
+        let parsed = parse_to_ast(text, &CollectOptions::default(), &ParseOptions::default())
             .map_err(|error| {
                 parser_mistake(byte_range(&error.range()), error.kind().to_string())
             })?;
@@ -67,13 +67,16 @@ impl<'t> Document<'t> {
         LocatedMistake::new(self.text, span, self.path_of(offset), message)
     }
 
+    /// Returns the children on the way from the root to the value that starts at `offset`.
+    fn way_to(&self, offset: usize) -> impl Iterator<Item = Child<'_, 't>> {
+        let first = child_containing(&self.root, offset);
+        std::iter::successors(first, move |child| child_containing(child.value(), offset))
+    }
+
     /// Returns the value that starts at `offset`.
     pub(crate) fn value_at(&self, offset: usize) -> Option<&Value<'t>> {
-        let mut value = &self.root;
-        while value.start() != offset {
-            value = child_containing(value, offset)?.value();
-        }
-        Some(value)
+        let value = self.way_to(offset).last().map_or(&self.root, Child::value);
+        (value.start() == offset).then_some(value)
     }
 
     /// Returns the object that starts at `offset`.
@@ -83,28 +86,18 @@ impl<'t> Document<'t> {
 
     /// Returns the field with the value that starts at `offset`.
     pub(crate) fn field_at(&self, offset: usize) -> Option<&ObjectProp<'t>> {
-        let mut value = &self.root;
-        loop {
-            let child = child_containing(value, offset)?;
-            value = child.value();
-            if let Child::Field(field) = child
-                && value.start() == offset
-            {
-                return Some(field);
-            }
-        }
+        let Child::Field(field) = self.way_to(offset).last()? else { return None };
+        (field.value.start() == offset).then_some(field)
     }
 
     /// Returns the JSON path of the value that starts at `offset`.
     pub(crate) fn path_of(&self, offset: usize) -> String {
-        let (mut path, mut value) = (String::new(), &self.root);
-        while value.start() != offset {
-            let Some(child) = child_containing(value, offset) else { break };
+        let mut path = String::new();
+        for child in self.way_to(offset) {
             match child {
                 Child::Field(field) => push_path_step(&mut path, field.name.as_str()),
                 Child::Element(index, _) => path.push_str(&format!("[{index}]")),
             }
-            value = child.value();
         }
         path
     }
@@ -146,29 +139,22 @@ impl<'t> Document<'t> {
             match value {
                 Value::Array(array) => unvisited.extend(&array.elements),
                 Value::Object(object) => {
+                    unvisited.extend(object.properties.iter().map(|field| &field.value));
                     let mut names = BTreeSet::new();
-                    for field in &object.properties {
-                        unvisited.push(&field.value);
-                        if !names.insert(field.name.as_str()) {
-                            let offset = field.value.start();
-                            skipped.insert(offset);
-                            let message = format!("duplicate field {}", quote(field.name.as_str()));
-                            if duplicates.len() < super::located_mistake::MAX_MISTAKES {
-                                let help = Some("leave out one of them".to_owned());
-                                let mistake = self.mistake_at(
-                                    offset,
-                                    byte_range(&field.name.range()),
-                                    message,
-                                );
-                                duplicates.push(mistake.with_help(help));
-                            }
-                        }
-                    }
+                    let fields = object.properties.iter();
+                    duplicates.extend(fields.filter(|field| !names.insert(field.name.as_str())));
                 }
                 _ => {}
             }
         }
-        duplicates
+        skipped.extend(duplicates.iter().map(|field| field.value.start()));
+        let report = |field: &ObjectProp<'_>| {
+            let message = format!("duplicate field {}", quote(field.name.as_str()));
+            let mistake =
+                self.mistake_at(field.value.start(), byte_range(&field.name.range()), message);
+            mistake.with_help(Some("leave out one of them".to_owned()))
+        };
+        duplicates.into_iter().take(MAX_MISTAKES).map(report).collect()
     }
 }
 
@@ -213,21 +199,6 @@ fn child_containing<'d, 't>(parent: &'d Value<'t>, offset: usize) -> Option<Chil
             Some(Child::Element(index, &array.elements[index]))
         }
         _ => None,
-    }
-}
-
-const fn strict_json_options() -> ParseOptions {
-    ParseOptions {
-        allow_comments: false,
-        allow_loose_object_property_names: false,
-        allow_trailing_commas: false,
-        allow_missing_commas: false,
-        allow_single_quoted_strings: false,
-        allow_hexadecimal_numbers: false,
-        allow_unary_plus_numbers: false,
-        allow_bare_decimal_point_numbers: false,
-        allow_non_finite_numbers: false,
-        allow_extended_string_escapes: false,
     }
 }
 

@@ -27,9 +27,9 @@ pub fn scenario_hash(scenario: &Scenario) -> Fingerprint {
             fields.insert("expect".to_owned(), json!([expect.observed, expect.invariant]));
         }
     }
-    let mut text = String::new();
-    write_sorted(&value, &mut text);
-    Fingerprint::of(text.as_str())
+    // Another crate may enable the feature `preserve_order` of `serde_json`.
+    value.sort_all_objects();
+    Fingerprint::of(value.to_string().as_str())
 }
 
 /// Returns true if the run ends with the expected failure and ignores others.
@@ -39,36 +39,4 @@ fn is_ended_by_expectation(scenario: &Scenario) -> bool {
         || !scenario.node_settings.is_empty()
         || chaos.is_some_and(|chaos| chaos.limits == ChaosLimits::Beyond);
     goes_beyond && scenario.expect.observed != ExpectedResult::Held
-}
-
-/// Writes `value` as JSON with its fields sorted by name.
-fn write_sorted(value: &Value, output: &mut String) {
-    match value {
-        Value::Object(fields) => {
-            let mut fields: Vec<_> = fields.iter().collect();
-            fields.sort_unstable_by_key(|(name, _)| *name);
-            for (index, (name, inner)) in fields.into_iter().enumerate() {
-                output.push(if index == 0 { '{' } else { ',' });
-                output.push_str(&Value::from(name.as_str()).to_string());
-                output.push(':');
-                write_sorted(inner, output);
-            }
-            output.push_str(if value.as_object().is_some_and(|map| map.is_empty()) {
-                "{}"
-            } else {
-                "}"
-            });
-        }
-        Value::Array(items) => {
-            output.push('[');
-            for (index, inner) in items.iter().enumerate() {
-                if index > 0 {
-                    output.push(',');
-                }
-                write_sorted(inner, output);
-            }
-            output.push(']');
-        }
-        scalar => output.push_str(&scalar.to_string()),
-    }
 }

@@ -5,9 +5,6 @@
 //!       -> validation (the whole scenario) -> the system's own `prepare` -> `LoadedScenario`
 //! ```
 //!
-//! This is a separate crate so that it can be built with little optimisation: almost none of its code runs during a
-//! simulation.
-//!
 //! The crate does not read files or print diagnostics, and it knows no notation besides JSON.
 
 mod compat;
@@ -39,11 +36,10 @@ pub use hash::scenario_hash;
 pub use layout::{format_json, to_formatted_json};
 pub use located_mistake::{LocatedMistake, nearest_name, suggest_name};
 pub use mistake::{Mistake, join_mistakes};
-pub use quantity::{Duration, Ratio, Seed};
+pub use quantity::{Delay, Duration, Ratio, Seed};
 pub use reader::{MAX_FAULTS, MAX_FILE_BYTES, ScenarioReader};
 pub use scenario::{
-    CalmPhase, Clocks, Cluster, Delay, Disks, Expectation, ExpectedResult, Network, NodeSettings,
-    Scenario,
+    CalmPhase, Clocks, Cluster, Disks, Expectation, ExpectedResult, Network, NodeSettings, Scenario,
 };
 pub use target::{Target, split_role_and_part};
 pub use validation::{ScenarioChecker, SystemNames};
@@ -54,6 +50,11 @@ pub fn path_step(name: &str) -> String {
     let mut path = String::new();
     document::push_path_step(&mut path, name);
     if path.starts_with('[') { path } else { format!(".{path}") }
+}
+
+/// Returns true for a value that files leave out.
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 pub use crate::compat::root::*;

@@ -7,6 +7,7 @@ pub(crate) const MAX_MISTAKES: usize = 20;
 
 /// A mistake in a scenario file: its position, a description and a hint.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(alias = "validation error")]
 pub struct LocatedMistake {
     /// The JSON path of the field, such as `faults[2].crash.target`. Empty for the document itself.
     pub path: String,
@@ -25,8 +26,8 @@ pub struct LocatedMistake {
 impl LocatedMistake {
     /// Creates a mistake at `span`. A span that reaches beyond `text` is shortened.
     pub(crate) fn new(text: &str, span: Range<usize>, path: String, message: String) -> Self {
-        let start = char_boundary_before(text, span.start);
-        let end = char_boundary_before(text, span.end).max(start);
+        let start = text.floor_char_boundary(span.start);
+        let end = text.floor_char_boundary(span.end).max(start);
         let (line, column) = line_and_column(text, start);
         Self { path, span: start..end, line, column, message, help: None }
     }
@@ -35,15 +36,6 @@ impl LocatedMistake {
         self.help = help;
         self
     }
-}
-
-/// Returns the nearest character boundary at or before `offset`.
-fn char_boundary_before(text: &str, offset: usize) -> usize {
-    let mut offset = offset.min(text.len());
-    while !text.is_char_boundary(offset) {
-        offset -= 1;
-    }
-    offset
 }
 
 fn line_and_column(text: &str, offset: usize) -> (usize, usize) {

@@ -5,6 +5,7 @@ use std::fmt;
 /// A mistake found by a check of the whole scenario or by the system. Its path names the field:
 /// `faults[2].crash.target`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(alias = "validation error")]
 pub struct Mistake {
     /// The JSON path of the field.
     pub path: String,

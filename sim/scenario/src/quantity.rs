@@ -1,5 +1,5 @@
-//! Durations, shares and seeds as scenario files write them: `"250ms"`, `"0.5%"`, `"42"`. All arithmetic is exact,
-//! without floats.
+//! Durations, shares, seeds and delays as scenario files write them: `"250ms"`, `"0.5%"`, `"42"`. All arithmetic is
+//! exact, without floats.
 
 use interregnum_core::{Span, StableHash};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -37,6 +37,27 @@ impl Ratio {
 /// keep all 64 bits of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Seed(pub u64);
+
+/// A random delay with an exponential distribution: at least `min`, on average `mean`, at most `max`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a delay such as {\"min\": \"1ms\", \"mean\": \"4ms\"}")]
+pub struct Delay {
+    /// The shortest delay.
+    pub min: Duration,
+    /// The mean delay before `max` is applied; at least `min`.
+    pub mean: Duration,
+    /// The longest delay. By default, ten times the mean.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max: Option<Duration>,
+}
+
+impl Delay {
+    /// Returns the longest delay.
+    #[must_use]
+    pub fn longest(&self) -> Span {
+        self.max.map_or(self.mean.0.times(10), |max| max.0)
+    }
+}
 
 const EXPECTED_SEED: &str = "a seed in double quotes, such as \"42\" or \"0x2a\"";
 const EXPECTED_DURATION: &str =

@@ -2,7 +2,7 @@
 //!
 //! No type uses serde's `flatten` or untagged enums, because both lose the position of a mistake.
 
-use super::{Chaos, ChaosKind, Duration, Fault, Ratio, Seed};
+use super::{Chaos, ChaosKind, Delay, Duration, Fault, Ratio, Seed};
 use crate::search::{ExploreSettings, SearchStep};
 use interregnum_core::{NodeSet, Span};
 use schemars::JsonSchema;
@@ -30,6 +30,7 @@ pub struct Scenario {
     pub system: String,
     /// The id of a planted bug. The run then uses the system with this bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(alias = "planted bug")]
     pub mutant: Option<String>,
     /// The seed to use if the command names none. Files made from a run contain that run's seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -109,7 +110,6 @@ pub(crate) const fn default_max_events() -> u64 {
     20_000_000
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde asks for")]
 const fn is_default_max_events(events: &u64) -> bool {
     *events == default_max_events()
 }
@@ -173,31 +173,10 @@ pub struct NodeSettings {
     pub nodes: Vec<u8>,
     /// The time from which the settings apply; by default the beginning. A node reads its settings when it starts, so
     /// it must restart after this time to use them.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub from: Duration,
     /// The fields that differ. All other fields have the values of `settings`.
     pub settings: serde_json::Map<String, serde_json::Value>,
-}
-
-/// A random delay with an exponential distribution: at least `min`, on average `mean`, at most `max`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, expecting = "a delay such as {\"min\": \"1ms\", \"mean\": \"4ms\"}")]
-pub struct Delay {
-    /// The shortest delay.
-    pub min: Duration,
-    /// The mean delay before `max` is applied; at least `min`.
-    pub mean: Duration,
-    /// The longest delay. By default, ten times the mean.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max: Option<Duration>,
-}
-
-impl Delay {
-    /// Returns the longest delay.
-    #[must_use]
-    pub fn longest(&self) -> Span {
-        self.max.map_or(self.mean.0.times(10), |max| max.0)
-    }
 }
 
 /// The network while no fault affects it.
@@ -246,18 +225,15 @@ pub struct Clocks {
     #[schemars(range(max = 500_000))]
     pub rate_ppm: u32,
     /// The largest error of a wall clock, fast or slow. Each node has a random error within this bound.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub wall_offset: Duration,
-}
-
-fn is_zero(duration: &Duration) -> bool {
-    duration.0 == Span::ZERO
 }
 
 /// The calm phase: the time after the faults, in which the healed nodes must recover.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(rename = "Calm")] // The name in `scenario fields`.
+#[doc(alias = "stabilization", alias = "GST")]
 pub struct CalmPhase {
     /// The longest length of the calm phase; by default the computed bound, and never less. A property that has a bound
     /// of its own keeps it.

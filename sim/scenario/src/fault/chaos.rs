@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 /// Random faults. The seed decides which kinds occur, how often, how strong they are and how they cluster.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[doc(alias = "nemesis")]
 pub struct Chaos {
     /// The time during which random faults begin.
     #[serde(rename = "for")]
@@ -16,7 +17,7 @@ pub struct Chaos {
     #[serde(default)]
     pub limits: ChaosLimits,
     /// Decides if each seed also chooses random values for settings that the file does not give.
-    #[serde(default, skip_serializing_if = "ChaosSettings::are_fixed")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub settings: ChaosSettings,
     /// The kinds of faults to choose from. By default, all kinds that apply to the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,13 +36,6 @@ pub enum ChaosSettings {
     /// a while, so that liveness is judged under lasting faults. The longer this period must be in relation to `for`, the
     /// fewer seeds have it.
     Drawn,
-}
-
-impl ChaosSettings {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde asks for")]
-    fn are_fixed(&self) -> bool {
-        *self == Self::Fixed
-    }
 }
 
 /// Decides if random faults may exceed what the system claims to survive.

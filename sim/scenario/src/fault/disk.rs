@@ -1,6 +1,5 @@
 //! Faults of disks: the nodes' own disks, and shared disks, which are nodes themselves.
 
-use super::{FaultDetails, FaultFields};
 use crate::{Delay, Ratio, Target};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -122,65 +121,9 @@ pub struct TornWrite {
 }
 
 const fn full_ratio() -> Ratio {
-    Ratio::ppm(1_000_000)
+    Ratio::ONE
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for a reference")]
 fn is_full_ratio(ratio: &Ratio) -> bool {
     *ratio == full_ratio()
 }
-
-impl FaultDetails for DamagedRecords {
-    fn target(&self) -> Option<&Target> {
-        Some(&self.target)
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_target("target", &self.target);
-        fields.check_records("records", self.records.as_deref());
-        if let Some([first, last]) = self.slots.filter(|[first, last]| first > last) {
-            let help = Some("give the lower number first");
-            fields.report("slots", format!("slot {first} comes after slot {last}"), help);
-        }
-        if self.highest == Some(0) {
-            fields.report("highest", "found `0`, expected at least 1", None);
-        }
-        fields.check_ratio("ratio", self.ratio);
-    }
-}
-
-impl FaultDetails for SlowDisk {
-    fn target(&self) -> Option<&Target> {
-        Some(&self.target)
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_target("target", &self.target);
-        fields.check_delay("extra", &self.extra);
-        fields.check_targets([("from", &self.from)]);
-    }
-}
-
-macro_rules! impl_disk_faults {
-    ($($Type:ty: {$($ratio:ident)?} {$($records:ident)?} {$($from:ident)?}),*) => {$(
-        impl FaultDetails for $Type {
-            fn target(&self) -> Option<&Target> {
-                Some(&self.target)
-            }
-
-            fn check(&self, fields: &mut FaultFields<'_, '_>) {
-                fields.check_target("target", &self.target);
-                $(fields.check_ratio("ratio", self.$ratio);)?
-                $(fields.check_records("records", self.$records.as_deref());)?
-                $(fields.check_targets([("from", &self.$from)]);)?
-            }
-        }
-    )*};
-}
-impl_disk_faults!(
-    DiskErrors: {ratio} {} {from},
-    FaultyDisks: {ratio} {records} {from},
-    UnavailableDisks: {} {} {from},
-    AffectedDisks: {} {} {},
-    TornWrite: {} {records} {}
-);

@@ -9,13 +9,18 @@
 //! | `disk` | damaged records, and disks that fail, hang or lie |
 //! | `seam` | faults that wait for an event instead of a fixed time |
 //! | `chaos` | random faults |
+//! | `kinds` | the questions that every kind must answer |
 //!
-//! To add a kind of fault, add a line to the table in `kinds!` below and a type for its fields. Code that treats kinds
-//! differently matches on [`FaultKind`], so the compiler lists every place to extend.
+//! To add a kind of fault, add a line to the table in `kinds!` below and a type for its fields. The compiler then lists
+//! every place that must decide about it, in this crate and in the simulator's `run::faults` and `run::plan`. Clippy
+//! refuses catch-all arms there.
+
+#![deny(clippy::wildcard_enum_match_arm)]
 
 mod chaos;
 mod clock;
 mod disk;
+mod kinds;
 mod network;
 mod partition;
 mod process;
@@ -34,7 +39,6 @@ pub use partition::{Partition, PartitionShape};
 pub use process::{Crash, Pause, PowerLoss};
 pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_with};
 
-use super::validation::FaultFields;
 use super::{Duration, Target};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -42,6 +46,18 @@ use serde_json::Value;
 use std::fmt;
 
 impl Fault {
+    /// Returns the kind, or `None` if the fault gives no kind.
+    #[must_use]
+    pub fn chaos_kind(&self) -> Option<ChaosKind> {
+        Some(self.fault_kind()?.kind())
+    }
+
+    /// Returns the name of the kind as in `faults`, such as `power_loss`; `none` if the fault gives no kind.
+    #[must_use]
+    pub fn kind_name(&self) -> &'static str {
+        self.chaos_kind().map_or("none", ChaosKind::field)
+    }
+
     /// Returns all targets that say what the fault hits, including those within other targets.
     #[must_use]
     pub fn targets(&self) -> Vec<&Target> {
@@ -87,20 +103,6 @@ impl fmt::Debug for Fault {
     }
 }
 
-/// The fields that belong to one kind of fault.
-pub(crate) trait FaultDetails {
-    /// Returns the target. `None` means all nodes.
-    fn target(&self) -> Option<&Target>;
-
-    /// Returns the filter for the messages that the fault affects. `None` means all messages of its target.
-    fn message_filter(&self) -> Option<&MessageFilter> {
-        None
-    }
-
-    /// Reports mistakes that can only be found with the rest of the scenario.
-    fn check(&self, fields: &mut FaultFields<'_, '_>);
-}
-
 macro_rules! kinds {
     ($($(#[doc = $doc:literal])+ $field:ident $name:literal $Kind:ident($Type:ty),)*) => {
         /// A fault: its time, its length and exactly one kind.
@@ -128,6 +130,7 @@ macro_rules! kinds {
             /// The number of this fault's random generator. Files with faults that a seed has chosen contain it. The
             /// fault's random choices then do not depend on its place in the list, and the fault may have no effect.
             #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[doc(alias = "rng")]
             pub dice: Option<u32>,
             /// `tolerated` limits the damaged records to those that the system can afford to lose. Files with faults
             /// that a seed has chosen contain it.
@@ -177,22 +180,6 @@ macro_rules! kinds {
             #[must_use]
             pub const fn kind(self) -> ChaosKind {
                 match self { $(Self::$Kind(_) => ChaosKind::$Kind),* }
-            }
-
-            pub(crate) fn details(self) -> &'f dyn FaultDetails {
-                match self { $(Self::$Kind(details) => details),* }
-            }
-
-            /// Returns the target. `None` means all nodes.
-            #[must_use]
-            pub fn target(self) -> Option<&'f Target> {
-                self.details().target()
-            }
-
-            /// Returns the filter for the messages that the fault affects. `None` means all messages of its target.
-            #[must_use]
-            pub fn message_filter(self) -> Option<&'f MessageFilter> {
-                self.details().message_filter()
             }
         }
 
@@ -266,18 +253,4 @@ kinds! {
     misdirected_write "misdirected-write" MisdirectedWrite(FaultyDisks),
     /// Disks answer reads with the data from the beginning of the fault.
     stale_read "stale-read" StaleRead(FaultyDisks),
-}
-
-impl Fault {
-    /// Returns the kind, or `None` if the fault gives no kind.
-    #[must_use]
-    pub fn chaos_kind(&self) -> Option<ChaosKind> {
-        Some(self.fault_kind()?.kind())
-    }
-
-    /// Returns the name of the kind as in `faults`, such as `power_loss`; `none` if the fault gives no kind.
-    #[must_use]
-    pub fn kind_name(&self) -> &'static str {
-        self.chaos_kind().map_or("none", ChaosKind::field)
-    }
 }

@@ -1,6 +1,5 @@
 //! Faults of messages: loss, duplication and delay.
 
-use super::{FaultDetails, FaultFields};
 use crate::{Delay, Ratio, Target};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,43 +38,6 @@ pub enum LinkKind {
     Parts,
 }
 
-impl MessageFilter {
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_ends("only.peer", &self.peer);
-        if let Some(class) = &self.class {
-            fields.check_class("only.class", class);
-            if self.links.is_some_and(|links| links != LinkKind::Nodes) {
-                let message = "messages on these links have no class";
-                fields.report("only.links", message, Some("only nodes send messages"));
-            }
-        }
-        if self.links == Some(LinkKind::Disks) {
-            fields.require_shared_disks("only.links");
-        }
-        if self.links == Some(LinkKind::Parts) {
-            fields.require_several_processes("only.links");
-        }
-    }
-}
-
-fn check_messages(
-    target: &Option<Target>,
-    only: &Option<MessageFilter>,
-    fields: &mut FaultFields<'_, '_>,
-) {
-    fields.check_ends("target", target);
-    let Some(only) = only else { return };
-    only.check(fields);
-    let mut ends = target.iter().chain(&only.peer).flat_map(Target::with_inner);
-    if only.peer.is_some()
-        && only.links == Some(LinkKind::Clients)
-        && !ends.any(|end| fields.is_client(end))
-    {
-        let help = "only one end of a client's link is a node";
-        fields.report("only.peer", "a client's link has no second node", Some(help));
-    }
-}
-
 /// A share of the messages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -90,21 +52,6 @@ pub struct MessageShare {
     pub only: Option<MessageFilter>,
 }
 
-impl FaultDetails for MessageShare {
-    fn target(&self) -> Option<&Target> {
-        self.target.as_ref()
-    }
-
-    fn message_filter(&self) -> Option<&MessageFilter> {
-        self.only.as_ref()
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_ratio("ratio", self.ratio);
-        check_messages(&self.target, &self.only, fields);
-    }
-}
-
 /// Messages that take longer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -117,21 +64,6 @@ pub struct SlowMessages {
     /// A further filter for the messages. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<MessageFilter>,
-}
-
-impl FaultDetails for SlowMessages {
-    fn target(&self) -> Option<&Target> {
-        self.target.as_ref()
-    }
-
-    fn message_filter(&self) -> Option<&MessageFilter> {
-        self.only.as_ref()
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_delay("extra", &self.extra);
-        check_messages(&self.target, &self.only, fields);
-    }
 }
 
 /// Some messages are delayed, so that others overtake them.
@@ -150,22 +82,6 @@ pub struct HeldMessages {
     pub only: Option<MessageFilter>,
 }
 
-impl FaultDetails for HeldMessages {
-    fn target(&self) -> Option<&Target> {
-        self.target.as_ref()
-    }
-
-    fn message_filter(&self) -> Option<&MessageFilter> {
-        self.only.as_ref()
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_ratio("ratio", self.ratio);
-        fields.check_delay("extra", &self.extra);
-        check_messages(&self.target, &self.only, fields);
-    }
-}
-
 /// Messages sent during the fault all arrive when it ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -178,20 +94,6 @@ pub struct CloggedLinks {
     pub only: Option<MessageFilter>,
 }
 
-impl FaultDetails for CloggedLinks {
-    fn target(&self) -> Option<&Target> {
-        self.target.as_ref()
-    }
-
-    fn message_filter(&self) -> Option<&MessageFilter> {
-        self.only.as_ref()
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        check_messages(&self.target, &self.only, fields);
-    }
-}
-
 /// Nodes that are slow: their messages and their disk operations take longer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -201,17 +103,4 @@ pub struct SlowNodes {
     /// The factor by which everything takes longer.
     #[schemars(range(min = 2, max = 10_000))]
     pub times: u16,
-}
-
-impl FaultDetails for SlowNodes {
-    fn target(&self) -> Option<&Target> {
-        Some(&self.target)
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_target("target", &self.target);
-        if !(2..=10_000).contains(&self.times) {
-            fields.report("times", format!("found `{}`, expected 2 to 10000", self.times), None);
-        }
-    }
 }

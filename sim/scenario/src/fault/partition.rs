@@ -1,6 +1,5 @@
 //! Partitions: links between nodes that are cut.
 
-use super::{FaultDetails, FaultFields};
 use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -77,73 +76,7 @@ impl PartitionShape {
         }
     }
 
-    const fn has_middle(self) -> bool {
+    pub(crate) const fn has_middle(self) -> bool {
         matches!(self, Self::Bridge | Self::QuorumLoss | Self::Constrained)
-    }
-}
-
-impl Partition {
-    const FORMS_HELP: &str =
-        "give exactly one of `groups`, `isolate`, `from` with `to`, and `shape`";
-
-    fn check_form(&self, fields: &mut FaultFields<'_, '_>) {
-        let Self { groups, isolate, from, to, shape, .. } = self;
-        let is_one_way = from.is_some() || to.is_some();
-        let forms = [groups.is_some(), isolate.is_some(), is_one_way, shape.is_some()];
-        match forms.iter().filter(|form| **form).count() {
-            0 => fields.report("", "an empty partition", Some(Self::FORMS_HELP)),
-            1 => {}
-            _ => fields.report("", "more than one form of partition", Some(Self::FORMS_HELP)),
-        }
-        if is_one_way && from.is_some() != to.is_some() {
-            let missing_field = if from.is_some() { "to" } else { "from" };
-            let message = format!("a one-way partition without `{missing_field}`");
-            fields.report("", message, Some(Self::FORMS_HELP));
-        }
-        if groups.as_ref().is_some_and(Vec::is_empty) {
-            let help = Some("list at least one group; the nodes not listed form one more");
-            fields.report("groups", "a partition without groups", help);
-        }
-    }
-
-    fn check_shape(&self, fields: &mut FaultFields<'_, '_>) {
-        let Some(shape) = self.shape else {
-            for (name, given) in [("around", &self.around), ("without", &self.without)] {
-                if given.is_some() {
-                    let help = Some("give a `shape`, or leave it out");
-                    fields.report(name, format!("`{name}` without a `shape`"), help);
-                }
-            }
-            return;
-        };
-        if self.around.is_some() && !shape.has_middle() {
-            let help = Some("leave it out, or choose `bridge`, `quorum-loss` or `constrained`");
-            fields.report("around", "this shape has no middle", help);
-        }
-        if self.without.is_some() && shape != PartitionShape::Constrained {
-            let help = Some("leave it out, or choose that shape");
-            fields.report("without", "only the shape `constrained` cuts a node off", help);
-        }
-        fields.require_nodes("shape", shape.min_nodes());
-    }
-}
-
-impl FaultDetails for Partition {
-    /// Returns `None`, because the other fields say which links are cut.
-    fn target(&self) -> Option<&Target> {
-        None
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        self.check_form(fields);
-        self.check_shape(fields);
-        let Self { isolate, from, to, around, without, .. } = self;
-        for (field, target) in [("isolate", isolate), ("from", from), ("to", to)] {
-            fields.check_ends(field, target);
-        }
-        fields.check_targets([("around", around), ("without", without)]);
-        for (index, target) in self.groups.iter().flatten().enumerate() {
-            fields.check_ends(&format!("groups[{index}]"), target);
-        }
     }
 }

@@ -1,6 +1,5 @@
 //! Faults of processes, and power failures of nodes.
 
-use super::{FaultDetails, FaultFields};
 use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,40 +40,6 @@ pub struct Pause {
     pub after_effects: Option<u32>,
     /// Stops the clocks of the nodes during the pause, like suspending a virtual machine. The processes cannot notice
     /// that time has passed. The fault then hits whole nodes.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
     pub clock_stops: bool,
 }
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde asks for")]
-const fn is_false(flag: &bool) -> bool {
-    !*flag
-}
-
-impl FaultDetails for Pause {
-    fn target(&self) -> Option<&Target> {
-        Some(&self.target)
-    }
-
-    fn check(&self, fields: &mut FaultFields<'_, '_>) {
-        fields.check_target("target", &self.target);
-        if self.clock_stops && self.after_effects.is_some() {
-            let help = "leave out one of them; use `when` to pause at a point of the protocol";
-            fields.report("", "both `clock_stops` and `after_effects`", Some(help));
-        }
-    }
-}
-
-macro_rules! impl_process_faults {
-    ($($Type:ty),*) => {$(
-        impl FaultDetails for $Type {
-            fn target(&self) -> Option<&Target> {
-                Some(&self.target)
-            }
-
-            fn check(&self, fields: &mut FaultFields<'_, '_>) {
-                fields.check_target("target", &self.target);
-            }
-        }
-    )*};
-}
-impl_process_faults!(Crash, PowerLoss);

@@ -1,6 +1,5 @@
 //! Seams: events in a process that a fault can wait for, such as a completed sync.
 
-use super::{Fault, FaultFields, FaultKind};
 use crate::Duration;
 use interregnum_core::Span;
 use schemars::JsonSchema;
@@ -34,6 +33,7 @@ pub fn seams_with(own: &[&'static str]) -> Vec<&'static str> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a seam such as {\"seam\": \"sync\"}")]
 #[schemars(rename = "When")] // The name in `scenario fields`.
+#[doc(alias = "failpoint")]
 pub struct SeamTrigger {
     /// The name of the seam: `write`, `sync`, `start`, or one that the system defines.
     pub seam: String,
@@ -64,23 +64,8 @@ const fn first() -> u32 {
     1
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde asks for")]
 const fn is_first(nth: &u32) -> bool {
     *nth == 1
-}
-
-impl FaultKind<'_> {
-    /// Returns the number of effects after which the fault interrupts a step, or `None` if it begins between two steps.
-    #[must_use]
-    pub const fn after_effects(self) -> Option<u32> {
-        match self {
-            Self::Crash(crash) => crash.after_effects,
-            Self::PowerLoss(loss) => loss.after_effects,
-            Self::Pause(pause) => pause.after_effects,
-            Self::TornWrite(torn) => torn.after_effects,
-            _ => None,
-        }
-    }
 }
 
 impl SeamTrigger {
@@ -88,22 +73,5 @@ impl SeamTrigger {
     #[must_use]
     pub fn longest_wait(&self) -> Span {
         self.within.map_or(Span::MAX, |within| within.0)
-    }
-
-    pub(crate) fn check(&self, fault: &Fault, fields: &mut FaultFields<'_, '_>) {
-        fields.check_seam("seam", &self.seam);
-        if self.nth == 0 {
-            fields.report("nth", "found `0`, expected at least 1", None);
-        }
-        if self.within.is_some_and(|within| within.0 == Span::ZERO) {
-            let help = Some("leave out `within` to wait until the calm phase");
-            fields.report("within", "the time to wait for the seam is 0s", help);
-        }
-        if self.seam != START_SEAM
-            && fault.fault_kind().and_then(FaultKind::after_effects).is_some()
-        {
-            let help = "leave out `after_effects`: the seam already names a point in a step";
-            fields.report("", "both a seam and `after_effects`", Some(help));
-        }
     }
 }

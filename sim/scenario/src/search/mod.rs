@@ -17,26 +17,26 @@ use std::collections::BTreeMap;
 pub struct SearchBounds {
     /// The largest number of crashes. The process restarts, and its unsynced writes are kept.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub crashes: u8,
     /// The largest number of power failures. The node restarts, and any subset of its unsynced writes is lost. If
     /// it has more than 8, those after the eighth are always lost.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub power_losses: u8,
     /// The largest number of torn writes among those lost in a power failure. A torn write also destroys the old
     /// record.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub torn_writes: u8,
     /// The number of points in a step at which a crash or a pause may interrupt it: before each of its first effects.
     /// So with N, a step is interrupted after 0 to N - 1 effects. With 0, processes crash only between steps.
     #[schemars(range(max = 64))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub effects: u8,
     /// The largest number of timers that fire.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub timers: u8,
     /// The largest number of timers that fire on each node. By default, only `timers` limits them.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,37 +52,37 @@ pub struct SearchBounds {
     /// The largest number of clients. The system and its workload may have fewer. The result gives the number that was
     /// searched.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub clients: u8,
     /// The largest number of calls of each client. The system may have fewer. The result gives the number that was
     /// searched.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub calls: u8,
     /// The largest number of lost messages. Losses cannot violate further invariants, because a message may also travel
     /// forever.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub drops: u8,
     /// The largest number of additional arrivals of messages. Several of them may repeat the same message.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub duplicates: u8,
     /// The largest number of pauses within a step. The process pauses after fewer than `effects` effects. The others
     /// follow when it continues.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub pauses: u8,
     /// The largest number of partitions. The nodes are split into two groups until the partition ends. Nodes after
     /// the eighth are in the group of the first. Partitions cannot violate further invariants, because messages may
     /// also travel that long.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub partitions: u8,
     /// The largest number of failed syncs. Any subset of the writes that such a sync covers is durable. If it covers
     /// more than 8, those after the eighth are always lost.
     #[schemars(range(max = 31))]
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub disk_errors: u8,
     /// The passing of time. Without this field no time passes, each timer may fire at once, and machines
     /// that read a clock cannot be searched.
@@ -90,7 +90,7 @@ pub struct SearchBounds {
     pub time: Option<PassingTime>,
     /// The largest number of combinations of random values to try in one step. At least one is tried.
     #[schemars(range(max = 1024))]
-    #[serde(skip_serializing_if = "is_one")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub picks: MaxCombinations,
 }
 
@@ -174,16 +174,6 @@ impl Default for MaxCombinations {
     }
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-const fn is_zero(bound: &u8) -> bool {
-    *bound == 0
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-const fn is_one(picks: &MaxCombinations) -> bool {
-    picks.0 == 1
-}
-
 /// Reductions of a search. Each leaves out histories that cannot change the result. Disable one to check that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -209,11 +199,6 @@ impl Reductions {
         refused_calls: true,
         budgets: true,
     };
-    /// Returns true if all reductions are enabled.
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-    fn are_all(&self) -> bool {
-        *self == Self::ALL
-    }
 
     /// No reduction.
     pub const NONE: Self = Self {
@@ -247,7 +232,7 @@ pub struct ExploreSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub depth: Option<u32>,
     /// The reductions to use. By default, all.
-    #[serde(skip_serializing_if = "Reductions::are_all")]
+    #[serde(skip_serializing_if = "crate::is_default")]
     pub reductions: Reductions,
     /// The exact number of states that the search must find. This reveals a change that shrinks the search.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -11,7 +11,8 @@ pub struct SearchStep {
     /// The event.
     pub what: SearchEvent,
     /// The number of the combination of random values used in this step.
-    #[serde(default, skip_serializing_if = "is_first")]
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    #[doc(alias = "rng")]
     pub dice: u16,
     /// If given, the process crashes after this many effects of the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -27,11 +28,6 @@ impl SearchStep {
     pub const fn uninterrupted(what: SearchEvent) -> Self {
         Self { what, dice: 0, crash_after: None, pause_after: None }
     }
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-const fn is_first(dice: &u16) -> bool {
-    *dice == 0
 }
 
 /// An event. Numbers of messages and operations are their positions in the lists of the current state.

@@ -1,168 +1,40 @@
-//! Checks of faults. Each kind of fault checks its own fields. This module looks up the names in them.
+//! Checks the parts that all faults have: kind, times and targets.
 
 use super::ScenarioChecker;
+use super::fault_fields::FaultFields;
 use crate::located_mistake::suggest_name;
 use crate::target::{CLIENT, split_role_and_part};
-use crate::{Delay, Duration, Fault, Ratio, Target, seams_with};
+use crate::{Duration, Fault, Target};
 use interregnum_core::Span;
 
-/// The fields of one fault, with methods that the kinds of faults use to check them.
-pub(crate) struct FaultFields<'c, 's> {
-    checker: &'c mut ScenarioChecker<'s>,
-    path: String,
-}
-
-impl FaultFields<'_, '_> {
-    /// Reports a mistake in `field`. An empty name means the whole fault.
-    pub(crate) fn report(&mut self, field: &str, message: impl Into<String>, help: Option<&str>) {
-        let path = self.path_of(field);
-        self.checker.add(&path, message, help.map(str::to_owned));
-    }
-
-    pub(crate) fn check_target(&mut self, field: &str, target: &Target) {
-        let path = self.path_of(field);
-        self.checker.check_target(&path, target);
-    }
-
-    /// Checks the ends of links that are given. Unlike other targets, they may be clients.
-    pub(crate) fn check_ends<'t>(&mut self, field: &str, target: impl Into<Option<&'t Target>>) {
-        match target.into() {
-            Some(Target::Together(targets)) if !targets.is_empty() => {
-                for (index, target) in targets.iter().enumerate() {
-                    self.check_ends(&format!("{field}[{index}]"), target);
-                }
-            }
-            Some(target) if !self.is_client(target) => self.check_target(field, target),
-            _ => {}
-        }
-    }
-
-    pub(crate) fn is_client(&self, target: &Target) -> bool {
-        target.as_client(self.checker.roles()).is_some()
-    }
-
-    /// Checks the targets that are given.
-    pub(crate) fn check_targets<'t>(
-        &mut self,
-        fields: impl IntoIterator<Item = (&'static str, &'t Option<Target>)>,
-    ) {
-        for (field, target) in fields {
-            if let Some(target) = target {
-                self.check_target(field, target);
-            }
-        }
-    }
-
-    /// Reports a share of 0%, with which the fault would have no effect.
-    pub(crate) fn check_ratio(&mut self, field: &str, ratio: Ratio) {
-        if ratio == Ratio::default() {
-            let help = Some("give a share such as \"50%\", or leave the fault out");
-            self.report(field, "with a share of 0% the fault has no effect", help);
-        }
-    }
-
-    pub(crate) fn check_delay(&mut self, field: &str, delay: &Delay) {
-        let path = self.path_of(field);
-        self.checker.check_delay(&path, delay);
-    }
-
-    /// Reports an unknown class of messages.
-    pub(crate) fn check_class(&mut self, field: &str, class: &str) {
-        let Some(names) = self.checker.names else { return };
-        self.check_name(field, "class of messages", class, names.message_classes);
-    }
-
-    /// Reports an unknown kind of records.
-    pub(crate) fn check_records(&mut self, field: &str, records: Option<&str>) {
-        if let (Some(names), Some(kind)) = (self.checker.names, records) {
-            self.check_name(field, "kind of records", kind, names.record_kinds);
-        }
-    }
-
-    /// Reports an unknown seam. A seam is an event in a process that a fault can wait for.
-    pub(crate) fn check_seam(&mut self, field: &str, seam: &str) {
-        let Some(names) = self.checker.names else { return };
-        self.check_name(field, "seam", seam, &seams_with(names.seams));
-    }
-
-    fn check_name(&mut self, field: &str, category: &str, name: &str, known: &[&str]) {
-        if known.contains(&name) {
-            return;
-        }
-        let system = &self.checker.scenario.system;
-        let message = format!("unknown {category} `{}` of system `{system}`", name.escape_debug());
-        let help = suggest_name(name, "known here", known.iter().copied())
-            .unwrap_or_else(|| "the system defines none: leave it out".to_owned());
-        self.report(field, message, Some(&help));
-    }
-
-    pub(crate) fn require_nodes(&mut self, field: &str, min_nodes: u8) {
-        let nodes = self.checker.scenario.cluster.nodes;
-        if nodes < min_nodes && self.checker.scenario.cluster.has_valid_size() {
-            let message = format!("this shape takes {min_nodes} nodes, the cluster has {nodes}");
-            self.report(field, message, Some("raise `cluster.nodes`, or choose another shape"));
-        }
-    }
-
-    /// Reports a mistake if the system has no shared disks. Reports nothing if the number of disks is unknown.
-    pub(crate) fn require_shared_disks(&mut self, field: &str) {
-        let nodes = self.checker.scenario.cluster.nodes;
-        if self.checker.places == nodes && self.checker.scenario.cluster.has_valid_size() {
-            self.report(field, "the system has no shared disks", Some("leave it out"));
-        }
-    }
-
-    /// Reports a mistake if each node runs only one process.
-    pub(crate) fn require_several_processes(&mut self, field: &str) {
-        if self.checker.names.is_some_and(|names| names.parts.len() < 2) {
-            self.report(
-                field,
-                "each node of the system runs only one process",
-                Some("leave it out"),
-            );
-        }
-    }
-
-    fn path_of(&self, field: &str) -> String {
-        if field.is_empty() { self.path.clone() } else { format!("{}.{field}", self.path) }
-    }
-}
-
-impl<'s> ScenarioChecker<'s> {
-    pub(super) fn check_faults(&mut self) {
-        let scenario = self.scenario;
-        for (index, fault) in scenario.faults.iter().enumerate() {
-            self.check_fault(&format!("faults[{index}]"), fault);
-        }
-    }
-
+impl ScenarioChecker<'_> {
     /// Checks one fault. `path` is its JSON path.
     pub fn check_fault(&mut self, path: &str, fault: &Fault) {
         self.check_kind(path, fault);
         self.check_times(path, fault);
         for kind in fault.given_kinds() {
             let path = format!("{path}.{}", kind.kind().field());
-            kind.details().check(&mut FaultFields { checker: self, path });
+            FaultFields { checker: self, path }.check_kind(kind);
         }
         if let Some(when) = &fault.when {
             let path = format!("{path}.when");
-            when.check(fault, &mut FaultFields { checker: self, path });
+            FaultFields { checker: self, path }.check_trigger(when, fault);
         }
         if let Some(target) = &fault.reached_by {
             let path = format!("{path}.reached_by");
             self.check_target(&path, target);
             if fault.when.is_none() {
-                let help = Some("add `when`, or leave it out".to_owned());
-                self.add(&path, "there is no seam to reach", help);
+                let help = "add `when`, or leave it out";
+                self.add_with_help(&path, "there is no seam to reach", help);
             }
         }
         if let Some(Duration(per_message)) = fault.per_message {
             let path = format!("{path}.per_message");
             if fault.slow.is_none() {
-                let help = Some("add `slow`, or leave it out".to_owned());
-                self.add(&path, "only `slow` nodes need time for each message", help);
+                let help = "add `slow`, or leave it out";
+                self.add_with_help(&path, "only `slow` nodes need time for each message", help);
             } else if per_message == Span::ZERO {
-                self.add(&path, "found `0ns`, expected a time", Some("leave it out".to_owned()));
+                self.add_with_help(&path, "found `0ns`, expected a time", "leave it out");
             }
         }
         // Random groups may overlap. A node then belongs to the first one.
@@ -186,7 +58,7 @@ impl<'s> ScenarioChecker<'s> {
             if let Some(node) = nodes.iter().find(|node| seen.contains(*node)) {
                 let message = format!("node {node} is also in an earlier group");
                 let help = "a node can be in one group only: leave it out of the others";
-                self.add(&format!("{path}.groups[{index}]"), message, Some(help.to_owned()));
+                self.add_with_help(&format!("{path}.groups[{index}]"), message, help);
             }
             seen.extend(nodes);
         }
@@ -201,8 +73,8 @@ impl<'s> ScenarioChecker<'s> {
             [.., last] => {
                 let message =
                     format!("this fault has {} kinds: `{}`", kinds.len(), kinds.join("`, `"));
-                let help = Some("write one fault for each kind".to_owned());
-                self.add(&format!("{path}.{last}"), message, help);
+                let help = "write one fault for each kind";
+                self.add_with_help(&format!("{path}.{last}"), message, help);
             }
         }
     }
@@ -210,16 +82,16 @@ impl<'s> ScenarioChecker<'s> {
     fn check_times(&mut self, path: &str, fault: &Fault) {
         if let Some(end) = self.scenario.duration.filter(|end| fault.at >= *end) {
             let message = format!("the fault begins at {}, but the run ends at {end}", fault.at);
-            let help = Some("start it earlier, or lengthen `duration`".to_owned());
-            self.add(&format!("{path}.at"), message, help);
+            let help = "start it earlier, or lengthen `duration`";
+            self.add_with_help(&format!("{path}.at"), message, help);
         }
         if fault.lasts.is_some_and(|lasts| lasts.0 == Span::ZERO) {
-            let help = Some("without `for`, it lasts until the calm phase".to_owned());
-            self.add(&format!("{path}.for"), "the fault lasts 0s", help);
+            let help = "without `for`, it lasts until the calm phase";
+            self.add_with_help(&format!("{path}.for"), "the fault lasts 0s", help);
         }
     }
 
-    fn check_target(&mut self, path: &str, target: &Target) {
+    pub(super) fn check_target(&mut self, path: &str, target: &Target) {
         let cluster = &self.scenario.cluster;
         match target {
             Target::All | Target::Majority | Target::Minority => {}
@@ -236,10 +108,10 @@ impl<'s> ScenarioChecker<'s> {
                 }
             }
             Target::Nodes(nodes) if nodes.is_empty() => {
-                self.add(
+                self.add_with_help(
                     &format!("{path}.nodes"),
                     "a target without nodes",
-                    Some("list at least one".to_owned()),
+                    "list at least one",
                 );
             }
             Target::Nodes(nodes) => self.check_nodes(&format!("{path}.nodes"), nodes),
@@ -258,7 +130,7 @@ impl<'s> ScenarioChecker<'s> {
                 }
             }
             Target::Together(targets) if targets.is_empty() => {
-                self.add(path, "a list without targets", Some("name at least one".to_owned()));
+                self.add_with_help(path, "a list without targets", "name at least one");
             }
             Target::Together(targets) => {
                 for (index, target) in targets.iter().enumerate() {
@@ -274,14 +146,18 @@ impl<'s> ScenarioChecker<'s> {
             let help = "clients such as [{\"client\": 0}, {\"client\": 1}] can be named in a `partition` without `shape`, \
                         and in `loss`, `delay`, `hold` and `clog`";
             let message = format!("`{word}` is not possible here in this form");
-            return self.add(path, message, Some(help.to_owned()));
+            return self.add_with_help(path, message, help);
         }
         self.check_role(path, word, false);
         self.asked.push((format!("{path}.{word}"), word.to_owned(), argument.clone()));
     }
 
-    fn roles(&self) -> &'static [&'static str] {
+    pub(super) fn roles(&self) -> &'static [&'static str] {
         self.names.map_or(&[], |names| names.target_words)
+    }
+
+    pub(super) fn describe_unknown(&self, category: &str, name: &str) -> String {
+        format!("unknown {category} `{}` of system `{}`", name.escape_debug(), self.scenario.system)
     }
 
     fn check_group(&mut self, path: &str, name: &str) {
@@ -309,11 +185,7 @@ impl<'s> ScenarioChecker<'s> {
         let Some(names) = self.names else { return };
         let parts = names.parts;
         if !parts.contains(&part) {
-            let message = format!(
-                "unknown part `{}` of system `{}`",
-                part.escape_debug(),
-                self.scenario.system
-            );
+            let message = self.describe_unknown("part", part);
             self.add(path, message, suggest_name(part, "known here", parts.iter().copied()));
         }
     }
@@ -330,11 +202,7 @@ impl<'s> ScenarioChecker<'s> {
         if !roles.contains(&role) {
             let other_words: &[&str] =
                 if is_whole_target { &["all", "majority", "minority"] } else { &[] };
-            let message = format!(
-                "unknown target `{}` of system `{}`",
-                role.escape_debug(),
-                self.scenario.system
-            );
+            let message = self.describe_unknown("target", role);
             // Reports write `n3` for node 3, so users may try that name.
             let number = role.strip_prefix('n').unwrap_or(role).parse::<u8>();
             let is_group = is_whole_target && self.scenario.cluster.groups.contains_key(role);

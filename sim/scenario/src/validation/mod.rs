@@ -1,8 +1,7 @@
 //! Checks that need the whole scenario: names must exist, and numbers must fit together.
 
+mod fault_fields;
 mod faults;
-
-pub(crate) use faults::FaultFields;
 
 use super::located_mistake::MAX_MISTAKES;
 use super::{Delay, Mistake, Scenario, path_step};
@@ -45,7 +44,9 @@ impl ScenarioChecker<'_> {
         self.check_cluster();
         self.check_node_settings();
         self.check_calm();
-        self.check_faults();
+        for (index, fault) in self.scenario.faults.iter().enumerate() {
+            self.check_fault(&format!("faults[{index}]"), fault);
+        }
     }
 
     /// Adds a mistake at a JSON path.
@@ -56,11 +57,15 @@ impl ScenarioChecker<'_> {
         }
     }
 
+    fn add_with_help(&mut self, path: &str, message: impl Into<String>, help: &str) {
+        self.add(path, message, Some(help.to_owned()));
+    }
+
     fn check_document(&mut self) {
         let scenario = self.scenario;
         if scenario.title.trim().is_empty() {
-            let help = Some("say in a few words what the scenario shows".to_owned());
-            self.add("title", "the title is empty", help);
+            let help = "say in a few words what the scenario shows";
+            self.add_with_help("title", "the title is empty", help);
         }
         if scenario.max_events == 0 {
             self.add("max_events", "found `0`, expected at least 1", None);
@@ -73,12 +78,12 @@ impl ScenarioChecker<'_> {
         }
         if let Some(chaos) = &scenario.chaos {
             if chaos.lasts.0 == Span::ZERO {
-                let help = Some("say how long: \"60s\"; or leave out `chaos`".to_owned());
-                self.add("chaos.for", "no faults are chosen in 0s", help);
+                let help = "say how long: \"60s\"; or leave out `chaos`";
+                self.add_with_help("chaos.for", "no faults are chosen in 0s", help);
             }
             if chaos.kinds.as_ref().is_some_and(Vec::is_empty) {
-                let help = Some("leave out this field to choose from all kinds".to_owned());
-                self.add("chaos.kinds", "the list of kinds is empty", help);
+                let help = "leave out this field to choose from all kinds";
+                self.add_with_help("chaos.kinds", "the list of kinds is empty", help);
             }
         }
     }
@@ -87,13 +92,13 @@ impl ScenarioChecker<'_> {
         if delay.mean < delay.min {
             let message =
                 format!("the mean {} is shorter than the minimum {}", delay.mean, delay.min);
-            let help = Some("make the mean at least the minimum".to_owned());
-            self.add(&format!("{path}.mean"), message, help);
+            let help = "make the mean at least the minimum";
+            self.add_with_help(&format!("{path}.mean"), message, help);
         }
         if let Some(max) = delay.max.filter(|max| *max < delay.mean) {
             let message = format!("the maximum {max} is shorter than the mean {}", delay.mean);
-            let help = Some("make the maximum at least the mean, or leave it out".to_owned());
-            self.add(&format!("{path}.max"), message, help);
+            let help = "make the maximum at least the mean, or leave it out";
+            self.add_with_help(&format!("{path}.max"), message, help);
         }
     }
 
@@ -106,8 +111,8 @@ impl ScenarioChecker<'_> {
         for (name, nodes) in &cluster.groups {
             let path = format!("cluster.groups{}", path_step(name));
             if nodes.is_empty() {
-                let help = Some("list its nodes, or leave it out".to_owned());
-                self.add(&path, "a group without nodes", help);
+                let help = "list its nodes, or leave it out";
+                self.add_with_help(&path, "a group without nodes", help);
             }
             self.check_nodes(&path, nodes);
         }
@@ -117,12 +122,12 @@ impl ScenarioChecker<'_> {
         for (index, group) in self.scenario.node_settings.iter().enumerate() {
             let path = format!("node_settings[{index}]");
             if group.nodes.is_empty() {
-                let help = Some("list its nodes, or leave it out".to_owned());
-                self.add(&format!("{path}.nodes"), "no node is listed", help);
+                let help = "list its nodes, or leave it out";
+                self.add_with_help(&format!("{path}.nodes"), "no node is listed", help);
             }
             if group.settings.is_empty() {
-                let help = Some("list the settings that differ, or leave it out".to_owned());
-                self.add(&format!("{path}.settings"), "no setting is given", help);
+                let help = "list the settings that differ, or leave it out";
+                self.add_with_help(&format!("{path}.settings"), "no setting is given", help);
             }
             self.check_nodes(&format!("{path}.nodes"), &group.nodes);
         }
@@ -132,13 +137,13 @@ impl ScenarioChecker<'_> {
         let calm = &self.scenario.calm;
         let healed = calm.healed.as_deref().unwrap_or_default();
         if calm.healed.is_some() && healed.is_empty() {
-            let help = Some("list those that are healed, or leave it out".to_owned());
-            self.add("calm.healed", "no node is healed", help);
+            let help = "list those that are healed, or leave it out";
+            self.add_with_help("calm.healed", "no node is healed", help);
         }
         self.check_nodes("calm.healed", healed);
         if let Some(hub) = calm.hub.filter(|hub| !healed.contains(hub)) {
-            let help = Some("name one of them, or leave it out".to_owned());
-            self.add("calm.hub", format!("node {hub} is not listed in `calm.healed`"), help);
+            let message = format!("node {hub} is not listed in `calm.healed`");
+            self.add_with_help("calm.hub", message, "name one of them, or leave it out");
         }
     }
 
@@ -148,8 +153,8 @@ impl ScenarioChecker<'_> {
             let path = format!("{path}[{index}]");
             self.check_node(&path, *node);
             if seen.contains(node) {
-                let help = Some("leave out one of them".to_owned());
-                self.add(&path, format!("node {node} is listed twice"), help);
+                let help = "leave out one of them";
+                self.add_with_help(&path, format!("node {node} is listed twice"), help);
             } else {
                 seen.push(*node);
             }
