@@ -3,7 +3,7 @@
 //! Some words have a special meaning here:
 //!
 //! - A **part** is one of the processes of a node. Most systems have one, `main`.
-//! - A **seam** is a named point of the protocol at which a fault can begin, for example just after a vote was written.
+//! - A **seam** (failpoint) is a named point of the protocol at which a fault can begin, such as just after a vote.
 //! - A **role** is a word for processes in a certain state, such as `leader`. Faults can target it.
 //! - The **calm phase** is the time after the faults. Enough nodes are healed, and the system must serve its clients.
 
@@ -41,6 +41,30 @@ pub struct EndOfClaims {
 }
 
 /// A system under test: its machines, their deployment, the clients, and the properties to check.
+///
+/// A system needs the three types, `ID`, `ABOUT` and the seven required methods. Everything else has a default.
+///
+/// - **Required:** [`properties`](Self::properties), [`deploy`](Self::deploy), [`workload`](Self::workload),
+///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
+/// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
+///   [`answers_within`](Self::answers_within), [`service`](Self::service),
+///   [`has_ordered_links`](Self::has_ordered_links).
+/// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
+///   [`always_healed`](Self::always_healed).
+/// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
+///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
+///   [`targets_with_argument`](Self::targets_with_argument), [`wrong_argument`](Self::wrong_argument).
+/// - **Messages, records and seams as targets:** [`MESSAGE_CLASSES`](Self::MESSAGE_CLASSES),
+///   [`message_class`](Self::message_class), [`RECORD_KINDS`](Self::RECORD_KINDS), [`record_kind`](Self::record_kind),
+///   [`SEAMS`](Self::SEAMS), [`seam`](Self::seam).
+/// - **The limits of claims:** [`chunk`](Self::chunk), [`holds_beyond`](Self::holds_beyond),
+///   [`ends_claims`](Self::ends_claims), [`notes_settings`](Self::notes_settings).
+/// - **Planted bugs:** [`mutants`](Self::mutants), [`exempt`](Self::exempt), [`forged`](Self::forged).
+/// - **Settings:** [`vary`](Self::vary), [`unworkable_settings`](Self::unworkable_settings),
+///   [`figures`](Self::figures), [`optimum`](Self::optimum), [`only_simulated`](Self::only_simulated).
+/// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
+///   [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
+#[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait System: Send + Sync + 'static {
     /// The machine. If a node runs several kinds of process, this is an enum of machines.
     type Process: Machine;
@@ -55,30 +79,7 @@ pub trait System: Send + Sync + 'static {
     /// A description in one line.
     const ABOUT: &'static str;
 
-    /// The notation that traces use, each with its meaning. Example: `b20.n1` is ballot 20 of node 1.
-    const NOTATION: &'static [(&'static str, &'static str)] = &[];
-    /// The classes that `message_class` returns. A fault can be limited to one class of messages.
-    const MESSAGE_CLASSES: &'static [&'static str] = &[];
-    /// The seams that `seam` returns.
-    const SEAMS: &'static [&'static str] = &[];
-    /// The kinds that `record_kind` returns. A fault can be limited to one kind of records.
-    const RECORD_KINDS: &'static [&'static str] = &[];
-
-    /// Returns the name that users type. Override it if the name depends on the value.
-    fn system_id(&self) -> &'static str {
-        Self::ID
-    }
-
-    /// Returns false if the system works without clients, so that a run can pass although none was answered.
-    fn needs_clients(&self) -> bool {
-        true
-    }
-
-    /// Returns true if no message overtakes another one between the same two ends, as with TCP. Searches still try every
-    /// order.
-    fn has_ordered_links(&self) -> bool {
-        false
-    }
+    // Required
 
     /// Returns every property that the system can check, under any settings.
     fn properties(&self) -> Vec<Property>;
@@ -106,68 +107,30 @@ pub trait System: Send + Sync + 'static {
     /// Returns the faults that the system claims to survive.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance;
 
-    /// Returns the settings with which the system cannot make progress on the scenario's network and disks, such as a
-    /// lease that is shorter than the messages that renew it. Each has the JSON path of the setting. The scenario still
-    /// runs, and `scenario check` warns. If a liveness property then fails, the failure names these settings.
-    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
-        let _ = setup;
-        Vec::new()
-    }
-
     /// Returns the sets of nodes that the calm phase may heal. Each set must be able to serve without the other nodes.
     /// For most protocols, these are the majorities of the nodes that have not lost their data.
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets;
 
-    /// Returns the sets of shared disks that the calm phase may heal. A node can serve if it reaches all disks of one
-    /// set. `None` means that all disks are healed.
-    fn core_disks(
-        &self,
-        setup: &Setup<'_, Self>,
-        view: View<'_, Self::Process>,
-    ) -> Option<SufficientSets> {
-        let _ = (setup, view);
-        None
-    }
-
-    /// Returns the sets of nodes that can serve together. By default these are the sets from `core`. Override this if
-    /// the calm phase heals more nodes than the system needs.
-    fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets {
-        self.core(setup, view)
-    }
-
-    /// Returns true if a node stores its settings on disk because its next start needs them. In that case nothing is
-    /// promised if a node's disk is replaced and its settings change at the same time.
-    fn notes_settings(&self) -> bool {
-        false
-    }
-
-    /// Returns the nodes that the calm phase always heals, in addition to the set from `core`. These are nodes that
-    /// other nodes depend on and that no other node can replace.
-    fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
-        let _ = setup;
-        NodeSet::EMPTY
-    }
-
-    /// Chooses the settings that a scenario with `"settings": "drawn"` leaves open. Choose only values with which the
-    /// system is meant to be tested. If the system rejects a combination, another one is chosen.
-    fn vary(&self, random_settings: &mut RandomSettings) {
-        let _ = random_settings;
-    }
-
-    /// Returns the chunk of data that the record at this place of a node's disk belongs to.
-    fn chunk(&self, setup: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
-        let _ = (setup, place);
-        Chunk::Identity
-    }
-
     /// Returns the time after the faults within which every liveness property must have been met. This is the largest
     /// of the properties' computed bounds.
+    #[doc(alias = "stabilization", alias = "GST")]
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span;
+
+    // Clients and links
+
+    /// Returns false if the system works without clients, so that a run can pass although none was answered.
+    fn needs_clients(&self) -> bool {
+        true
+    }
+
+    /// Returns true if a reply gives the client its result. A refusal or a hint to ask another node does not.
+    fn is_answer(reply: &<Self::Process as Machine>::Reply) -> bool {
+        true
+    }
 
     /// Returns the longest time that an answer may take without any fault, apart from a few messages and writes. Only a
     /// longer wait counts as an outage.
     fn answers_within(&self, setup: &Setup<'_, Self>) -> Span {
-        let _ = setup;
         Span::ZERO
     }
 
@@ -177,10 +140,53 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
-    /// Returns true if a reply gives the client its result. A refusal or a hint to ask another node does not.
-    fn is_answer(reply: &<Self::Process as Machine>::Reply) -> bool {
-        let _ = reply;
-        true
+    /// Returns true if no message overtakes another one between the same two ends, as with TCP. Searches still try every
+    /// order.
+    fn has_ordered_links(&self) -> bool {
+        false
+    }
+
+    // The calm phase
+
+    /// Returns the sets of shared disks that the calm phase may heal. A node can serve if it reaches all disks of one
+    /// set. `None` means that all disks are healed.
+    fn core_disks(
+        &self,
+        setup: &Setup<'_, Self>,
+        view: View<'_, Self::Process>,
+    ) -> Option<SufficientSets> {
+        None
+    }
+
+    /// Returns the sets of nodes that can serve together. By default these are the sets from `core`. Override this if
+    /// the calm phase heals more nodes than the system needs.
+    fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets {
+        self.core(setup, view)
+    }
+
+    /// Returns the nodes that the calm phase always heals, in addition to the set from `core`. These are nodes that
+    /// other nodes depend on and that no other node can replace.
+    fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
+        NodeSet::EMPTY
+    }
+
+    // Roles and processes as targets
+
+    /// Returns the names of a node's processes, in the order of their parts.
+    fn parts(&self) -> &'static [&'static str] {
+        &["main"]
+    }
+
+    /// Returns the roles that `resolve` knows, such as `leader`. A fault that targets a role affects the nodes of the
+    /// resolved processes, including all other processes of these nodes.
+    fn target_words(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Returns the `target_words` that belong to single processes and not to their nodes. A fault that targets one of
+    /// them affects only the resolved processes. The same is true for the names in `parts`.
+    fn process_words(&self) -> &'static [&'static str] {
+        &[]
     }
 
     /// Returns the processes that have this role at this moment. The scenario may give an argument. Returns an empty
@@ -191,20 +197,7 @@ pub trait System: Send + Sync + 'static {
         argument: Option<&Value>,
         view: View<'_, Self::Process>,
     ) -> Vec<ProcessId> {
-        let _ = (role, argument, view);
         Vec::new()
-    }
-
-    /// Returns the error in the argument that a scenario gives to a role, such as `found 3, expected 1`.
-    fn wrong_argument(&self, scenario: &Scenario, role: &str, argument: &Value) -> Option<String> {
-        let _ = (scenario, argument);
-        Some(format!("`{role}` takes no argument"))
-    }
-
-    /// Returns the roles that `resolve` knows, such as `leader`. A fault that targets a role affects the nodes of the
-    /// resolved processes, including all other processes of these nodes.
-    fn target_words(&self) -> &'static [&'static str] {
-        &[]
     }
 
     /// Returns an example of each role with an argument, such as `{"holder": {"role": 0}}`.
@@ -212,64 +205,71 @@ pub trait System: Send + Sync + 'static {
         &[]
     }
 
-    /// Returns the `target_words` that belong to single processes and not to their nodes. A fault that targets one of
-    /// them affects only the resolved processes. The same is true for the names in `parts`.
-    fn process_words(&self) -> &'static [&'static str] {
-        &[]
+    /// Returns the error in the argument that a scenario gives to a role, such as `found 3, expected 1`.
+    fn wrong_argument(&self, scenario: &Scenario, role: &str, argument: &Value) -> Option<String> {
+        Some(format!("`{role}` takes no argument"))
     }
 
-    /// Returns the names of a node's processes, in the order of their parts.
-    fn parts(&self) -> &'static [&'static str] {
-        &["main"]
-    }
+    // Messages, records and seams as targets
+
+    /// The classes that `message_class` returns. A fault can be limited to one class of messages.
+    const MESSAGE_CLASSES: &'static [&'static str] = &[];
 
     /// Returns the class of a message, one of `MESSAGE_CLASSES`.
     fn message_class(message: &<Self::Process as Machine>::Message) -> &'static str {
-        let _ = message;
         ""
     }
 
+    /// The kinds that `record_kind` returns. A fault can be limited to one kind of records.
+    const RECORD_KINDS: &'static [&'static str] = &[];
+
     /// Returns the kind of a record, one of `RECORD_KINDS`.
     fn record_kind(record: &<Self::Process as Machine>::Record) -> &'static str {
-        let _ = record;
         ""
     }
+
+    /// The seams that `seam` returns.
+    #[doc(alias = "failpoint")]
+    const SEAMS: &'static [&'static str] = &[];
 
     /// Returns the seam that a process is at when this event happens, one of `SEAMS`. This method is called only while
     /// a fault is waiting for a seam, and only with inputs and effects of a process. For records, it is called when
     /// they are written.
+    #[doc(alias = "failpoint")]
     fn seam(event: &Event<'_, Self::Process>) -> Option<&'static str> {
-        let _ = event;
         None
+    }
+
+    // The limits of claims
+
+    /// Returns the chunk of data that the record at this place of a node's disk belongs to.
+    fn chunk(&self, setup: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
+        Chunk::Identity
+    }
+
+    /// Returns true if `property` must hold even though faults of the kinds `untolerated` went beyond what the system
+    /// claims to survive.
+    fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool {
+        property.kind == PropertyKind::Invariant
     }
 
     /// Returns the reason if the system claims nothing any more after this event. Nothing is judged from then on. The
     /// run then does not pass on the strength of earlier events, unless its scenario says that it goes beyond the
     /// limits.
     fn ends_claims(event: &Event<'_, Self::Process>) -> Option<EndOfClaims> {
-        let _ = event;
         None
     }
 
-    /// Returns the state of a process in a few words, for readers of a trace.
-    fn glance(process: &Self::Process) -> String {
-        format!("{process:?}")
+    /// Returns true if a node stores its settings on disk because its next start needs them. In that case nothing is
+    /// promised if a node's disk is replaced and its settings change at the same time.
+    fn notes_settings(&self) -> bool {
+        false
     }
 
-    /// Returns the reason why this scenario cannot run with real processes, although the system supports them.
-    fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
-        let _ = setup;
-        None
-    }
-
-    /// Returns true if `property` must hold even though faults of the kinds `untolerated` went beyond what the system
-    /// claims to survive.
-    fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool {
-        let _ = untolerated;
-        property.kind == PropertyKind::Invariant
-    }
+    // Planted bugs
 
     /// Returns the system's planted bugs.
+    #[doc(alias = "planted bug")]
     fn mutants(&self) -> &'static [PlantedBug] {
         &[]
     }
@@ -282,25 +282,24 @@ pub trait System: Send + Sync + 'static {
     /// Returns the false fact that a host with the planted bug "forges facts" reports instead of `fact`. `None` means
     /// that the host reports no fact.
     fn forged(fact: &<Self::Process as Machine>::Fact) -> Option<<Self::Process as Machine>::Fact> {
-        let _ = fact;
         None
     }
 
-    /// Returns the names of the counts that the checks keep. A scenario can use them in `expect.at_least`.
-    fn counters(&self) -> &'static [&'static str] {
-        &[]
-    }
+    // Settings
 
-    /// Returns the names of all probes that the machines can report under these settings. `expect.at_most` then refuses
-    /// other probes, because a misspelt one would satisfy any limit. `None` if the system does not list them.
-    fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
-        let _ = setup;
-        None
+    /// Chooses the settings that a scenario with `"settings": "drawn"` leaves open. Choose only values with which the
+    /// system is meant to be tested. If the system rejects a combination, another one is chosen.
+    fn vary(&self, random_settings: &mut RandomSettings) {}
+
+    /// Returns the settings with which the system cannot make progress on the scenario's network and disks, such as a
+    /// lease that is shorter than the messages that renew it. Each has the JSON path of the setting. The scenario still
+    /// runs, and `scenario check` warns. If a liveness property then fails, the failure names these settings.
+    fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
+        Vec::new()
     }
 
     /// Returns the figures that help users to choose settings, as measured in runs with these settings.
     fn figures(&self, setup: &Setup<'_, Self>, totals: RunTotals<'_>) -> Vec<TimingFigure> {
-        let _ = (setup, totals);
         Vec::new()
     }
 
@@ -311,8 +310,38 @@ pub trait System: Send + Sync + 'static {
         setting: &str,
         totals: RunTotals<'_>,
     ) -> Option<Recommendation> {
-        let _ = (setup, setting, totals);
         None
+    }
+
+    /// Returns the reason why this scenario cannot run with real processes, although the system supports them.
+    fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
+        None
+    }
+
+    // Names in scenarios and reports
+
+    /// Returns the name that users type. Override it if the name depends on the value.
+    fn system_id(&self) -> &'static str {
+        Self::ID
+    }
+
+    /// Returns the names of the counts that the checks keep. A scenario can use them in `expect.at_least`.
+    fn counters(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Returns the names of all probes that the machines can report under these settings. `expect.at_most` then refuses
+    /// other probes, because a misspelt one would satisfy any limit. `None` if the system does not list them.
+    fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
+        None
+    }
+
+    /// The notation that traces use, each with its meaning. Example: `b20.n1` is ballot 20 of node 1.
+    const NOTATION: &'static [(&'static str, &'static str)] = &[];
+
+    /// Returns the state of a process in a few words, for readers of a trace.
+    fn glance(process: &Self::Process) -> String {
+        format!("{process:?}")
     }
 }
 
@@ -322,27 +351,25 @@ pub(crate) fn means_processes<S: System>(system: &S, role: &str) -> bool {
 }
 
 /// The additional methods that a system implements to be searched exhaustively.
+#[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait ExplorableSystem: System<Process: Explorable> {
     /// Returns the calls of each client, in order. A client waits for an answer before its next call.
     fn script(&self, setup: &Setup<'_, Self>) -> Vec<Vec<<Self::Process as Machine>::Call>>;
 
     /// Returns true if this reply informs the client that its call had no effect and never will.
     fn is_refusal(reply: &<Self::Process as Machine>::Reply) -> bool {
-        let _ = reply;
         false
     }
 
     /// Returns the number of nodes that are computers. The nodes after them stand for something else, such as shared
     /// disks: clients do not call them, and they do not crash. `None` means that all nodes are computers.
     fn computers(&self, setup: &Setup<'_, Self>) -> Option<u8> {
-        let _ = setup;
         None
     }
 
     /// Returns false if a search should not continue from states that contain this process. This is the system's own
     /// bound on the search.
     fn within(&self, process: &Self::Process) -> bool {
-        let _ = process;
         true
     }
 
