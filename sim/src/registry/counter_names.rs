@@ -4,7 +4,7 @@ use crate::check::planted_bugs::DEVIATIONS;
 use crate::cluster::seen::EventKind;
 use crate::registry::AnySystem;
 use crate::run::LEADER_COUNTS;
-use crate::run::ineffective_faults::WALL_CLOCK_READ;
+use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
 use crate::scenario::Scenario;
 use serde_json::{Value, json};
 

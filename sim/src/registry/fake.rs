@@ -1,12 +1,11 @@
 //! A system for tests. It has no cluster, and its outcomes are a function of the seed.
 
-use crate::check::PlantedBug;
-use crate::check::{Property, PropertyKind};
+use crate::check::{PlantedBug, Property, PropertyKind};
 use crate::registry::{AnySystem, PreparedScenario, Registry};
+use crate::run::conclude::undeployable_outcome;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::trace::Recorder;
-use crate::scenario::Mistake;
-use crate::scenario::{Scenario, decode_settings};
+use crate::scenario::{Mistake, Scenario, decode_settings};
 use interregnum_core::Fingerprint;
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Deserialize;
@@ -26,30 +25,8 @@ impl PreparedScenario for FakeScenario {
 
 /// Returns the outcome of a run without any events.
 pub(crate) fn empty_outcome(seed: u64) -> Outcome {
-    Outcome {
-        seed,
-        observed: Observed::Held,
-        fingerprint: Fingerprint::of(&seed),
-        virtual_ns: 0,
-        events: 0,
-        properties: Vec::new(),
-        faults: Vec::new(),
-        scripted: Vec::new(),
-        unread_settings: Vec::new(),
-        idle_faults: Vec::new(),
-        counts: std::collections::BTreeMap::new(),
-        calm: None,
-        drawn: Vec::new(),
-        violation: None,
-        highlights: Vec::new(),
-        highlights_left_out: 0,
-        highlights_gap: 0,
-        lanes: Vec::new(),
-        tables: Vec::new(),
-        curves: Vec::new(),
-        latency: Default::default(),
-        caveats: Vec::new(),
-    }
+    let (observed, fingerprint) = (Observed::Held, Fingerprint::of(&seed));
+    Outcome { observed, fingerprint, ..undeployable_outcome(seed, &[]) }
 }
 
 /// Settings with a nested type, so that their schema has definitions.
@@ -134,24 +111,18 @@ impl AnySystem for FakeSystem {
     }
 
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
-        let mut mistakes = Vec::new();
-        let settings: Settings =
-            decode_settings("settings", &scenario.settings).unwrap_or_else(|wrong| {
-                mistakes.extend(wrong);
-                Settings::default()
-            });
-        let workload: Workload =
-            decode_settings("workload", &scenario.workload).unwrap_or_else(|wrong| {
-                mistakes.extend(wrong);
-                Workload::default()
-            });
+        let settings: Settings = decode_settings("settings", &scenario.settings)?;
+        let workload: Workload = decode_settings("workload", &scenario.workload)?;
         if settings.batch.most == 0 || workload.clients > 9 {
-            mistakes.push(Mistake::new("settings.batch.most", "too small, or too many clients"));
+            return Err(vec![Mistake::new(
+                "settings.batch.most",
+                "too small, or too many clients",
+            )]);
         }
         if scenario.calm.within.is_some_and(|within| within.0 < settings.lease.0) {
-            mistakes.push(Mistake::new("calm.within", "shorter than the bound"));
+            return Err(vec![Mistake::new("calm.within", "shorter than the bound")]);
         }
-        if mistakes.is_empty() { Ok(Box::new(FakeScenario(empty_outcome))) } else { Err(mistakes) }
+        Ok(Box::new(FakeScenario(empty_outcome)))
     }
 }
 

@@ -4,16 +4,14 @@
 
 use crate::cluster::Deployed;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::seen::Client;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
-use crate::run::rerun::{follow, rerun};
 use crate::run::staging::stage;
 use crate::run::trace::Recorder;
 use crate::scenario::join_mistakes;
-use crate::system::{ClientAction, ClientContext, Setup, System, Workload};
+use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use interregnum_core::encoded::{
     EncodableMachine, EncodedMachineConfig, decode, encode, encode_records,
 };
@@ -143,54 +141,7 @@ pub trait LiveClients {
     fn answer(&mut self, id: CallId, reply: &[u8], now: Span) -> (Vec<EncodedAction>, bool);
 }
 
-type ListProcesses<S> = fn(&S, &Setup<'_, S>) -> Result<Vec<LiveProcess>, String>;
-type CreateClients<S> = fn(&S, &Setup<'_, S>, u64) -> Result<Box<dyn LiveClients>, String>;
-type FollowCluster<S> = fn(
-    &S,
-    &Setup<'_, S>,
-    LocalTime,
-    u64,
-    &mut dyn FnMut(&mut dyn FollowedCluster),
-) -> Result<(), String>;
-type JudgeRecordings<S> = fn(
-    &S,
-    &Setup<'_, S>,
-    RecordedCluster<'_>,
-    Option<&mut dyn Recorder>,
-    &dyn Monitor,
-) -> Result<Outcome, Cancelled>;
-
-/// The functions of [`LiveScenario`] for a system whose machine has an encoding.
-pub(super) struct HostFunctions<S: System> {
-    pub(super) processes: ListProcesses<S>,
-    pub(super) clients: CreateClients<S>,
-    pub(super) follow: FollowCluster<S>,
-    pub(super) judge: JudgeRecordings<S>,
-}
-
-impl<S: System> Clone for HostFunctions<S> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<S: System> Copy for HostFunctions<S> {}
-
-impl<S: System<Process: EncodableMachine>> HostFunctions<S> {
-    pub(super) fn new() -> Self {
-        Self {
-            processes: list_processes::<S>,
-            clients: create_clients::<S>,
-            follow: follow::<S>,
-            judge: |system, setup, recorded, recorder, monitor| {
-                let recorder = recorder.map(|recorder| recorder as &mut dyn Recorder);
-                rerun(system, setup, recorded, recorder, monitor)
-            },
-        }
-    }
-}
-
-fn list_processes<S: System<Process: EncodableMachine>>(
+pub(super) fn list_processes<S: System<Process: EncodableMachine>>(
     system: &S,
     setup: &Setup<'_, S>,
 ) -> Result<Vec<LiveProcess>, String> {
@@ -216,23 +167,17 @@ fn list_processes<S: System<Process: EncodableMachine>>(
     deployed.filter(|process| process.running).map(to_live_process).collect()
 }
 
-fn create_clients<S: System<Process: EncodableMachine>>(
+pub(super) fn create_clients<S: System<Process: EncodableMachine>>(
     system: &S,
     setup: &Setup<'_, S>,
     seed: u64,
 ) -> Result<Box<dyn LiveClients>, String> {
     let workload = system.workload(setup).map_err(|mistakes| join_mistakes(&mistakes))?;
-    let calls_made = vec![0; workload.clients() as usize];
-    let rng = SeededRng::new(seed, RandomSource::Workload);
-    Ok(Box::new(EncodedClients { workload, rng, calls_made }))
+    Ok(Box::new(EncodedClients(RunningWorkload::new(workload, seed))))
 }
 
 /// The clients of a workload. Their calls and answers are encoded.
-struct EncodedClients<M: Machine> {
-    workload: Box<dyn Workload<M>>,
-    rng: SeededRng,
-    calls_made: Vec<u32>,
-}
+struct EncodedClients<M: Machine>(RunningWorkload<M>);
 
 impl<M: EncodableMachine> EncodedClients<M> {
     /// Lets the workload handle an event. Returns the clients' next actions, and false if the event was an answer that
@@ -242,17 +187,8 @@ impl<M: EncodableMachine> EncodedClients<M> {
         now: Span,
         handle_event: impl FnOnce(&mut dyn Workload<M>, &mut ClientContext<'_, M>),
     ) -> (Vec<EncodedAction>, bool) {
-        let mut actions = Vec::new();
-        let mut context = ClientContext {
-            now: TrueTime::ZERO.after(now),
-            rng: &mut self.rng,
-            calls_made: &mut self.calls_made,
-            actions: &mut actions,
-            served: true,
-        };
-        handle_event(&mut *self.workload, &mut context);
-        let is_served = context.served;
-        let encoded_actions = actions.into_iter().filter_map(|action| match action {
+        let is_served = self.0.handle(TrueTime::ZERO.after(now), handle_event);
+        let encoded_actions = self.0.actions.drain(..).filter_map(|action| match action {
             ClientAction::Call { client: _, id, to, call } => {
                 Some(EncodedAction::Call { id, to, call: encode(&call).ok()? })
             }

@@ -65,15 +65,10 @@ fn mistakes_in_settings(scenario: &Scenario, system: &dyn AnySystem) -> Vec<Mist
     if !cluster.has_valid_size() {
         return Vec::new();
     }
-    let settings_only = Scenario::from_json(serde_json::json!({
-        "version": 1, "title": "plain", "system": scenario.system,
-        "cluster": { "nodes": cluster.nodes },
-        "settings": scenario.settings, "workload": scenario.workload,
-    }));
-    let mistakes = settings_only
-        .ok()
-        .and_then(|settings_only| system.prepare(&settings_only).err())
-        .unwrap_or_default();
+    let (settings, workload) = (scenario.settings.clone(), scenario.workload.clone());
+    let mut settings_only = Scenario { settings, workload, ..Scenario::new(&scenario.system) };
+    settings_only.cluster.nodes = cluster.nodes;
+    let mistakes = system.prepare(&settings_only).err().unwrap_or_default();
     let is_about_settings = |mistake: &Mistake| {
         mistake.path.starts_with("settings") || mistake.path.starts_with("workload")
     };

@@ -1,24 +1,25 @@
 //! The interface between systems and the command. Each system is registered here under its id.
 
-mod adapter;
 mod counter_names;
 #[cfg(test)]
 pub(crate) mod fake;
 mod limits;
 pub mod live;
 mod load;
+mod registration;
 mod schema;
+mod system_scenario;
 #[cfg(test)]
 mod tests;
 mod validation;
 mod warnings;
 
 pub use crate::scenario::{MAX_FAULTS, MAX_FILE_BYTES};
-pub use adapter::{
-    Registration, register, register_searchable, register_searchable_with_shared_disks,
-};
 pub use counter_names::{common_counter_names, system_counter_names};
 pub use load::{LoadedScenario, load_scenario};
+pub use registration::{
+    Registration, register, register_searchable, register_searchable_with_shared_disks,
+};
 pub use schema::scenario_schema;
 pub(crate) use validation::{is_valid, remove_impossible_faults};
 
@@ -36,6 +37,7 @@ use serde_json::Value;
 use std::fmt;
 
 /// A registered system. This trait hides the types of the system's machine and settings.
+#[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait AnySystem: Send + Sync {
     /// Returns the id that users type, such as `paxos`.
     fn id(&self) -> &'static str;
@@ -71,7 +73,6 @@ pub trait AnySystem: Send + Sync {
 
     /// Describes the mistake in the argument of a role; `None` if the argument is valid.
     fn wrong_argument(&self, scenario: &Scenario, word: &str, argument: &Value) -> Option<String> {
-        let _ = (scenario, word, argument);
         None
     }
 
@@ -112,7 +113,6 @@ pub trait AnySystem: Send + Sync {
     /// Returns the number of shared disks. They are numbered after the cluster's nodes. Returns `None` if the settings
     /// of the scenario are invalid.
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
-        let _ = scenario;
         Some(0)
     }
 
@@ -124,6 +124,7 @@ pub trait AnySystem: Send + Sync {
 }
 
 /// A scenario that has been checked and can be run with any seed.
+#[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait PreparedScenario: Send + Sync {
     /// Returns warnings about the scenario. They do not prevent a run.
     fn warnings(&self) -> Vec<Mistake> {
@@ -153,7 +154,6 @@ pub trait PreparedScenario: Send + Sync {
     /// # Errors
     /// Fails if the run was cancelled.
     fn run_until(&self, seed: u64, monitor: &dyn Monitor) -> Result<Outcome, Cancelled> {
-        let _ = monitor;
         Ok(self.run(seed))
     }
 
@@ -167,7 +167,6 @@ pub trait PreparedScenario: Send + Sync {
         recorder: &mut dyn Recorder,
         monitor: &dyn Monitor,
     ) -> Result<Outcome, Cancelled> {
-        let _ = monitor;
         Ok(self.trace(seed, recorder))
     }
 
@@ -180,20 +179,17 @@ pub trait PreparedScenario: Send + Sync {
         other_seed: u64,
         monitor: &dyn Monitor,
     ) -> Option<Outcome> {
-        let _ = (seed, from, other_seed, monitor);
         None
     }
 
     /// Returns the figures on which the choice of settings depends, computed from the counters of earlier runs.
     fn figures(&self, totals: RunTotals<'_>) -> Vec<TimingFigure> {
-        let _ = totals;
         Vec::new()
     }
 
     /// Returns the values that the system's formulas recommend for a setting, computed from the counters of earlier
     /// runs.
     fn optimum(&self, setting: &str, totals: RunTotals<'_>) -> Option<Recommendation> {
-        let _ = (setting, totals);
         None
     }
 
@@ -202,7 +198,6 @@ pub trait PreparedScenario: Send + Sync {
     /// # Errors
     /// Returns the reason if the scenario cannot be searched.
     fn explore(&self, options: SearchOptions<'_>) -> Result<SearchReport, String> {
-        let _ = options;
         Err("this system cannot be searched".to_owned())
     }
 
@@ -219,7 +214,6 @@ pub trait PreparedScenario: Send + Sync {
     /// Returns the scenario with everything that `seed` chooses written as explicit fields, so that single faults can
     /// be left out. The run is the same, but without `chaos`. Returns `None` if this is not possible.
     fn explicit(&self, seed: u64) -> Option<Scenario> {
-        let _ = seed;
         None
     }
 }

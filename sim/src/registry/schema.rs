@@ -3,7 +3,7 @@
 use crate::registry::{AnySystem, Registry};
 use crate::scenario::{Fault, Scenario};
 use schemars::{Schema, schema_for};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// Returns the schema of scenario files for the systems of `registry`.
 #[must_use]
@@ -27,22 +27,8 @@ pub fn scenario_schema(registry: &Registry) -> Value {
     if !rules.is_empty() {
         root["allOf"] = Value::Array(rules);
     }
-    with_sorted_fields(root)
-}
-
-/// Returns the value with all fields sorted by name.
-fn with_sorted_fields(value: Value) -> Value {
-    match value {
-        Value::Array(items) => Value::Array(items.into_iter().map(with_sorted_fields).collect()),
-        Value::Object(fields) => {
-            let mut fields: Vec<_> = fields.into_iter().collect();
-            fields.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-            Value::Object(
-                fields.into_iter().map(|(name, value)| (name, with_sorted_fields(value))).collect(),
-            )
-        }
-        scalar => scalar,
-    }
+    root.sort_all_objects();
+    root
 }
 
 /// Returns the rules for scenarios of one system. Adds the definitions in its schemas to `defs`.
@@ -63,17 +49,14 @@ fn system_rules(system: &dyn AnySystem, defs: &mut Value) -> Value {
         }
         schema
     };
-    let mut fields = Map::new();
     let settings = embed_schema(system.settings_schema(), "settings");
-    let node_settings = json!({ "items": { "properties": { "settings": settings } } });
-    fields.insert("node_settings".to_owned(), node_settings);
-    fields.insert("settings".to_owned(), settings);
-    fields.insert("workload".to_owned(), embed_schema(system.workload_schema(), "workload"));
-    let bug_ids: Vec<_> = system.mutants().iter().map(|bug| bug.id).collect();
-    fields.insert(
-        "mutant".to_owned(),
-        json!({ "enum": bug_ids.into_iter().map(Value::from).chain([Value::Null]).collect::<Vec<_>>() }),
-    );
+    let bug_ids: Vec<_> = system.mutants().iter().map(|bug| Some(bug.id)).chain([None]).collect();
+    let fields = json!({
+        "node_settings": { "items": { "properties": { "settings": settings } } },
+        "settings": settings,
+        "workload": embed_schema(system.workload_schema(), "workload"),
+        "mutant": { "enum": bug_ids },
+    });
     json!({
         "if": { "properties": { "system": { "const": system.id() } }, "required": ["system"] },
         "then": { "description": system.about(), "properties": fields },

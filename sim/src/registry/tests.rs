@@ -3,8 +3,6 @@ use crate::registry::fake::fake_registry;
 use crate::scenario::*;
 use proptest::prelude::*;
 
-mod clocks_and_seams;
-
 const VALID: &str = r#"{
   "$schema": "../scenario.schema.json",
   "version": 1,
@@ -26,6 +24,13 @@ const VALID: &str = r#"{
   "calm": { "within": "30s" },
   "expect": { "observed": "violated", "invariant": "X1", "at_least": { "leader_changes": 1 } }
 }"#;
+
+/// The fault of `VALID` that tests replace.
+const FIRST_FAULT: &str = r#"{ "at": "4s", "for": "3s", "pause": { "target": "leader" } }"#;
+
+fn load(text: &str) -> LoadedScenario {
+    load_scenario(text.as_bytes(), &fake_registry()).expect(text)
+}
 
 /// Returns the mistakes in a file, each as `line:column path: message (help)`.
 fn mistakes(text: &str) -> Vec<String> {
@@ -51,21 +56,8 @@ fn assert_mistakes(rows: &[(&str, &str, &str)]) {
 }
 
 #[test]
-fn a_valid_scenario_is_read() {
-    let loaded = load_scenario(VALID.as_bytes(), &fake_registry()).unwrap();
-    assert_eq!(loaded.scenario.faults.len(), 4);
-    let written = serde_json::to_string(&loaded.scenario).unwrap();
-    assert_eq!(load_scenario(written.as_bytes(), &fake_registry()).unwrap().hash, loaded.hash);
-}
-
-#[test]
 fn the_hash_does_not_depend_on_the_formatting() {
-    let hash = |from, to| {
-        load_scenario(VALID.replacen(from, to, 1).as_bytes(), &fake_registry())
-            .unwrap()
-            .hash
-            .to_string()
-    };
+    let hash = |from, to| load(&VALID.replacen(from, to, 1)).hash.to_string();
     let base = hash("", "");
     assert_eq!(hash("A deposed", "The deposed"), base);
     assert_eq!(hash("must not", "may never"), base);
@@ -371,23 +363,14 @@ proptest! {
 /// For each row, puts a fault into the valid scenario and expects exactly one mistake.
 #[track_caller]
 fn assert_fault_mistakes(rows: &[(&str, &str)]) {
-    let mistakes_in = |fault: &str| {
-        let text = VALID.replacen(
-            r#"{ "at": "4s", "for": "3s", "pause": { "target": "leader" } }"#,
-            fault,
-            1,
-        );
-        assert_ne!(text, VALID);
-        mistakes(&text).join("\n")
-    };
-    let found: Vec<_> = rows.iter().map(|(fault, _)| mistakes_in(fault)).collect();
-    let expected: Vec<_> = rows.iter().map(|(_, expected)| *expected).collect();
-    assert_eq!(found, expected, "{found:#?}");
+    let rows = rows.iter().map(|&(fault, expected)| (FIRST_FAULT, fault, expected));
+    assert_mistakes(&Vec::from_iter(rows));
 }
 
 #[test]
 fn every_kind_of_fault_is_read() {
     for fault in [
+        FIRST_FAULT,
         r#"{ "at": "4s", "loss": { "ratio": "5%", "only": { "class": "promise" } } }"#,
         r#"{ "at": "4s", "delay": { "extra": { "min": "1s", "mean": "1s" }, "target": { "node": 1 },
              "only": { "peer": { "node": 2 } } } }"#,
@@ -401,19 +384,10 @@ fn every_kind_of_fault_is_read() {
              "crash": { "target": "all" } }"#,
         r#"{ "at": "4s", "when": { "seam": "sync" }, "partition": { "isolate": "leader" } }"#,
     ] {
-        let text = VALID.replacen(
-            r#"{ "at": "4s", "for": "3s", "pause": { "target": "leader" } }"#,
-            fault,
-            1,
-        );
-        let loaded = load_scenario(text.as_bytes(), &fake_registry())
-            .unwrap_or_else(|e| panic!("{fault}: {e:?}"));
+        let loaded = load(&VALID.replacen(FIRST_FAULT, fault, 1));
+        assert_eq!(loaded.scenario.faults.len(), 4);
         let written = serde_json::to_string(&loaded.scenario).unwrap();
-        assert_eq!(
-            load_scenario(written.as_bytes(), &fake_registry()).unwrap().hash,
-            loaded.hash,
-            "{fault}"
-        );
+        assert_eq!(load(&written).hash, loaded.hash, "{fault}");
     }
 }
 
@@ -451,6 +425,32 @@ fn wrong_messages_and_links() {
         (
             r#"{ "at": "4s", "partition": { "shape": "ring", "around": { "node": 1 } } }"#,
             "13:51 faults[0].partition.around: this shape has no middle (leave it out, or choose `bridge`, `quorum-loss` or `constrained`)",
+        ),
+    ]);
+}
+
+#[test]
+fn wrong_clocks_and_seams() {
+    assert_fault_mistakes(&[
+        (
+            r#"{ "at": "4s", "clock_rate": { "target": "all", "ppm": 500001 } }"#,
+            "13:59 faults[0].clock_rate.ppm: found `500001`, expected -500000 to 500000 (a clock can be at most 50% fast or slow)",
+        ),
+        (
+            r#"{ "at": "4s", "clock_step": { "target": "all" } }"#,
+            "13:19 faults[0].clock_step: neither `forward` nor `back` (give one of them)",
+        ),
+        (
+            r#"{ "at": "4s", "when": { "seam": "promise-send" }, "crash": { "target": "all" } }"#,
+            "13:37 faults[0].when.seam: unknown seam `promise-send` of system `fake` (did you mean `promise-sent`?)",
+        ),
+        (
+            r#"{ "at": "4s", "when": { "seam": "sync", "nth": 0 }, "crash": { "target": "all" } }"#,
+            "13:52 faults[0].when.nth: found `0`, expected at least 1",
+        ),
+        (
+            r#"{ "at": "4s", "when": { "seam": "sync" }, "crash": { "target": "all", "after_effects": 1 } }"#,
+            "13:19 faults[0].when: both a seam and `after_effects` (leave out `after_effects`: the seam already names a point in a step)",
         ),
     ]);
 }

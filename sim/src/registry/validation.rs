@@ -7,7 +7,7 @@ use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::scenario::{
     ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake, Scenario,
-    ScenarioChecker, SystemNames, split_role_and_part, suggest_name,
+    ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
 };
 use crate::system::{Setup, System};
 use interregnum_core::NodeSet;
@@ -105,7 +105,7 @@ fn impossible_counts(
             }
             (Some(_), _) => return None,
         };
-        let path = format!("expect.at_most{}", crate::scenario::path_step(name));
+        let path = format!("expect.at_most{}", path_step(name));
         let message = format!(
             "nothing in this scenario counts `{}`, so the limit cannot fail",
             name.escape_debug()
@@ -199,7 +199,7 @@ fn check_expectation(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem) 
     }
     for (field, name) in unknown {
         let message = format!("unknown count `{}`", name.escape_debug());
-        let path = format!("expect.{field}{}", crate::scenario::path_step(name));
+        let path = format!("expect.{field}{}", path_step(name));
         checker.add(&path, message, suggest_name(name, "known here", known_counts.iter().copied()));
     }
 }
@@ -218,7 +218,7 @@ fn check_searched_properties(checker: &mut ScenarioChecker<'_>, properties: &[Pr
     for name in at_least.into_iter().flat_map(|at_least| at_least.keys()) {
         if !names.contains(&name.as_str()) {
             let message = format!("unknown invariant `{}`", name.escape_debug());
-            let path = format!("explore.at_least{}", crate::scenario::path_step(name));
+            let path = format!("explore.at_least{}", path_step(name));
             checker.add(&path, message, suggest_name(name, "known here", names.iter().copied()));
         }
     }
@@ -240,15 +240,12 @@ fn check_expected_property(checker: &mut ScenarioChecker<'_>, properties: &[Prop
     match known().find(|property| property.id == id) {
         Some(property) if property.kind == expected_kind => {}
         Some(_) => {
-            let message = match expected_kind {
-                PropertyKind::Invariant => format!("{id} is a liveness property: it stalls"),
-                PropertyKind::Liveness => format!("{id} is an invariant: it is violated"),
+            let (what, observed) = match expected_kind {
+                PropertyKind::Invariant => ("a liveness property: it stalls", "stalled"),
+                PropertyKind::Liveness => ("an invariant: it is violated", "violated"),
             };
-            let help = match expected_kind {
-                PropertyKind::Invariant => "expect `\"observed\": \"stalled\"`",
-                PropertyKind::Liveness => "expect `\"observed\": \"violated\"`",
-            };
-            checker.add("expect.invariant", message, Some(help.to_owned()));
+            let help = format!("expect `\"observed\": \"{observed}\"`");
+            checker.add("expect.invariant", format!("{id} is {what}"), Some(help));
         }
         // The assertions of a machine are known only once it reaches them.
         None if id.starts_with(ALWAYS) && expected_kind == PropertyKind::Invariant => {}

@@ -1,9 +1,10 @@
 //! Warnings about scenarios that are valid but probably not what the author wants.
 
-use crate::run::ineffective_faults::affects_only_calls;
 use crate::run::plan::may_fail;
 use crate::run::staging::tolerance;
-use crate::scenario::{ChaosKind, ChaosLimits, ExpectedResult, Mistake, Scenario, path_step};
+use crate::scenario::{
+    ChaosKind, ChaosLimits, ExpectedResult, LinkKind, Mistake, Scenario, path_step,
+};
 use crate::system::{Setup, System};
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
@@ -45,9 +46,11 @@ pub(super) fn ineffective_faults(
     let clock_steps_matter = !has_clock_steps || reads_wall_clock();
     let faults = scenario.faults.iter().enumerate();
     let ineffective = faults.filter_map(|(index, fault)| {
+        let duplicated_links =
+            fault.duplication.as_ref().and_then(|share| share.only.as_ref()?.links);
         let (field, why) = if fault.clock_step.is_some() && !clock_steps_matter {
             ("clock_step", "this system reads no wall clock")
-        } else if fault.duplication.as_ref().is_some_and(affects_only_calls) {
+        } else if duplicated_links == Some(LinkKind::Clients) {
             ("duplication.only.links", "calls and answers are never duplicated")
         } else {
             return None;
@@ -73,12 +76,10 @@ pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> 
         }
     };
     // Faults with `dice` were chosen at random, and the calm phase ended them then, too.
-    for (index, fault) in
-        scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none())
-    {
-        fault
-            .lasts
-            .inspect(|lasts| check_end(format!("faults[{index}].for"), fault.at.0 + lasts.0));
+    for (index, fault) in scenario.faults.iter().enumerate() {
+        if let (Some(lasts), None) = (fault.lasts, fault.dice) {
+            check_end(format!("faults[{index}].for"), fault.at.0 + lasts.0);
+        }
     }
     let Some(chaos) = &scenario.chaos else { return warnings };
     check_end("chaos.for".to_owned(), chaos.lasts.0);

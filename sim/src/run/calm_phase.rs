@@ -10,8 +10,8 @@
 use super::Run;
 use super::conclude::tallies;
 use super::faults::FaultState;
-use super::plan::{CALM_FAULT, PlannedFault};
-use super::targets::{MergedLinks, ResolvedTarget, merge_directions, random_nodes};
+use super::faults::targets::{MergedLinks, ResolvedTarget, merge_directions};
+use super::plan::{PlannedFault, random_nodes};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::seen::Event;
@@ -20,6 +20,7 @@ use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
+use std::sync::Arc;
 
 /// Links that are cut, from each node of the first set to each node of the second.
 type CutLinks = Vec<(NodeSet, NodeSet)>;
@@ -81,7 +82,7 @@ impl<S: System> Run<'_, S> {
 
     /// Returns true if any planned fault has begun.
     fn had_faults(&self) -> bool {
-        self.fault_states.iter().any(|state| state.has_begun)
+        self.fault_states.iter().any(FaultState::has_begun)
     }
 
     /// Chooses the nodes and shared disks to heal.
@@ -110,7 +111,7 @@ impl<S: System> Run<'_, S> {
                 nodes = NodeSet::EMPTY;
             }
         }
-        let mut disks = self.cluster.all_nodes().difference(self.computers());
+        let mut disks = self.cluster.all_nodes().difference(self.cluster.computers());
         if let Some(disk_candidates) = self.system.core_disks(self.setup, view) {
             let listed_disks = listed.map(|listed| listed.intersection(disks));
             disks = choose(disk_candidates, listed_disks, rng);
@@ -161,7 +162,7 @@ impl<S: System> Run<'_, S> {
         let ratio = Ratio::ppm(u32::try_from(rng.word() % 4).unwrap_or(0) * 330_000);
         let had_faults = self.had_faults();
         // `add_calm_fault` adds the new cuts to the plan, as its last fault.
-        let calm_fault_index = u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX);
+        let calm_fault_index = self.next_fault_index();
         let (mut still_cut, mut newly_cut) = (Vec::new(), Vec::new());
         for from in all_nodes.iter() {
             let mut newly_unreachable = NodeSet::EMPTY;
@@ -187,6 +188,10 @@ impl<S: System> Run<'_, S> {
         cut_links
     }
 
+    fn next_fault_index(&self) -> u32 {
+        u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX)
+    }
+
     /// Adds the links that the calm phase cuts to the faults of the run.
     fn add_calm_fault(&mut self, now: TrueTime, cut_links: CutLinks) {
         let ends =
@@ -196,17 +201,10 @@ impl<S: System> Run<'_, S> {
         let choice = ("no messages in the calm phase".to_owned(), lost_messages);
         self.plan.random_choices.push(choice);
         let planned = PlannedFault::by_calm_phase(now);
-        let began =
-            Event::FaultBegan { index: CALM_FAULT, kind: planned.fault.kind_name(), nodes: ends };
-        self.timeline.see(&self.cluster, &began);
+        let (fault_index, fault) = (self.next_fault_index(), Arc::clone(&planned.fault));
         self.plan.faults.push(planned);
-        self.fault_states.push(FaultState {
-            has_begun: true,
-            is_active: true,
-            began_at: Some(now),
-            affected,
-            ..FaultState::default()
-        });
+        self.fault_states.push(FaultState::default());
+        self.record_start(fault_index, &fault, &affected);
     }
 }
 

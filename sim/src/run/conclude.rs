@@ -1,18 +1,18 @@
 //! Makes the outcome of a run from its final state.
 
 use super::Run;
-use super::fault_report::FaultReport;
 use super::faults::FaultState;
+use super::faults::fault_report::FaultReport;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
 use super::verdict::{BUG_NEVER_ACTED, CLIENTS, NO_RANDOM_FAULT, may_exceed_claims};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
-use crate::check::{Finding, Highlight, HighlightKind, Property, PropertyKind};
+use crate::check::{Finding, Highlight, Property, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Latency;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
-use crate::scenario::{ChaosKind, ExpectedResult, Mistake};
+use crate::scenario::{ChaosKind, ExpectedResult, Mistake, join_mistakes};
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
@@ -101,7 +101,7 @@ impl<S: System> Run<'_, S> {
     fn all_counts(&self, observed: &Observed) -> BTreeMap<String, u64> {
         let observers = &self.timeline.observers;
         let mut counts = observers.all_counts();
-        let call_count = self.calls_made.iter().map(|count| u64::from(*count)).sum();
+        let call_count = self.clients.calls_made.iter().map(|count| u64::from(*count)).sum();
         add_count(&mut counts, "calls", call_count);
         if !self.system.needs_clients() {
             add_count(&mut counts, CLIENTS, 0);
@@ -245,8 +245,7 @@ impl<S: System> Run<'_, S> {
     /// Describes the settings that cannot work under the scenario's conditions, if the run made no progress.
     fn unworkable_settings(&self, failure: &Failure) -> Option<String> {
         let settings = self.system.unworkable_settings(self.setup);
-        let sentences: Vec<_> = settings.iter().map(ToString::to_string).collect();
-        (failure.is_liveness_failure() && !sentences.is_empty()).then(|| sentences.join("; "))
+        (failure.is_liveness_failure() && !settings.is_empty()).then(|| join_mistakes(&settings))
     }
 
     /// Describes the settings that a node never read, because the node did not start after they took effect.
@@ -309,13 +308,7 @@ pub(crate) fn mark_violation(
 ) {
     let index = highlights.partition_point(|highlight| highlight.at_ns <= violation.at_ns);
     *gap += usize::from(index < *gap);
-    let mark = Highlight {
-        at_ns: violation.at_ns,
-        node: violation.nodes.first().copied(),
-        kind: HighlightKind::Violated,
-        what: format!("{}: {}", violation.invariant, violation.what),
-    };
-    highlights.insert(index, mark);
+    highlights.insert(index, violation.highlight());
 }
 
 /// Adds to one of the run's counts. This function is separate because it need not be compiled for each system.
@@ -366,8 +359,7 @@ pub(crate) fn property_outcome(
 
 /// Returns the outcome of a run that could not begin.
 pub(crate) fn undeployable_outcome(seed: u64, mistakes: &[Mistake]) -> Outcome {
-    let mistakes: Vec<_> = mistakes.iter().map(ToString::to_string).collect();
-    let reason = format!("the scenario cannot be deployed: {}", mistakes.join("; "));
+    let reason = format!("the scenario cannot be deployed: {}", join_mistakes(mistakes));
     Outcome {
         seed,
         observed: Observed::Inconclusive(reason),

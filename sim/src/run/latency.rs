@@ -62,13 +62,15 @@ impl Latency {
         // Each iteration doubles the length, so there are at most 64.
         while at.0 / *bucket_ns >= MAX_BUCKETS as u64 {
             *bucket_ns = bucket_ns.saturating_mul(2);
-            merge_pairs(buckets);
+            let pairs = buckets.chunks(2);
+            *buckets =
+                pairs.filter_map(|pair| pair.iter().copied().reduce(LatencyBucket::sum)).collect();
         }
         let index = usize::try_from(at.0 / *bucket_ns).unwrap_or(MAX_BUCKETS - 1);
         if index >= buckets.len() {
             buckets.resize(index + 1, LatencyBucket::default());
         }
-        buckets[index].add(counts);
+        buckets[index] = buckets[index].sum(counts);
     }
 }
 
@@ -127,14 +129,15 @@ pub struct LatencyBucket {
 }
 
 impl LatencyBucket {
-    const fn add(&mut self, other: Self) {
-        self.answered = self.answered.saturating_add(other.answered);
-        if other.worst_ns > self.worst_ns {
-            self.worst_ns = other.worst_ns;
+    #[inline]
+    fn sum(self, other: Self) -> Self {
+        Self {
+            answered: self.answered.saturating_add(other.answered),
+            worst_ns: self.worst_ns.max(other.worst_ns),
+            total_ns: self.total_ns.saturating_add(other.total_ns),
+            repeated: self.repeated.saturating_add(other.repeated),
+            waiting: self.waiting.saturating_add(other.waiting),
         }
-        self.total_ns = self.total_ns.saturating_add(other.total_ns);
-        self.repeated = self.repeated.saturating_add(other.repeated);
-        self.waiting = self.waiting.saturating_add(other.waiting);
     }
 }
 
@@ -214,22 +217,13 @@ impl LatencyWatch {
         let Some(waiting) = self.waiting.get_mut(client.0 as usize) else { return };
         // Calls are numbered in order. A call with a lower number belongs to a wait that is over.
         let Some(wait) = waiting.take_if(|wait| wait.first_call <= id) else { return };
+        let one_answer = LatencyBucket { answered: 1, ..LatencyBucket::default() };
         if answer != Answer::Serves {
             *waiting = (answer == Answer::Postpones).then_some(Wait { has_reply: true, ..wait });
-            return self
-                .refusals
-                .add(now, LatencyBucket { answered: 1, ..LatencyBucket::default() });
+            return self.refusals.add(now, one_answer);
         }
         let took = now.0.saturating_sub(wait.since.0);
-        self.latency.add(
-            now,
-            LatencyBucket {
-                answered: 1,
-                worst_ns: took,
-                total_ns: took,
-                ..LatencyBucket::default()
-            },
-        );
+        self.latency.add(now, LatencyBucket { worst_ns: took, total_ns: took, ..one_answer });
     }
 
     /// Returns the number of refusals and redirects in each bucket, or `None` if there were none.
@@ -250,19 +244,6 @@ impl LatencyWatch {
         }
         std::mem::take(&mut self.latency)
     }
-}
-
-/// Merges each pair of neighbouring buckets into one.
-fn merge_pairs(buckets: &mut Vec<LatencyBucket>) {
-    let half = buckets.len().div_ceil(2);
-    for index in 0..half {
-        let mut both = buckets[2 * index];
-        if let Some(second) = buckets.get(2 * index + 1) {
-            both.add(*second);
-        }
-        buckets[index] = both;
-    }
-    buckets.truncate(half);
 }
 
 pub use crate::compat::run::latency::*;

@@ -1,7 +1,6 @@
 //! Counts how long roles had no leader, and how often they changed it. Of several roles, the largest value counts.
 
-use super::outcome::Caveat;
-use super::verdict::limit_prefix;
+use super::outcome::{Caveat, limit_prefix};
 use crate::check::{MAX_TERMS, RoleLane};
 use crate::scenario::Scenario;
 use interregnum_core::Span;

@@ -4,34 +4,29 @@
 //! | --- | --- |
 //! | `plan` | chooses everything that is decided before the run: faults, clocks, options |
 //! | `timeline` | orders events by virtual time, and decides when messages and timers are due |
-//! | `faults`, `disk_faults`, `partitions`, `targets` | begin and end the planned faults |
+//! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `latency`, `highlights`, `trace` | observe the events |
-//! | `conclude`, `fault_report`, `leader_counts`, `outcome` | make the outcome |
-//! | `verdict`, `ineffective_faults` | judge the outcome, and explain why a fault had no effect |
+//! | `conclude`, `leader_counts`, `outcome` | make the outcome |
+//! | `verdict` | judges the outcome |
 //! | `monitor`, `panics` | let callers cancel runs, and describe panics |
 //! | `staging` | deploys nodes with settings of their own |
 //! | `rerun` | executes a recording of real processes instead of a plan |
 
 mod calm_phase;
 pub(crate) mod conclude;
-mod disk_faults;
-mod fault_report;
-mod faults;
+pub(crate) mod faults;
 mod highlights;
-pub(crate) mod ineffective_faults;
 pub mod latency;
 mod leader_counts;
 pub mod monitor;
 pub(crate) mod observers;
 pub mod outcome;
 pub mod panics;
-mod partitions;
 pub(crate) mod plan;
 pub(crate) mod rerun;
 mod service;
 pub(crate) mod staging;
-mod targets;
 mod timeline;
 pub mod trace;
 pub mod verdict;
@@ -42,7 +37,6 @@ pub use plan::time_until_calm;
 use crate::check::common::PANIC;
 use crate::check::{Check, Failure};
 use crate::cluster::clock::{Clock, TrueTime};
-use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::seen::Client;
 use crate::cluster::{ArrivedReply, Cluster, Driver as _, HostBug, PlantedHostBug};
 use crate::run::latency::{Answer, shortest_outage_in};
@@ -56,10 +50,9 @@ use crate::run::staging::StagedDeployment;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
-use crate::system::{ClientAction, ClientContext, Workload};
-use crate::system::{Setup, System};
-use faults::FaultState;
-use interregnum_core::{LocalTime, NodeId, NodeSet};
+use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
+use faults::{FaultState, fault_report, ineffective_faults};
+use interregnum_core::{LocalTime, NodeId};
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -76,12 +69,7 @@ struct Run<'r, S: System> {
     plan: Plan,
     cluster: Cluster<S::Process>,
     timeline: Timeline<'r, S::Process>,
-    workload: Box<dyn Workload<S::Process>>,
-    client_rng: SeededRng,
-    /// The number of calls that each client has made.
-    calls_made: Vec<u32>,
-    /// The actions that the workload requested and that are not yet carried out. Empty between two events.
-    actions: Vec<ClientAction<S::Process>>,
+    clients: RunningWorkload<S::Process>,
     /// The state of each planned fault, in the order of `plan.faults`.
     fault_states: Vec<FaultState>,
     seed: u64,
@@ -101,41 +89,30 @@ struct Run<'r, S: System> {
 /// Runs `setup` with `seed` until the run ends or `monitor` cancels it. If there is a `recorder`, it receives the
 /// trace.
 ///
+/// With a `fork`, the run continues from that time with the random generators of that seed. This samples one possible
+/// continuation. After many of them, it is known how likely the run was to fail from that time on.
+///
 /// A panic inside a machine ends the run and becomes part of the outcome. Any other panic is passed on, with a text
 /// that names its source.
 pub(crate) fn run<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
     seed: u64,
+    fork: Option<(TrueTime, u64)>,
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
-    match Run::new(system, setup, seed, recorder, monitor) {
-        Ok(run) => run.run_to_end(),
+    let mut run = match Run::new(system, setup, seed, recorder, monitor) {
+        Ok(run) => run,
         // `prepare` has already deployed this scenario without mistakes, so a second attempt fails only if the system
         // does not behave the same each time.
-        Err(mistakes) => Ok(conclude::undeployable_outcome(seed, &mistakes)),
+        Err(mistakes) => return Ok(conclude::undeployable_outcome(seed, &mistakes)),
+    };
+    if let Some((from, later_seed)) = fork {
+        run.later_seed = later_seed;
+        run.timeline.schedule(from, ScheduledEvent::Reseed);
     }
-}
-
-/// Runs `setup` with `seed` until the time `from`, and continues with the random generators of `later_seed`. This
-/// samples one possible continuation of the run. After many of them, it is known how likely the run was to fail from
-/// that time on.
-pub(crate) fn run_otherwise<S: System>(
-    system: &S,
-    setup: &Setup<'_, S>,
-    seed: u64,
-    (from, later_seed): (TrueTime, u64),
-    monitor: &dyn Monitor,
-) -> Result<Outcome, Cancelled> {
-    match Run::new(system, setup, seed, None, monitor) {
-        Ok(mut run) => {
-            run.later_seed = later_seed;
-            run.timeline.schedule(from, ScheduledEvent::Reseed);
-            run.run_to_end()
-        }
-        Err(mistakes) => Ok(conclude::undeployable_outcome(seed, &mistakes)),
-    }
+    run.run_with(Run::run_events)
 }
 
 /// Returns the service level that the system guarantees to its clients under these settings.
@@ -144,14 +121,11 @@ fn service_guarantee<'r, S: System>(
     setup: &'r Setup<'r, S>,
 ) -> ServiceGuarantee<'r, S::Process> {
     let shortest = shortest_outage_in(setup.scenario).max(system.answers_within(setup));
+    let limit = setup.scenario.expect.unserved;
     ServiceGuarantee {
         property: system.service(),
         bound: system.calm_bound(setup),
-        shortest_outage: setup
-            .scenario
-            .expect
-            .unserved
-            .map_or(shortest, |limit| limit.0.min(shortest)),
+        shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
         required_nodes: Box::new(|view| RequiredNodes {
             serving: system.serving(setup, view),
             disks: system.core_disks(setup, view),
@@ -206,10 +180,7 @@ impl<'r, S: System> Run<'r, S> {
             plan,
             cluster,
             timeline,
-            workload,
-            client_rng: SeededRng::new(seed, RandomSource::Workload),
-            calls_made: vec![0; client_count as usize],
-            actions: Vec::new(),
+            clients: RunningWorkload::new(workload, seed),
             seed,
             calm_since: None,
             calm_phase: None,
@@ -218,11 +189,6 @@ impl<'r, S: System> Run<'r, S> {
             is_workload_running: false,
             later_seed: seed,
         })
-    }
-
-    /// Plays the run to its end and returns its outcome.
-    fn run_to_end(self) -> Result<Outcome, Cancelled> {
-        self.run_with(Self::run_events)
     }
 
     /// Calls `run_events` and returns the outcome of the run, even if a machine panics.
@@ -351,7 +317,6 @@ impl<'r, S: System> Run<'r, S> {
     }
 
     /// Passes a due event to the part of the run that it concerns.
-    #[inline(always)]
     fn handle_event(&mut self, event: ScheduledEvent) {
         match event {
             ScheduledEvent::Message(key) => self.cluster.receive(key, &mut self.timeline),
@@ -391,7 +356,7 @@ impl<'r, S: System> Run<'r, S> {
     #[cold]
     fn reseed(&mut self) {
         self.seed = self.later_seed;
-        self.client_rng = SeededRng::new(self.seed, RandomSource::Workload);
+        self.clients.reseed(self.seed);
         self.timeline.reseed(self.seed);
     }
 
@@ -419,23 +384,15 @@ impl<'r, S: System> Run<'r, S> {
         &mut self,
         callback: impl FnOnce(&mut dyn Workload<S::Process>, &mut ClientContext<'_, S::Process>),
     ) -> bool {
-        let mut context = ClientContext {
-            now: self.timeline.time(),
-            rng: &mut self.client_rng,
-            calls_made: &mut self.calls_made,
-            actions: &mut self.actions,
-            served: true,
-        };
         self.is_workload_running = true;
-        callback(&mut *self.workload, &mut context);
+        let is_served = self.clients.handle(self.timeline.time(), callback);
         self.is_workload_running = false;
-        context.served
+        is_served
     }
 
     /// Carries out the actions that the workload requested.
     fn carry_out_actions(&mut self) {
-        let mut actions = std::mem::take(&mut self.actions);
-        for action in actions.drain(..) {
+        for action in self.clients.actions.drain(..) {
             match action {
                 ClientAction::Call { client, id, to, call } => {
                     self.cluster.send_call(client, id, to, call, &mut self.timeline);
@@ -445,12 +402,6 @@ impl<'r, S: System> Run<'r, S> {
                 }
             }
         }
-        self.actions = actions;
-    }
-
-    /// Returns the nodes that run processes. The other nodes are shared disks.
-    fn computers(&self) -> NodeSet {
-        self.cluster.computers()
     }
 }
 

@@ -5,7 +5,6 @@ use crate::check::{
     Curve, Evidence, Finding, Highlight, HighlightKind, PropertyKind, ReportTable, RoleLane,
 };
 use crate::cluster::clock::TrueTime;
-use crate::run::ineffective_faults::AFTER_THE_END;
 use crate::run::latency::Latency;
 use crate::scenario::{CalmPhase, ChaosKind};
 use crate::system::RandomSettings;
@@ -13,6 +12,9 @@ use interregnum_core::Fingerprint;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// The reason for a fault without an effect whose time never came.
+pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
 
 /// The result and the counts of one property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -120,6 +122,15 @@ pub struct Violation {
     pub shows_planted: bool,
 }
 
+impl Violation {
+    /// Returns the entry for the time line.
+    pub(crate) fn highlight(&self) -> Highlight {
+        let (node, what) =
+            (self.nodes.first().copied(), format!("{}: {}", self.invariant, self.what));
+        Highlight { at_ns: self.at_ns, node, kind: HighlightKind::Violated, what }
+    }
+}
+
 /// The complete outcome of one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Outcome {
@@ -179,6 +190,11 @@ pub struct Outcome {
     pub latency: Latency,
     /// The reasons why the findings cover less than usual.
     pub caveats: Vec<Caveat>,
+}
+
+/// Returns the beginning of the caveat that a limit on this count cannot fail.
+pub(super) fn limit_prefix(name: &str) -> String {
+    format!("the limit on `{name}` could not be exceeded: ")
 }
 
 /// A reason why the findings of a run cover less than usual.
@@ -270,6 +286,13 @@ pub struct TraceLine {
     /// The state of the process before the event. Present only if the recorder wants states and this one is new.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
+}
+
+impl TraceLine {
+    /// Returns the number of the node: 3 for the process `n3/p1`.
+    pub(crate) fn node(&self) -> Option<u8> {
+        self.process.as_ref()?.strip_prefix('n')?.split('/').next()?.parse().ok()
+    }
 }
 
 /// Serializes fingerprints as text.

@@ -37,16 +37,9 @@ use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, Vi
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
+use crate::scenario::ChaosKind;
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use std::collections::BTreeSet;
-use std::fmt;
-
-/// The kinds of faults that only stop processes or cut links, spelled as in scenario files. `torn_write` and
-/// `blank_disk` are absent, because they also damage disks. While such a fault lasts, service is not judged.
-const STOPPING_FAULTS: [&str; 4] = ["crash", "power_loss", "pause", "partition"];
-
-/// The other kinds of faults with a constant effect: clocks that are wrong all the time.
-const CLOCK_FAULTS: [&str; 2] = ["clock_rate", "clock_step"];
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
@@ -112,14 +105,6 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     is_judging: bool,
 }
 
-impl<M: Machine> fmt::Debug for ServiceTracker<'_, M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ServiceTracker")
-            .field("longest_wait_with_quorum", &self.longest_wait_with_quorum)
-            .finish_non_exhaustive()
-    }
-}
-
 impl<'r, M: Machine> ServiceTracker<'r, M> {
     pub(crate) fn new(guarantee: Option<ServiceGuarantee<'r, M>>) -> Self {
         let property = guarantee.as_ref().and_then(|guarantee| guarantee.property);
@@ -146,18 +131,16 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
 
     /// Handles an event that may change nodes, links, clocks or disks.
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
-        // A fault during the start can prevent the first answer, so the wait from now on is an outage.
-        if let Event::FaultBegan { kind, .. } = event
-            && STOPPING_FAULTS.contains(kind)
-            && self.is_starting
-        {
-            self.end_start_up(now);
-        }
         match event {
-            Event::FaultBegan { index: id, kind, .. }
-                if !STOPPING_FAULTS.contains(kind) && !CLOCK_FAULTS.contains(kind) =>
-            {
-                self.unstable_faults.insert(*id);
+            Event::FaultBegan { index: id, kind, .. } => {
+                match ChaosKind::ALL.iter().find(|known| known.field() == *kind) {
+                    Some(kind) if !kind.allows_service() => drop(self.unstable_faults.insert(*id)),
+                    // A fault during the start can prevent the first answer, so the wait from now on is an outage.
+                    Some(kind) if kind.disconnects_nodes() && self.is_starting => {
+                        self.end_start_up(now)
+                    }
+                    _ => {}
+                }
             }
             Event::FaultEnded { index: id, .. } => {
                 self.unstable_faults.remove(id);
@@ -300,8 +283,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
 
     /// Returns true if this is the wait for the first answer and took no longer than a recovery may take.
     fn is_start_up(&self, wait: Outage) -> bool {
-        let bound = self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| guarantee.bound);
-        self.is_starting && wait.lasted_ns <= bound.as_nanos()
+        self.is_starting && wait.lasted_ns <= self.bound().as_nanos()
+    }
+
+    fn bound(&self) -> Span {
+        self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| guarantee.bound)
     }
 
     /// Returns true if enough nodes can serve since the last change.
@@ -313,11 +299,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Returns true if a client that waits since `since` must have been served: enough nodes can serve, no fault has a
     /// varying effect, and the system had more time than its bound. `since` must not be before the last change.
     fn must_serve(&mut self, view: View<'_, M>, since: TrueTime) -> bool {
-        let bound = self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| guarantee.bound);
         self.is_judging
             && self.counts.is_some()
             && self.unstable_faults.is_empty()
-            && view.now() > since.after(bound)
+            && view.now() > since.after(self.bound())
             && self.can_serve_now(view)
     }
 
@@ -341,11 +326,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         if !self.must_serve(view, since) {
             return;
         }
-        let (now, last_changed_at) = (view.now(), self.last_changed_at);
+        let (now, last_changed_at, bound) = (view.now(), self.last_changed_at, self.bound());
         let Some(counts) = &mut self.counts else { return };
         counts.exercised(now);
         counts.violated += 1;
-        let bound = self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| guarantee.bound);
         let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
         let description = format!(
             "no client was served for {outage}, although nothing has changed since {last_changed_at} and enough nodes \

@@ -8,7 +8,7 @@ use crate::check::{EventName, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
-use crate::run::fault_report::describe_fault_start;
+use crate::run::faults::fault_report::describe_fault_start;
 use crate::run::outcome::TraceLine;
 use interregnum_core::{CallId, Fingerprint, Machine, ProcessId, Span};
 use litemap::LiteMap;
@@ -16,11 +16,11 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 /// Receives the lines of a trace. Any `FnMut(TraceLine)` is a recorder that takes all lines.
+#[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait Recorder: Send {
     /// Returns true if the recorder wants this line, given its number, its virtual time and the fingerprint of the run
     /// so far.
     fn wants(&mut self, line: u64, at_ns: u64, fingerprint: Fingerprint) -> bool {
-        let _ = (line, at_ns, fingerprint);
         true
     }
 
@@ -39,9 +39,7 @@ pub trait Recorder: Send {
     fn take(&mut self, line: TraceLine);
 
     /// Takes the name of the event in the line that it has just taken.
-    fn take_name(&mut self, line: u64, name: EventName) {
-        let _ = (line, name);
-    }
+    fn take_name(&mut self, line: u64, name: EventName) {}
 
     /// Returns true if the recorder wants the result of the step that has just ended.
     fn wants_step_end(&self) -> bool {
@@ -49,14 +47,10 @@ pub trait Recorder: Send {
     }
 
     /// Takes the result of a step or a start. A process that has stopped in its step has none.
-    fn take_step_end(&mut self, end: StepEnd) {
-        let _ = end;
-    }
+    fn take_step_end(&mut self, end: StepEnd) {}
 
     /// Takes the events that the evidence of the failure names, in the order of the evidence.
-    fn take_evidence(&mut self, events: &[Option<EventName>]) {
-        let _ = events;
-    }
+    fn take_evidence(&mut self, events: &[Option<EventName>]) {}
 }
 
 /// A process at the end of a step.

@@ -5,10 +5,10 @@ use crate::check::common::{PANIC, is_common_property};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Finding, PropertyKind};
 use crate::cluster::clock::TrueTime;
-use crate::run::LEADER_COUNTS;
 use crate::run::latency::Outage;
-use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
-use crate::scenario::{self, ChaosKind, ChaosLimits, Expectation, Fault, Scenario};
+use crate::run::leader_counts::LEADER_COUNTS;
+use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, limit_prefix};
+use crate::scenario::{ChaosKind, ChaosLimits, Expectation, ExpectedResult, Fault, Scenario};
 use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -83,7 +83,7 @@ pub fn judge(scenario: &Scenario, outcome: &Outcome) -> Judgement {
         return judgement;
     }
     judge_observed(expect, outcome, &mut judgement);
-    let wants_inconsistency = expect.observed == scenario::ExpectedResult::InconsistentEvidence;
+    let wants_inconsistency = expect.observed == ExpectedResult::InconsistentEvidence;
     for property in &outcome.properties {
         match property.verdict {
             Finding::Unknown => {
@@ -112,13 +112,12 @@ pub fn judge(scenario: &Scenario, outcome: &Outcome) -> Judgement {
 }
 
 fn expects_failure(scenario: &Scenario) -> bool {
-    !matches!(scenario.expect.observed, scenario::ExpectedResult::Held)
+    !matches!(scenario.expect.observed, ExpectedResult::Held)
 }
 
 /// Returns the property that caught the planted bug, if the scenario expects another property or another kind of
 /// failure. The seed decides which of the violated properties fails first.
 fn find_unexpected_catch<'o>(expect: &Expectation, outcome: &'o Outcome) -> Option<&'o str> {
-    use scenario::ExpectedResult;
     let violation = outcome.violation.as_ref().filter(|violation| violation.shows_planted)?;
     let is_expected = match expect.observed {
         ExpectedResult::Held => return None,
@@ -136,7 +135,6 @@ fn find_unexpected_catch<'o>(expect: &Expectation, outcome: &'o Outcome) -> Opti
 
 /// Compares the kind of result and the failed property with those that the scenario expects.
 fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judgement) {
-    use scenario::ExpectedResult;
     // The properties that every system must have count as the expected failure only if the scenario names them.
     let is_expected =
         |id: &str| expect.invariant.as_deref().map_or(!is_common_property(id), |named| named == id);
@@ -323,11 +321,6 @@ fn judge_counts(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
             judgement.add(Verdict::Inconclusive, limit_prefix(name) + cause);
         }
     }
-}
-
-/// Returns the beginning of the reason why a limit on this count cannot fail.
-pub(super) fn limit_prefix(name: &str) -> String {
-    format!("the limit on `{name}` could not be exceeded: ")
 }
 
 /// Returns the reason if a count could not have exceeded its limit.

@@ -1,16 +1,14 @@
 //! A system with its shared disks as processes, so that it can be searched.
 
 use super::{
-    Chunk, ClientContext, ExplorableSystem, Setup, SufficientSets, System, Tolerance, Workload,
+    Chunk, ClientContext, ClosedLoop, ExplorableSystem, Setup, SufficientSets, System, Tolerance,
+    Workload,
 };
 use crate::check::{Check, LayerCheck, Property, View};
-use crate::cluster::seen::Client;
 use crate::cluster::{Deployed, Deployment};
 use crate::scenario::Mistake;
 use interregnum_core::networked::{Message, Networked, SharesDisks};
-use interregnum_core::{
-    CallId, DiskPlace, Fingerprint, Layered, Machine, NodeId, ProcessId, Span, Volume,
-};
+use interregnum_core::{DiskPlace, Fingerprint, Layered, Machine, NodeId, ProcessId, Span, Volume};
 
 /// The system `S`, with its shared disks as processes.
 #[derive(Clone, Copy, Debug)]
@@ -65,19 +63,16 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
                 shared_records.iter().filter(|(place, _)| place.volume == Volume::Shared(disk));
             let to_local = |place: DiskPlace| DiskPlace { volume: Volume::Local(0), ..place };
             let records = disk_records.map(|(place, record)| (to_local(*place), *record)).collect();
-            deployed.push(Deployed {
-                id: ProcessId::main(disk),
-                config: None,
-                records,
-                running: true,
-            });
+            let id = ProcessId::main(disk);
+            deployed.push(Deployed { id, config: None, records, running: true });
         }
         Ok(Deployment { processes: deployed, shared_disks: 0 })
     }
 
     /// A search has its own clients.
     fn workload(&self, _: &Setup<'_, Self>) -> Result<Box<dyn Workload<Process<S>>>, Vec<Mistake>> {
-        Ok(Box::new(NoClients))
+        let call = |_, _: &mut ClientContext<'_, Process<S>>| {};
+        Ok(Box::new(ClosedLoop { clients: 0, pause: Span::ZERO, patience: Span::ZERO, call }))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process<S>>>> {
@@ -144,19 +139,4 @@ where
     fn decided(&self, process: &Process<S>) -> Fingerprint {
         process.layer().map_or(Fingerprint(0), |machine| self.0.decided(machine))
     }
-}
-
-/// A workload without clients.
-struct NoClients;
-
-impl<M: Machine> Workload<M> for NoClients {
-    fn clients(&self) -> u32 {
-        0
-    }
-
-    fn begin(&mut self, _: &mut ClientContext<'_, M>) {}
-
-    fn on_wake(&mut self, _: Client, _: &mut ClientContext<'_, M>) {}
-
-    fn on_answer(&mut self, _: Client, _: CallId, _: &M::Reply, _: &mut ClientContext<'_, M>) {}
 }

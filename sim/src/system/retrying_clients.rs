@@ -180,18 +180,15 @@ impl<R: Requests> RetryingClients<R> {
         let nodes = settings.nodes.max(1);
         let new_client = |client: u32| {
             let current_node = u8::try_from(client % u32::from(nodes)).unwrap_or(0);
-            let next_node = (current_node + 1) % nodes;
-            let (repeated_call, first_call_id, awaited_call_id) = (None, None, None);
-            let (followed_hint, is_second_try) = (false, false);
             ClientState {
                 request_number: 0,
-                repeated_call,
-                first_call_id,
-                awaited_call_id,
+                repeated_call: None,
+                first_call_id: None,
+                awaited_call_id: None,
                 current_node,
-                next_node,
-                followed_hint,
-                is_second_try,
+                next_node: (current_node + 1) % nodes,
+                followed_hint: false,
+                is_second_try: false,
             }
         };
         let clients = (0..settings.clients).map(new_client).collect();

@@ -3,7 +3,7 @@
 
 use crate::cluster::call_id;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::rng::SeededRng;
+use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::seen::Client;
 use interregnum_core::{CallId, Machine, ProcessId, Span};
 
@@ -34,16 +34,50 @@ pub trait Workload<M: Machine> {
     }
 }
 
+/// A workload, with the state that its context needs.
+pub(crate) struct RunningWorkload<M: Machine> {
+    workload: Box<dyn Workload<M>>,
+    rng: SeededRng,
+    /// The number of calls that each client has made.
+    pub(crate) calls_made: Vec<u32>,
+    /// The actions that the workload requested and that are not yet carried out.
+    pub(crate) actions: Vec<ClientAction<M>>,
+}
+
+impl<M: Machine> RunningWorkload<M> {
+    pub(crate) fn new(workload: Box<dyn Workload<M>>, seed: u64) -> Self {
+        let calls_made = vec![0; workload.clients() as usize];
+        let rng = SeededRng::new(seed, RandomSource::Workload);
+        Self { workload, rng, calls_made, actions: Vec::new() }
+    }
+
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        self.rng = SeededRng::new(seed, RandomSource::Workload);
+    }
+
+    /// Lets the workload handle an event. Returns false if it reports that an answer did not serve its client.
+    pub(crate) fn handle(
+        &mut self,
+        now: TrueTime,
+        callback: impl FnOnce(&mut dyn Workload<M>, &mut ClientContext<'_, M>),
+    ) -> bool {
+        let Self { workload, rng, calls_made, actions } = self;
+        let mut context = ClientContext { now, rng, calls_made, actions, served: true };
+        callback(&mut **workload, &mut context);
+        context.served
+    }
+}
+
 /// The actions available to clients: make a call, set an alarm, and report that an answer did not serve them.
 #[derive(Debug)]
 pub struct ClientContext<'a, M: Machine> {
-    pub(crate) now: TrueTime,
-    pub(crate) rng: &'a mut SeededRng,
+    now: TrueTime,
+    rng: &'a mut SeededRng,
     /// The number of calls that each client has made.
-    pub(crate) calls_made: &'a mut [u32],
-    pub(crate) actions: &'a mut Vec<ClientAction<M>>,
+    calls_made: &'a mut [u32],
+    actions: &'a mut Vec<ClientAction<M>>,
     /// False if the answer that the workload is handling does not serve its client.
-    pub(crate) served: bool,
+    served: bool,
 }
 
 #[derive(Debug)]

@@ -9,8 +9,8 @@
 //!
 //! The choice depends only on the seed. So removing one fault does not change the records that the others may damage.
 
+use super::random_nodes;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::run::targets::random_nodes;
 use crate::scenario::Ratio;
 use crate::system::Chunk;
 use interregnum_core::{NodeId, NodeSet};

@@ -3,7 +3,7 @@
 //! Bugs need very different faults: some need many short ones, and others a single long one. So times are chosen with
 //! [`SeededRng::log_uniform`], which makes short times as likely as long ones.
 
-use super::chaos::{ClusterInfo, MAX_FAULTS, disk_faults};
+use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, Delay, Duration, LinkKind, MessageFilter, PartitionShape, Ratio,
@@ -12,6 +12,10 @@ use crate::scenario::{
 use crate::system::Tolerance;
 use interregnum_core::Span;
 use std::fmt;
+
+/// The highest number of faults that are generated for one kind in a run. The shortest mean time between two faults is
+/// chosen to match.
+pub(super) const MAX_FAULTS: u64 = 500;
 
 /// The options for one kind of fault in one run.
 #[derive(Debug)]
@@ -67,6 +71,7 @@ impl KindOptions {
         let slowdown = rng.log_uniform(Span::nanos(2), Span::nanos(100)).as_nanos();
         let tolerated_ppm = cluster.tolerance.clock_rate_ppm;
         let is_untolerated = chaos.limits == ChaosLimits::Beyond && rng.chance(Ratio::ppm(500_000));
+        let max_ppm = tolerated_ppm.max(if is_untolerated { UNTOLERATED_PPM } else { 0 });
         Self {
             kind,
             mean_gap,
@@ -75,11 +80,7 @@ impl KindOptions {
             extra_delay,
             slowdown: u16::try_from(slowdown).unwrap_or(2),
             mean_clock_step: rng.log_uniform(Span::millis(1), Span::secs(600)),
-            max_ppm: match kind {
-                ChaosKind::ClockRate if is_untolerated => tolerated_ppm.max(UNTOLERATED_PPM),
-                ChaosKind::ClockRate => tolerated_ppm,
-                _ => 0,
-            },
+            max_ppm: if kind == ChaosKind::ClockRate { max_ppm } else { 0 },
             filter,
             seam: random_seam(kind, cluster, rng),
             max_wait: mean_gap.max(Span::millis(500)),
@@ -96,8 +97,7 @@ impl KindOptions {
 /// Returns true if any fault of this kind may exceed what the system claims to survive. Damage to disks respects the
 /// `DamageBudget` only if the scenario limits faults to what is tolerated.
 pub(super) fn is_untolerated(kind: ChaosKind, limits: ChaosLimits, tolerance: &Tolerance) -> bool {
-    !tolerance.kinds.contains(&kind)
-        || (limits == ChaosLimits::Beyond && disk_faults::damages_data(kind))
+    !tolerance.kinds.contains(&kind) || (limits == ChaosLimits::Beyond && kind.damages_data())
 }
 
 /// In many runs, limits the faults to some kind of link or to one class of messages. Returns `None` if the faults
@@ -107,43 +107,53 @@ fn random_filter(
     cluster: &ClusterInfo<'_>,
     rng: &mut SeededRng,
 ) -> Option<MessageFilter> {
+    use ChaosKind::*;
     let (random_bits, class) = (rng.word(), rng.choose(cluster.message_classes).copied());
     match kind {
-        ChaosKind::Loss | ChaosKind::Delay | ChaosKind::Hold | ChaosKind::Clog => {}
+        Loss | Delay | Hold | Clog => {}
         // Only messages between nodes can be duplicated, so no kind of link is chosen.
-        ChaosKind::Duplication if random_bits % 8 > 2 => {}
-        _ => return None,
+        Duplication if random_bits % 8 > 2 => {}
+        Duplication | Crash | PowerLoss | Pause | Partition | Slow | ClockRate | ClockStep
+        | TornWrite | Rot | BadSector | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk
+        | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => return None,
     }
+    let on = |links| MessageFilter { links: Some(links), ..MessageFilter::default() };
     let filter = match random_bits % 8 {
         0 => {
             // In half of the cases, only one client is affected.
             let client =
                 (random_bits >> 32) % u64::from(cluster.client_count.max(1)).saturating_mul(2);
             let peer = u32::try_from(client).ok().filter(|client| *client < cluster.client_count);
-            MessageFilter {
-                links: Some(LinkKind::Clients),
-                peer: peer.map(Target::client),
-                class: None,
-            }
+            MessageFilter { peer: peer.map(Target::client), ..on(LinkKind::Clients) }
         }
-        1 if cluster.has_shared_disks() => {
-            MessageFilter { links: Some(LinkKind::Disks), ..MessageFilter::default() }
-        }
-        2 if !cluster.parts.is_empty() => {
-            MessageFilter { links: Some(LinkKind::Parts), ..MessageFilter::default() }
-        }
+        1 if cluster.has_shared_disks() => on(LinkKind::Disks),
+        2 if !cluster.parts.is_empty() => on(LinkKind::Parts),
         3..=5 => MessageFilter { class: Some(class?.to_owned()), ..MessageFilter::default() },
         _ => return None,
     };
     Some(filter)
 }
 
-/// Returns true if faults of this kind stop processes.
-pub(super) const fn stops_processes(kind: ChaosKind) -> bool {
-    matches!(
-        kind,
-        ChaosKind::Crash | ChaosKind::PowerLoss | ChaosKind::Pause | ChaosKind::TornWrite
-    )
+/// Returns true if a run with episodes gets no independent faults of this kind.
+pub(super) const fn is_left_to_episodes(kind: ChaosKind) -> bool {
+    use ChaosKind::*;
+    match kind {
+        Crash | PowerLoss | Pause | Partition | Loss | Duplication | Delay | Hold | Clog | Slow
+        | SlowDisk => true,
+        ClockRate | ClockStep | TornWrite | Rot | BadSector | DiskError | FullDisk | HungDisk
+        | DeadDisk | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
+    }
+}
+
+/// Returns true if faults of this kind ask the `DamageBudget` for each record that they damage.
+pub(super) const fn damages_records(kind: ChaosKind) -> bool {
+    use ChaosKind::*;
+    match kind {
+        TornWrite | Rot | BadSector => true,
+        Crash | PowerLoss | Pause | Partition | Loss | Duplication | Delay | Hold | Clog | Slow
+        | ClockRate | ClockStep | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk
+        | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
+    }
 }
 
 /// Chooses a seam, in two thirds of the runs for kinds of faults that stop processes, and in a third for partitions and
@@ -153,58 +163,35 @@ fn random_seam(
     cluster: &ClusterInfo<'_>,
     rng: &mut SeededRng,
 ) -> Option<(&'static str, SeamSide)> {
+    use ChaosKind::*;
     let (random_bits, seam) = (rng.word(), rng.choose(&cluster.seams).copied()?);
     let side = if random_bits & 1 == 0 { SeamSide::Before } else { SeamSide::After };
     let is_first_third = (random_bits >> 1).is_multiple_of(3);
     let has_seam = match kind {
-        kind if stops_processes(kind) => !is_first_third,
-        ChaosKind::Partition
-        | ChaosKind::Rot
-        | ChaosKind::BadSector
-        | ChaosKind::DiskError
-        | ChaosKind::HungDisk
-        | ChaosKind::FullDisk => is_first_third,
-        _ => false,
+        Crash | PowerLoss | Pause | TornWrite => !is_first_third,
+        Partition | Rot | BadSector | DiskError | HungDisk | FullDisk => is_first_third,
+        Loss | Duplication | Delay | Hold | Clog | Slow | ClockRate | ClockStep | SlowDisk
+        | DeadDisk | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
     };
     has_seam.then_some((seam, side))
 }
 
 impl fmt::Display for KindOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "every {}, for {}",
-            rounded_to_millis(self.mean_gap),
-            rounded_to_millis(self.mean_length)
-        )?;
+        use ChaosKind::*;
+        let [gap, length] = [self.mean_gap, self.mean_length].map(rounded_to_millis);
+        let (ratio, extra) = (self.affected_ratio, self.extra_delay.mean);
+        write!(f, "every {gap}, for {length}")?;
         match self.kind {
-            ChaosKind::Loss
-            | ChaosKind::Duplication
-            | ChaosKind::TornWrite
-            | ChaosKind::Rot
-            | ChaosKind::BadSector
-            | ChaosKind::DiskError
-            | ChaosKind::LostWrite
-            | ChaosKind::MisdirectedWrite
-            | ChaosKind::StaleRead => write!(f, ", ratio {}", self.affected_ratio)?,
-            ChaosKind::Delay | ChaosKind::SlowDisk => {
-                write!(f, ", {} extra delay", self.extra_delay.mean)?
-            }
-            ChaosKind::Hold => {
-                write!(f, ", ratio {}, {} extra delay", self.affected_ratio, self.extra_delay.mean)?
-            }
-            ChaosKind::Slow => write!(f, ", {} times as long", self.slowdown)?,
-            ChaosKind::ClockRate => write!(f, ", {} ppm at most", self.max_ppm)?,
-            ChaosKind::ClockStep => write!(f, ", by {}", rounded_to_millis(self.mean_clock_step))?,
-            ChaosKind::Crash
-            | ChaosKind::PowerLoss
-            | ChaosKind::Pause
-            | ChaosKind::Partition
-            | ChaosKind::Clog
-            | ChaosKind::FullDisk
-            | ChaosKind::HungDisk
-            | ChaosKind::DeadDisk
-            | ChaosKind::BlankDisk => {}
+            Loss | Duplication | TornWrite | Rot | BadSector | DiskError | LostWrite
+            | MisdirectedWrite | StaleRead => write!(f, ", ratio {ratio}")?,
+            Delay | SlowDisk => write!(f, ", {extra} extra delay")?,
+            Hold => write!(f, ", ratio {ratio}, {extra} extra delay")?,
+            Slow => write!(f, ", {} times as long", self.slowdown)?,
+            ClockRate => write!(f, ", {} ppm at most", self.max_ppm)?,
+            ClockStep => write!(f, ", by {}", rounded_to_millis(self.mean_clock_step))?,
+            Crash | PowerLoss | Pause | Partition | Clog | FullDisk | HungDisk | DeadDisk
+            | BlankDisk => {}
         }
         if let Some(filter) = &self.filter {
             match (&filter.class, filter.links) {

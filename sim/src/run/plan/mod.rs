@@ -3,7 +3,9 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `chaos` | chooses between episodes and independent faults, and generates the independent ones |
+//! | `chaos` | chooses between episodes and independent faults |
+//! | `cluster_info` | the facts about the cluster and the system that limit the choice |
+//! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
 //! | `episodes` | a few faults that belong together |
 //! | `hung_disks` | disks that fail just before the calm phase |
@@ -13,9 +15,14 @@
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario.
 
+// A new kind of fault must not compile until each match has decided about it.
+#![deny(clippy::wildcard_enum_match_arm)]
+
 mod chaos;
+mod cluster_info;
 mod damage_budget;
 mod episodes;
+mod fault_generator;
 mod hung_disks;
 mod kind_options;
 mod stable_period;
@@ -26,14 +33,15 @@ use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::run::staging::tolerance;
 use crate::scenario::{
-    ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult, Fault,
-    Network, Partition, Ratio, Scenario, Target,
+    ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, Network,
+    Partition, Ratio, Scenario, Target,
 };
-use crate::system::{Chunk, Setup, System, Tolerance};
-use chaos::disk_faults;
-pub(super) use chaos::disk_faults::damages_data;
+use crate::system::{Chunk, Setup, System};
+use chaos::RandomFaults;
+use cluster_info::ClusterInfo;
 use damage_budget::DamageBudget;
-use interregnum_core::{LocalTime, NodeId, Span};
+use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
+use kind_options::damages_records;
 use std::sync::Arc;
 
 /// The shortest time before the calm phase, if the scenario gives no duration.
@@ -44,6 +52,11 @@ const MIN_TIME_AFTER_FAULTS: Span = Span::secs(2);
 
 /// The id of the fault that stands for the links cut by the calm phase.
 pub(crate) const CALM_FAULT: u32 = u32::MAX;
+
+const THIRD_PPM: u32 = 333_333;
+
+/// A list of faults that is cheap to extend, sort and filter. A fault has 3 KB, and a run has hundreds.
+type FaultList = Vec<Box<Fault>>;
 
 /// The plan of a run.
 #[derive(Clone, Debug)]
@@ -77,72 +90,46 @@ pub(crate) struct PlannedFault {
     pub(crate) id: u32,
 }
 
-/// The properties of the system that matter for planning.
-struct SystemInfo {
-    /// The number of nodes, including shared disks.
-    node_count: u8,
-    /// The number of clients that faults can name.
-    client_count: u32,
-    tolerance: Tolerance,
-    /// The roles that a fault can target, such as `leader`.
-    roles: &'static [&'static str],
-    message_classes: &'static [&'static str],
-    /// The names of the processes of a node. Empty if a node runs only one.
-    parts: &'static [&'static str],
-    /// The named points of the protocol at which a fault can begin.
-    seams: &'static [&'static str],
-    /// The length of the period without changes that some seeds have. `None` if no seed has one.
-    stable_period_length: Option<Span>,
-}
-
 impl Plan {
     /// Plans the run of `seed` for these numbers of nodes, including shared disks, and of clients.
     pub(crate) fn draw<S: System>(
         system: &S,
         setup: &Setup<'_, S>,
-        (node_count, client_count): (u8, u32),
+        counts: (u8, u32),
         seed: u64,
     ) -> Self {
-        let chaos = setup.scenario.chaos.as_ref();
-        let has_random_options = chaos.is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn);
-        let info = SystemInfo {
-            node_count,
-            client_count: Target::client(0)
-                .as_client(system.target_words())
-                .map_or(0, |_| client_count),
-            tolerance: tolerance(system, setup),
-            roles: system.target_words(),
-            message_classes: S::MESSAGE_CLASSES,
-            parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
-            seams: S::SEAMS,
-            // Faults in the scenario file keep their times, so no period can be inserted.
-            stable_period_length: (has_random_options && setup.scenario.faults.is_empty())
-                .then(|| system.calm_bound(setup).times(2)),
-        };
-        Self::from_info(setup.scenario, info, seed)
+        let tolerance = tolerance(system, setup);
+        let budget = DamageBudget::random(counts.0, tolerance.damaged_copies, seed);
+        let generated = setup.scenario.chaos.as_ref().map(|chaos| {
+            let cluster = ClusterInfo::new(system, setup, chaos, counts, tolerance, &budget);
+            chaos::random_faults(chaos, &cluster, seed)
+        });
+        Self::new(setup.scenario, counts.0, budget, generated.unwrap_or_default(), seed)
     }
 
-    /// Plans a run without the types of the system, so that this code is compiled only once.
-    fn from_info(scenario: &Scenario, info: SystemInfo, seed: u64) -> Self {
+    /// Completes the plan without the types of the system, so that this code is compiled only once.
+    fn new(
+        scenario: &Scenario,
+        node_count: u8,
+        damage_budget: DamageBudget,
+        generated: RandomFaults,
+        seed: u64,
+    ) -> Self {
+        let RandomFaults {
+            faults: random_faults,
+            options,
+            mut untolerated_kinds,
+            stable_period_length,
+        } = generated;
         let listed = scenario.faults.iter().cloned().enumerate();
         let mut faults: Vec<_> =
             listed.map(|(index, fault)| PlannedFault::from_file(index, fault)).collect();
-        let node_count = info.node_count;
-        let damage_budget = DamageBudget::random(node_count, info.tolerance.damaged_copies, seed);
-        let mut generated = chaos::RandomFaults::default();
-        if let Some(chaos) = &scenario.chaos {
-            let cluster = chaos::ClusterInfo::new(scenario, chaos, info, &damage_budget);
-            generated = chaos::random_faults(chaos, &cluster, seed);
-            let random_faults = std::mem::take(&mut generated.faults).into_iter();
-            // Ids continue after those of the listed faults.
-            let random_faults = random_faults.zip(to_u32(faults.len())..);
-            faults.extend(random_faults.map(|(mut fault, id)| {
-                fault.limits = disk_faults::damages_records(&fault).then_some(chaos.limits);
-                PlannedFault { fault: fault.into(), file_index: None, id }
-            }));
+        let limits = scenario.chaos.as_ref().map(|chaos| chaos.limits);
+        // Ids continue after those of the listed faults.
+        for (mut fault, id) in random_faults.into_iter().zip(to_u32(faults.len())..) {
+            fault.limits = limits.filter(|_| fault.chaos_kind().is_some_and(damages_records));
+            faults.push(PlannedFault { fault: fault.into(), file_index: None, id });
         }
-        let chaos::RandomFaults { options, mut untolerated_kinds, stable_period_length, .. } =
-            generated;
         untolerated_kinds.extend(&scenario.beyond);
         untolerated_kinds.sort_unstable();
         untolerated_kinds.dedup();
@@ -222,12 +209,8 @@ impl PlannedFault {
     /// Returns the fault that stands for the links cut by the calm phase.
     pub(crate) fn by_calm_phase(at: TrueTime) -> Self {
         let at = Duration(at.since(TrueTime::ZERO));
-        let partition = Some(Partition::default());
-        Self {
-            fault: Arc::new(Fault { at, partition, ..Fault::default() }),
-            file_index: None,
-            id: CALM_FAULT,
-        }
+        let fault = Fault { at, partition: Some(Partition::default()), ..Fault::default() };
+        Self { fault: Arc::new(fault), file_index: None, id: CALM_FAULT }
     }
 
     /// Returns the kind of fault, as reports name it.
@@ -288,12 +271,7 @@ pub fn time_until_calm(scenario: &Scenario) -> Span {
     let last_end = scenario.faults.iter().map(end_of).max();
     let after_listed_faults = last_end.map(|end| end + MIN_TIME_AFTER_FAULTS);
     let after_random_faults = scenario.chaos.as_ref().map(|chaos| chaos.lasts.0);
-    [after_listed_faults, after_random_faults]
-        .into_iter()
-        .flatten()
-        .max()
-        .unwrap_or(MIN_DURATION)
-        .max(MIN_DURATION)
+    after_listed_faults.into_iter().chain(after_random_faults).fold(MIN_DURATION, Span::max)
 }
 
 /// Returns the initial clock rate of a node, in parts per million, and its clocks.
@@ -329,4 +307,11 @@ fn random_within(bound: u64, rng: &mut SeededRng) -> i64 {
     let distance_from_lowest = rng.between(Span::ZERO, Span::nanos(bound).times(2)).as_nanos();
     let to_signed = |nanos: u64| i64::try_from(nanos).unwrap_or(i64::MAX);
     to_signed(distance_from_lowest).saturating_sub(to_signed(bound))
+}
+
+/// Returns `count` random nodes of `among`. Every choice is equally likely.
+pub(super) fn random_nodes(among: NodeSet, count: u32, rng: &mut SeededRng) -> NodeSet {
+    let mut nodes: Vec<_> = among.iter().collect();
+    rng.shuffle(&mut nodes);
+    nodes.into_iter().take(count as usize).collect()
 }

@@ -4,10 +4,10 @@
 //! For example, a partition lasts from 2 s to 4 s, and the period begins at 3 s and takes 10 s. Then the partition
 //! lasts until 14 s, and a crash that was planned for 5 s happens at 15 s.
 
-use super::chaos::FaultList;
+use super::FaultList;
 use super::kind_options::rounded_to_millis;
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{ChaosKind, Duration, Fault, Ratio};
+use crate::scenario::{Duration, Fault, Ratio};
 use interregnum_core::Span;
 use std::fmt;
 
@@ -85,26 +85,13 @@ fn share_of_runs(chaos_length: Span, length: Span) -> Ratio {
 /// period begins. A fault that begins in the middle of some later step may not have begun yet, so it ends too.
 fn can_last_through(fault: &Fault) -> bool {
     let Some(kind) = fault.fault_kind() else { return false };
-    let has_constant_effect = matches!(
-        kind.kind(),
-        ChaosKind::Crash
-            | ChaosKind::PowerLoss
-            | ChaosKind::Pause
-            | ChaosKind::Partition
-            | ChaosKind::TornWrite
-            | ChaosKind::BlankDisk
-    );
-    has_constant_effect && kind.after_effects().is_none()
+    kind.kind().disconnects_nodes() && kind.after_effects().is_none()
 }
 
 impl fmt::Display for StablePeriod {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} to {}",
-            rounded_to_millis(self.begins_at),
-            rounded_to_millis(self.begins_at + self.length)
-        )
+        let [from, to] = [self.begins_at, self.begins_at + self.length].map(rounded_to_millis);
+        write!(f, "{from} to {to}")
     }
 }
 

@@ -1,6 +1,6 @@
 //! Limits the number of nodes that random faults stop at the same time.
 
-use crate::scenario::{Fault, FaultKind, Target};
+use crate::scenario::{Fault, Target};
 use interregnum_core::{NodeId, NodeSet, Span};
 use std::collections::BTreeMap;
 
@@ -44,18 +44,15 @@ pub(super) fn tolerated_stops(
 /// Only the number of nodes is known if the fault hits one of several at a seam, or if its target is random, such as
 /// `{"any": "leader"}` or `{"random": 2}`. Any other target, such as `"leader"`, counts as all nodes.
 fn nodes_stopped_by(fault: &Fault, groups: &BTreeMap<String, Vec<u8>>) -> Option<StoppedNodes> {
-    let target = match fault.fault_kind()? {
-        FaultKind::Crash(crash) => &crash.target,
-        FaultKind::PowerLoss(loss) => &loss.target,
-        FaultKind::Pause(pause) => &pause.target,
-        FaultKind::TornWrite(torn) => &torn.target,
-        FaultKind::BlankDisk(disk) => &disk.target,
-        _ => return None,
-    };
+    let target = fault.fault_kind().filter(|kind| kind.kind().stops_processes())?.target()?;
     let length = fault.lasts.map_or(Span::MAX, |lasts| lasts.0);
     let node_set = |nodes: &[u8]| nodes.iter().copied().map(NodeId).collect();
     let longest_wait = fault.when.as_ref().map_or(Span::ZERO, |when| when.longest_wait());
     let stops_one = fault.when.is_some() && fault.reached_by.is_none();
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "all nodes are the safe answer for any target"
+    )]
     let (known, unknown_count) = match target {
         Target::Node { node, .. } => (node_set(&[*node]), 0),
         // Only the process that reaches the seam is stopped, even if the target is `all`.

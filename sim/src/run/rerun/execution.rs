@@ -7,11 +7,11 @@ use crate::check::common::REPEATABLE;
 use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::seen::{Client, CrashCause, Event};
 use crate::cluster::{Driver as _, RecordedAction, client_of};
-use crate::run::Run;
 use crate::run::latency::Answer;
 use crate::run::monitor::Cancelled;
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{Fault, FaultKind};
+use crate::run::{CANCEL_CHECK_INTERVAL, Run};
+use crate::scenario::Fault;
 use crate::system::System;
 use interregnum_core::encoded::{EncodableMachine, checksum, decode, encode};
 use interregnum_core::recorded::{RecordedInput, Recording};
@@ -19,9 +19,6 @@ use interregnum_core::{CallId, Life, LocalTime, Machine, NodeId, NodePart, Proce
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-
-/// The number of inputs between two checks for cancellation.
-const CANCEL_CHECK_INTERVAL: usize = 1 << 10;
 
 /// Identifies a message by its sender, the sender's life, and its number in that life.
 type MessageOrigin = (ProcessId, Life, u64);
@@ -124,8 +121,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
 
     /// Executes these steps up to the first failure.
     pub(super) fn execute_steps(&mut self, steps: Vec<TimedStep<'_>>) -> Result<(), Cancelled> {
-        for (number, timed_step) in steps.into_iter().enumerate() {
-            let TimedStep { at, process_index, step } = timed_step;
+        for (number, TimedStep { at, process_index, step }) in (0_u64..).zip(steps) {
             if number.is_multiple_of(CANCEL_CHECK_INTERVAL) {
                 self.run.check_cancelled()?;
             }
@@ -295,7 +291,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         } else {
             self.run.record_end(injected.fault);
         }
-        if !matches!(fault.fault_kind(), Some(FaultKind::Pause(_))) {
+        if fault.pause.is_none() {
             return;
         }
         for process_index in affected.process_indices {
@@ -346,10 +342,9 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         let arrives_again = match &mut self.state.arrivals {
             Arrivals::Repeated => true,
             Arrivals::Known(further) => {
-                further.get_mut(&origin).filter(|count| **count > 0).is_some_and(|count| {
-                    *count -= 1;
-                    true
-                })
+                let left = further.remove(&origin).and_then(|count| count.checked_sub(1));
+                further.extend(left.map(|left| (origin, left)));
+                left.is_some()
             }
         };
         if arrives_again {

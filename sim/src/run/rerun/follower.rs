@@ -9,12 +9,11 @@ use super::{FaultTargets, InjectedFault, RecordedCluster};
 use crate::run::Run;
 use crate::run::monitor::NoMonitor;
 use crate::run::observers::Observers;
-use crate::scenario::{Fault, join_mistakes};
+use crate::scenario::join_mistakes;
 use crate::system::{Setup, System};
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::recorded::Recording;
 use interregnum_core::{LocalTime, ProcessId};
-use std::collections::BTreeMap;
 use std::mem;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -54,12 +53,8 @@ pub(crate) fn follow<S: System<Process: EncodableMachine>>(
     let mut run = run.map_err(|mistakes| join_mistakes(&mistakes))?;
     // Nothing is judged here.
     run.timeline.observers = Observers::new(Vec::new(), None);
-    let is_duplication = |fault: &Fault| fault.duplication.is_some();
-    let arrivals = if setup.scenario.faults.iter().any(is_duplication) {
-        Arrivals::Repeated
-    } else {
-        Arrivals::Known(BTreeMap::new())
-    };
+    let has_duplicates = setup.scenario.faults.iter().any(|fault| fault.duplication.is_some());
+    let arrivals = if has_duplicates { Arrivals::Repeated } else { Arrivals::default() };
     let mut state = Rerun::new(&mut run, start, arrivals).state;
     state.goes_on = true;
     act(&mut Follower { run, state });

@@ -11,13 +11,13 @@
 //! contradicts the real one.
 
 mod execution;
+mod fault_targets;
 mod follower;
 mod steps;
-mod targets;
 
+pub use fault_targets::FaultTargets;
 pub use follower::FollowedCluster;
 pub(crate) use follower::follow;
-pub use targets::FaultTargets;
 
 use super::Run;
 use crate::check::PropertyKind;
@@ -120,7 +120,7 @@ fn execute<S: System<Process: EncodableMachine>>(
     }
     let is_call = |step: &&TimedStep<'_>| matches!(step.step, RecordedStep::Call(..));
     let call_count = steps.iter().filter(is_call).count();
-    run.calls_made = vec![u32::try_from(call_count).unwrap_or(u32::MAX)];
+    run.clients.calls_made = vec![u32::try_from(call_count).unwrap_or(u32::MAX)];
     excuse_liveness(run);
     let further_arrivals = further_arrivals(recorded.processes);
     Rerun::new(run, start, Arrivals::Known(further_arrivals)).execute_steps(steps)?;

@@ -3,7 +3,7 @@
 use super::Timeline;
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
 use crate::cluster::{Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Miss};
-use crate::scenario::Ratio;
+use crate::scenario::{self, Ratio};
 use interregnum_core::{DiskError, Machine, NodeId, NodeSet, Span};
 
 /// A current fault of some disks.
@@ -22,8 +22,8 @@ pub(crate) struct DiskFault {
 /// The effect of a fault on a disk.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum DiskEffect {
-    /// Some operations of these types fail.
-    Errors { ratio: Ratio, reads: bool, writes: bool, syncs: bool },
+    /// Some operations of this type fail. `None` means all types.
+    Errors { ratio: Ratio, only: Option<scenario::DiskOperation> },
     /// Every write fails because the disk is full.
     Full,
     /// Every operation fails.
@@ -46,11 +46,14 @@ impl DiskEffect {
         use DiskOperation::{Erase, Read, Sync, Write};
         let fails = |error| DiskFaultEffect::Fails { error, survivors: random_bits };
         let is_hit = |ratio| is_within(random_bits >> 32, ratio);
+        let named = match operation {
+            Read => scenario::DiskOperation::Read,
+            Write | Erase => scenario::DiskOperation::Write,
+            Sync => scenario::DiskOperation::Sync,
+        };
         match (self, operation) {
-            (Self::Errors { ratio, reads: true, .. }, Read)
-            | (Self::Errors { ratio, writes: true, .. }, Write | Erase)
-            | (Self::Errors { ratio, syncs: true, .. }, Sync)
-                if is_hit(ratio) =>
+            (Self::Errors { ratio, only }, _)
+                if only.is_none_or(|only| only == named) && is_hit(ratio) =>
             {
                 // The high half of the random number was used above, so the low half decides which changes survive.
                 DiskFaultEffect::Fails {
@@ -167,7 +170,7 @@ mod tests {
     #[test]
     fn a_fault_affects_only_its_operations() {
         let always = Ratio::ppm(1_000_000);
-        let reads = DiskEffect::Errors { ratio: always, reads: true, writes: false, syncs: false };
+        let reads = DiskEffect::Errors { ratio: always, only: Some(scenario::DiskOperation::Read) };
         for (effect, operation, succeeds) in [
             (reads, DiskOperation::Read, false),
             (reads, DiskOperation::Sync, true),

@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::rng::RandomSource;
-use crate::system::ClientAction;
+use crate::system::{ClientAction, RunningWorkload};
 use interregnum_core::{Context, DiskImage, Input, Never, StableHash};
 
 /// A machine that does nothing. Only its message and call types matter.
@@ -81,9 +80,7 @@ struct SentCall {
 
 /// A single client and the calls that it made.
 struct SingleClient {
-    workload: RetryingClients<Numbers>,
-    rng: SeededRng,
-    calls_made: [u32; 1],
+    workload: RunningWorkload<Server>,
     now: TrueTime,
     alarm: TrueTime,
     sent_calls: Vec<SentCall>,
@@ -98,9 +95,7 @@ impl SingleClient {
 
     fn with(settings: ClientSettings, seed: u64) -> Self {
         let mut client = Self {
-            workload: RetryingClients::new(settings, Numbers),
-            rng: SeededRng::new(seed, RandomSource::Workload),
-            calls_made: [0],
+            workload: RunningWorkload::new(Box::new(RetryingClients::new(settings, Numbers)), seed),
             now: TrueTime::ZERO,
             alarm: TrueTime::NEVER,
             sent_calls: Vec::new(),
@@ -112,15 +107,10 @@ impl SingleClient {
 
     fn run(
         &mut self,
-        step: impl FnOnce(&mut RetryingClients<Numbers>, &mut ClientContext<'_, Server>),
+        step: impl FnOnce(&mut dyn Workload<Server>, &mut ClientContext<'_, Server>),
     ) {
-        let mut actions = Vec::new();
-        let (rng, calls_made) = (&mut self.rng, &mut self.calls_made[..]);
-        let (now, served) = (self.now, true);
-        let mut context = ClientContext { now, rng, calls_made, actions: &mut actions, served };
-        step(&mut self.workload, &mut context);
-        self.is_served = context.served;
-        for action in actions {
+        self.is_served = self.workload.handle(self.now, step);
+        for action in self.workload.actions.drain(..) {
             match action {
                 ClientAction::Wake { after, .. } => self.alarm = self.now.after(after),
                 ClientAction::Call { id, to, call: request, .. } => {

@@ -125,10 +125,10 @@ pub(super) fn restarts(script: &mut Script<'_>) {
     for _ in 0..count {
         let rest = script.wait_within(gap);
         match part {
-            Some(part) => drop(
-                script
-                    .add_brief(Fault::crash(Target::Node { node, part: Some((*part).to_owned()) })),
-            ),
+            Some(part) => {
+                let part = Some((*part).to_owned());
+                script.add_brief(Fault::crash(Target::Node { node, part }));
+            }
             None => drop(restart(script, node, gap)),
         }
         script.wait(rest);

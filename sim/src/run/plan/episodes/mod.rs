@@ -7,7 +7,8 @@
 mod kinds;
 mod script;
 
-use super::chaos::{ClusterInfo, FaultList};
+use super::FaultList;
+use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{ChaosKind, Fault, LinkKind, Ratio, Target};
 use interregnum_core::Span;

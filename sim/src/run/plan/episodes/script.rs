@@ -1,7 +1,8 @@
 //! Helpers for writing episodes: random nodes, random times, and faults that wait for a seam.
 
 use crate::cluster::rng::SeededRng;
-use crate::run::plan::chaos::{ClusterInfo, FaultList};
+use crate::run::plan::FaultList;
+use crate::run::plan::cluster_info::ClusterInfo;
 use crate::scenario::{
     ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, Ratio, SeamSide,
     SeamTrigger, Target, WRITE_SEAM,

@@ -4,35 +4,45 @@
 //! applied: to processes and disks by the cluster, and to messages and disk operations by the timeline. Both store the
 //! fault's index in the plan with each effect. So the end of the fault undoes exactly its own effects, and each effect
 //! is counted for its fault.
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `targets`, `partitions` | find the processes, nodes and links that a fault hits |
+//! | `effects` | applies the effect of each kind |
+//! | `fault_report`, `ineffective_faults` | describe the faults of a run, and explain why one had no effect |
+
+// A new kind of fault must not compile until each match has decided about it.
+#![deny(clippy::wildcard_enum_match_arm)]
+
+mod effects;
+pub(super) mod fault_report;
+pub(crate) mod ineffective_faults;
+mod partitions;
+pub(super) mod targets;
 
 use super::Run;
-use super::targets::ResolvedTarget;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
-use crate::cluster::seen::{CrashCause, Event};
+use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::cluster::seen::Event;
 use crate::cluster::{
-    ANY_WRITE, ClockFaultEffect, Interruption, Miss, PlannedInterruption, ReachedSeam, SeamWatch,
+    ANY_WRITE, Driver as _, Interruption, Miss, ReachedSeam, SeamWatch, single_links,
 };
-use crate::cluster::{Driver as _, single_links};
-use crate::run::timeline::{LinkEffect, LinkFault, ResolvedFilter, ScheduledEvent};
-use crate::scenario::{
-    ChaosKind, Crash, Duration, Fault, FaultKind, MessageFilter, Pause, Ratio, SeamTrigger, Target,
-    WRITE_SEAM,
-};
+use crate::run::timeline::ScheduledEvent;
+use crate::scenario::{ChaosKind, Fault, FaultKind, SeamTrigger, Target, WRITE_SEAM};
 use crate::system::System;
+use effects::Onset;
 use interregnum_core::NodeSet;
 use std::sync::Arc;
+use targets::ResolvedTarget;
 
 /// The state of a planned fault.
 #[derive(Debug, Default)]
 pub(super) struct FaultState {
     /// True if the fault's time came, or its seam was reached, and no node or process matched its target.
     pub(super) has_no_target: bool,
-    /// True if the fault has begun and found a target.
-    pub(super) has_begun: bool,
     /// True while the fault is in effect.
     pub(super) is_active: bool,
-    /// The time at which the fault last began.
+    /// The time at which the fault last began and found a target.
     pub(super) began_at: Option<TrueTime>,
     /// The time at which the fault ends, if it has a limit.
     pub(super) ends_at: Option<TrueTime>,
@@ -44,6 +54,12 @@ pub(super) struct FaultState {
     /// The random generator for effects that occur later than the fault's beginning. For example, it decides which
     /// unsynced writes survive a power failure.
     pub(super) rng: Option<SeededRng>,
+}
+
+impl FaultState {
+    pub(super) const fn has_begun(&self) -> bool {
+        self.began_at.is_some()
+    }
 }
 
 impl<S: System> Run<'_, S> {
@@ -71,7 +87,7 @@ impl<S: System> Run<'_, S> {
                 self.cluster.record_miss(fault_index, miss);
             }
             self.record_start(fault_index, fault, &affected);
-            self.apply(fault_index, kind, &affected, rng);
+            self.apply(Onset { fault_index, kind, affected: &affected, rng });
         }
     }
 
@@ -111,7 +127,7 @@ impl<S: System> Run<'_, S> {
     ) {
         let now = self.timeline.time();
         let state = &mut self.fault_states[fault_index as usize];
-        (state.has_begun, state.is_active) = (true, true);
+        state.is_active = true;
         state.affected = affected.clone();
         state.began_at = Some(now);
         state.ends_at = fault.lasts.map(|lasts| now.after(lasts.0));
@@ -140,21 +156,17 @@ impl<S: System> Run<'_, S> {
     /// the process that reaches the seam, and that process must be one of the fault's targets. Any other fault hits its
     /// targets as soon as any process reaches the seam, and so does a fault that names these processes in `reached_by`.
     fn await_seam(&mut self, fault_index: u32, fault: &Fault, when: &SeamTrigger) {
-        let interruption = match fault.fault_kind().filter(|_| fault.reached_by.is_none()) {
-            Some(FaultKind::Crash(_)) => Some(Interruption::Crash),
-            Some(FaultKind::Pause(_)) => Some(Interruption::Pause),
-            Some(kind) if cuts_power(kind) => Some(Interruption::Power),
-            _ => None,
-        };
+        let kind = fault.fault_kind();
+        let interruption = kind.and_then(interruption_by).filter(|_| fault.reached_by.is_none());
         let mut rng = self.fault_rng(fault_index);
-        let watched = match fault.fault_kind() {
+        let watched = match kind {
             Some(kind) if interruption.is_some() => self.resolve_targets_of(kind, &mut rng),
             _ => self.resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
         };
         let state = &mut self.fault_states[fault_index as usize];
         (state.rng, state.has_no_target) = (Some(rng), watched.is_empty());
-        let after_effects = fault.fault_kind().and_then(FaultKind::after_effects);
-        let after_effects = after_effects.filter(|_| interruption.is_some());
+        let after_effects =
+            kind.and_then(FaultKind::after_effects).filter(|_| interruption.is_some());
         let is_any_write = when.seam == WRITE_SEAM && !S::SEAMS.contains(&WRITE_SEAM);
         self.cluster.watch_seam(SeamWatch {
             fault: fault_index,
@@ -178,7 +190,7 @@ impl<S: System> Run<'_, S> {
         let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         if is_interrupted {
             let nodes = [self.cluster.process_at(process_index).id.node].into_iter().collect();
-            if let Some(FaultKind::Pause(Pause { clock_stops: true, .. })) = fault.fault_kind() {
+            if fault.fault_kind().is_some_and(stops_clocks) {
                 let whole_node = self.whole_nodes(nodes);
                 self.record_start(fault_index, &fault, &whole_node);
                 return self.suspend(fault_index, &whole_node);
@@ -197,176 +209,11 @@ impl<S: System> Run<'_, S> {
         kind: FaultKind<'_>,
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
-        match kind {
-            FaultKind::Partition(partition) => self.resolve_partition(partition, rng),
-            FaultKind::Pause(pause @ Pause { clock_stops: true, .. }) => {
-                self.whole_nodes(self.resolve(&pause.target, rng).nodes)
-            }
-            kind => self.resolve(kind.target().unwrap_or(&Target::All), rng),
+        if let FaultKind::Partition(partition) = kind {
+            return self.resolve_partition(partition, rng);
         }
-    }
-
-    /// Applies the effect of a fault that has just begun.
-    fn apply(
-        &mut self,
-        fault_index: u32,
-        kind: FaultKind<'_>,
-        affected: &ResolvedTarget,
-        rng: SeededRng,
-    ) {
-        match kind {
-            FaultKind::Crash(Crash { after_effects, .. }) => {
-                self.stop_processes(fault_index, affected, *after_effects, Interruption::Crash);
-            }
-            FaultKind::Pause(Pause { clock_stops: true, .. }) => {
-                self.suspend(fault_index, affected);
-            }
-            FaultKind::Pause(Pause { after_effects, .. }) => {
-                self.stop_processes(fault_index, affected, *after_effects, Interruption::Pause);
-            }
-            kind if cuts_power(kind) => {
-                self.cut_power(fault_index, affected, kind.after_effects(), rng);
-            }
-            FaultKind::Partition(_) => {
-                self.cluster.network.add_cut(fault_index, affected.cut_links.clone());
-                for (ends, peers) in affected.cut_client_links.iter().cloned() {
-                    let (peers, all) = (Some(peers), ResolvedFilter::default());
-                    let filter = ResolvedFilter { ends, peers, is_one_way: true, ..all };
-                    let (effect, rng) = (LinkEffect::Loss(Ratio::ONE), rng.clone());
-                    self.timeline.link_faults.push_back(LinkFault {
-                        fault_index,
-                        filter,
-                        effect,
-                        rng,
-                    });
-                }
-            }
-            FaultKind::ClockRate(rate) => {
-                self.change_clocks(fault_index, affected, ClockFaultEffect::Rate(rate.ppm));
-            }
-            FaultKind::ClockStep(step) => {
-                self.change_clocks(fault_index, affected, ClockFaultEffect::Step(step.offset_ns()));
-            }
-            kind => match link_effect(kind, self.end_of(fault_index)) {
-                Some((effect, only)) => {
-                    self.add_load(fault_index, affected.nodes);
-                    self.add_link_fault(fault_index, affected, only, effect, rng);
-                }
-                None => self.apply_to_disks(fault_index, kind, affected, rng),
-            },
-        }
-    }
-
-    /// If the fault has `per_message`, makes its nodes need that time for each message and call.
-    fn add_load(&mut self, fault_index: u32, nodes: NodeSet) {
-        let per_message = self.plan.faults[fault_index as usize].fault.per_message;
-        let period = (self.timeline.time(), self.end_of(fault_index));
-        for node in nodes.iter().filter(|_| per_message.is_some()) {
-            let Duration(per_message) = per_message.unwrap_or_default();
-            self.cluster.add_load(node, fault_index, per_message, period);
-        }
-    }
-
-    /// Cuts the power of nodes, at once or after the next step of a process has had `after_effects` effects. The random
-    /// generator is kept, because it decides which unsynced writes survive.
-    fn cut_power(
-        &mut self,
-        fault_index: u32,
-        affected: &ResolvedTarget,
-        after_effects: Option<u32>,
-        rng: SeededRng,
-    ) {
-        self.fault_states[fault_index as usize].rng = Some(rng);
-        match after_effects {
-            Some(_) => {
-                self.stop_processes(fault_index, affected, after_effects, Interruption::Power)
-            }
-            None => affected.nodes.iter().for_each(|node| self.cut_node_power(fault_index, node)),
-        }
-    }
-
-    /// Returns the time at which a current fault ends, which is the start of the calm phase at the latest.
-    fn end_of(&self, fault_index: u32) -> TrueTime {
-        let calm = self.plan.calm_at;
-        self.fault_states[fault_index as usize].ends_at.map_or(calm, |ends| ends.min(calm))
-    }
-
-    /// Suspends whole nodes, including their clocks.
-    fn suspend(&mut self, fault_index: u32, affected: &ResolvedTarget) {
-        for node in affected.nodes.iter() {
-            self.cluster.suspend(node, fault_index, &mut self.timeline);
-        }
-    }
-
-    /// Changes the rate or the wall clocks of nodes.
-    fn change_clocks(
-        &mut self,
-        fault_index: u32,
-        affected: &ResolvedTarget,
-        effect: ClockFaultEffect,
-    ) {
-        for node in affected.nodes.iter() {
-            self.cluster.apply_clock_fault(node, fault_index, effect, &mut self.timeline);
-        }
-    }
-
-    /// Stops or pauses processes, at once or in the middle of a coming step, after `after_effects` effects.
-    fn stop_processes(
-        &mut self,
-        fault_index: u32,
-        affected: &ResolvedTarget,
-        after_effects: Option<u32>,
-        kind: Interruption,
-    ) {
-        let after_effects = after_effects.and_then(|count| usize::try_from(count).ok());
-        for &process_index in &affected.process_indices {
-            match (after_effects, kind) {
-                (Some(after_effects), _) => self.cluster.plan_interruption(
-                    process_index,
-                    PlannedInterruption { after_effects, kind, fault: fault_index, at_once: false },
-                ),
-                (None, Interruption::Pause) => {
-                    if self.cluster.process_at(process_index).is_up {
-                        self.cluster.pause(process_index, fault_index, &mut self.timeline);
-                    }
-                }
-                (None, Interruption::Crash) => {
-                    self.stop_process(process_index, fault_index, CrashCause::Crash);
-                }
-                // `cut_power` cuts the power of whole nodes at once.
-                (None, Interruption::Power) => {}
-            }
-        }
-    }
-
-    /// Stops a process, which cannot start again while the fault lasts.
-    pub(super) fn stop_process(&mut self, process_index: usize, fault_index: u32, why: CrashCause) {
-        if self.cluster.keep_down(process_index, fault_index, why, &mut self.timeline) {
-            self.cluster.record_fault_effect(fault_index);
-        }
-    }
-
-    /// Adds a fault that changes messages on their way, such as loss or delay.
-    fn add_link_fault(
-        &mut self,
-        fault_index: u32,
-        affected: &ResolvedTarget,
-        only: Option<&MessageFilter>,
-        effect: LinkEffect,
-        mut rng: SeededRng,
-    ) {
-        let peers = only.and_then(|only| only.peer.as_ref());
-        let peers = peers.map(|target| self.resolve(target, &mut rng).ends());
-        let message_class = only.and_then(|only| only.class.clone());
-        let link_kind = only.and_then(|only| only.links);
-        let filter = ResolvedFilter {
-            ends: affected.ends(),
-            peers,
-            is_one_way: false,
-            message_class,
-            link_kind,
-        };
-        self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
+        let resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
+        if stops_clocks(kind) { self.whole_nodes(resolved.nodes) } else { resolved }
     }
 
     /// Ends a fault, and undoes its effects on links, disks, clocks and processes. A fault that still waits for its
@@ -393,8 +240,8 @@ impl<S: System> Run<'_, S> {
         }
         let kind = self.plan.faults[fault_index as usize].fault.fault_kind();
         // A power failure stops all processes of a node, even if the target was only one of them.
-        let without_power =
-            if kind.is_some_and(cuts_power) { affected.nodes } else { NodeSet::EMPTY };
+        let cuts_power = matches!(kind.and_then(interruption_by), Some(Interruption::Power));
+        let without_power = if cuts_power { affected.nodes } else { NodeSet::EMPTY };
         let siblings: Vec<_> =
             without_power.iter().flat_map(|node| self.cluster.processes_of(node)).collect();
         for process_index in affected.process_indices.into_iter().chain(siblings) {
@@ -412,35 +259,20 @@ fn kind_in_events(fault: &Fault, affected: &ResolvedTarget) -> &'static str {
     if affected.cut_client_links.is_empty() { fault.kind_name() } else { ChaosKind::Loss.field() }
 }
 
-/// Returns the effect of a fault on messages that are sent while it lasts, and the messages that it is limited to.
-/// Returns `None` if the fault affects no messages, or cuts links entirely.
-fn link_effect(
-    kind: FaultKind<'_>,
-    ends_at: TrueTime,
-) -> Option<(LinkEffect, Option<&MessageFilter>)> {
-    Some(match kind {
-        FaultKind::Loss(share) => (LinkEffect::Loss(share.ratio), share.only.as_ref()),
-        FaultKind::Duplication(share) => {
-            (LinkEffect::Duplication(share.ratio), share.only.as_ref())
-        }
-        FaultKind::Delay(slow) => {
-            (LinkEffect::Delay(DelayDistribution::new(&slow.extra)), slow.only.as_ref())
-        }
-        FaultKind::Hold(held) => {
-            let effect = LinkEffect::Hold(held.ratio, DelayDistribution::new(&held.extra));
-            (effect, held.only.as_ref())
-        }
-        FaultKind::Clog(clog) => (LinkEffect::Clog(ends_at), clog.only.as_ref()),
-        FaultKind::Slow(slow) => (LinkEffect::Slow(slow.times, ends_at), None),
-        _ => return None,
-    })
+/// Returns the way in which a fault stops processes, if it does.
+const fn interruption_by(kind: FaultKind<'_>) -> Option<Interruption> {
+    use ChaosKind::*;
+    match kind.kind() {
+        Crash => Some(Interruption::Crash),
+        Pause => Some(Interruption::Pause),
+        PowerLoss | TornWrite | BlankDisk => Some(Interruption::Power),
+        Partition | Loss | Duplication | Delay | Hold | Clog | Slow | ClockRate | ClockStep
+        | Rot | BadSector | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk | LostWrite
+        | MisdirectedWrite | StaleRead => None,
+    }
 }
 
-pub(super) const fn stops_processes(kind: FaultKind<'_>) -> bool {
-    matches!(kind, FaultKind::Crash(_) | FaultKind::Pause(_)) || cuts_power(kind)
-}
-
-/// Returns true if a fault cuts the power of whole nodes.
-const fn cuts_power(kind: FaultKind<'_>) -> bool {
-    matches!(kind, FaultKind::PowerLoss(_) | FaultKind::TornWrite(_) | FaultKind::BlankDisk(_))
+/// Returns true if a fault suspends whole nodes, including their clocks.
+const fn stops_clocks(kind: FaultKind<'_>) -> bool {
+    matches!(kind, FaultKind::Pause(pause) if pause.clock_stops)
 }

@@ -1,8 +1,8 @@
 //! Computes the links that a partition cuts.
 
-use super::Run;
 use super::targets::ResolvedTarget;
 use crate::cluster::rng::SeededRng;
+use crate::run::Run;
 use crate::run::timeline::LinkEnds;
 use crate::scenario::{Partition, PartitionShape, Target};
 use crate::system::System;
@@ -34,7 +34,7 @@ impl<S: System> Run<'_, S> {
     ) -> ResolvedTarget {
         let nodes = PartitionedNodes {
             all: self.cluster.all_nodes(),
-            computers: self.computers(),
+            computers: self.cluster.computers(),
             leader: partition.shape.and_then(|_| self.first_leader()),
         };
         nodes.cut(partition, &mut |target, rng| self.resolve(target, rng).ends(), rng)

@@ -3,9 +3,10 @@
 //! A target in a scenario can depend on the state of the run. For example, `{"any": "leader"}` is resolved when the
 //! fault begins, and the system says which processes lead at that moment.
 
-use super::Run;
 use crate::cluster::rng::SeededRng;
 use crate::cluster::seen::Client;
+use crate::run::Run;
+use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::scenario::{Target, split_role_and_part};
 use crate::system::{System, means_processes};
@@ -13,15 +14,15 @@ use interregnum_core::{NodeId, NodeSet, ProcessId};
 
 /// The processes, nodes and links that a fault hits. A shared disk is a node without processes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct ResolvedTarget {
+pub(in crate::run) struct ResolvedTarget {
     /// The indices of the processes in the cluster.
-    pub(super) process_indices: Vec<usize>,
-    pub(super) nodes: NodeSet,
+    pub(in crate::run) process_indices: Vec<usize>,
+    pub(in crate::run) nodes: NodeSet,
     /// The links to cut, from each node of the first set to each node of the second.
-    pub(super) cut_links: Vec<(NodeSet, NodeSet)>,
-    pub(super) clients: Vec<Client>,
+    pub(in crate::run) cut_links: Vec<(NodeSet, NodeSet)>,
+    pub(in crate::run) clients: Vec<Client>,
     /// The links of clients to cut, in the same way.
-    pub(super) cut_client_links: Vec<(LinkEnds, LinkEnds)>,
+    pub(in crate::run) cut_client_links: Vec<(LinkEnds, LinkEnds)>,
 }
 
 impl ResolvedTarget {
@@ -36,7 +37,7 @@ impl ResolvedTarget {
 
 impl<S: System> Run<'_, S> {
     /// Returns the processes and nodes that `target` refers to at this moment.
-    pub(super) fn resolve(&self, target: &Target, rng: &mut SeededRng) -> ResolvedTarget {
+    pub(in crate::run) fn resolve(&self, target: &Target, rng: &mut SeededRng) -> ResolvedTarget {
         self.resolve_excluding(target, &ResolvedTarget::default(), rng)
     }
 
@@ -49,11 +50,11 @@ impl<S: System> Run<'_, S> {
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
         if let Some(number) = target.as_client(self.system.target_words()) {
-            let exists = (number as usize) < self.calls_made.len();
+            let exists = (number as usize) < self.clients.calls_made.len();
             let clients = Vec::from_iter(exists.then_some(Client(number)));
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
         }
-        let all_nodes = self.computers();
+        let all_nodes = self.cluster.computers();
         let candidates = all_nodes.difference(excluded.nodes);
         let nodes = match target {
             Target::All => all_nodes,
@@ -92,9 +93,7 @@ impl<S: System> Run<'_, S> {
                 let chosen = rng.choose(&processes).copied().into_iter().collect();
                 return self.expand_to_nodes(role, chosen);
             }
-            Target::Together(targets) => {
-                return self.resolve_together(targets, rng);
-            }
+            Target::Together(targets) => return self.resolve_together(targets, rng),
         };
         self.whole_nodes(nodes)
     }
@@ -146,7 +145,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Describes nodes, single processes or links for people.
-    pub(super) fn describe(&self, affected: &ResolvedTarget) -> String {
+    pub(in crate::run) fn describe(&self, affected: &ResolvedTarget) -> String {
         if !affected.cut_links.is_empty() || !affected.cut_client_links.is_empty() {
             let of_clients = affected.cut_client_links.iter().filter_map(|(from, to)| {
                 let is_two_way = affected.cut_client_links.contains(&(to.clone(), from.clone()));
@@ -202,7 +201,7 @@ impl<S: System> Run<'_, S> {
 
 /// Cut links, in one or both directions.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum MergedLinks {
+pub(in crate::run) enum MergedLinks {
     /// All links among these nodes.
     Among(NodeSet),
     /// The links between two sets, in both directions.
@@ -214,7 +213,7 @@ pub(super) enum MergedLinks {
 }
 
 /// Merges links that are cut in both directions.
-pub(super) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<MergedLinks> {
+pub(in crate::run) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<MergedLinks> {
     let mut merged = Vec::new();
     for (index, &(from, to)) in cut_links.iter().enumerate() {
         let reverse = cut_links.iter().position(|cut| *cut == (to, from));
@@ -239,11 +238,4 @@ fn describe_links(cut_links: &[(NodeSet, NodeSet)]) -> impl Iterator<Item = Stri
         MergedLinks::OneWay { from, to } => format!("from {} to {}", list(from), list(to)),
     };
     merge_directions(cut_links).into_iter().map(describe)
-}
-
-/// Returns `count` random nodes of `among`. Every choice is equally likely.
-pub(super) fn random_nodes(among: NodeSet, count: u32, rng: &mut SeededRng) -> NodeSet {
-    let mut nodes: Vec<_> = among.iter().collect();
-    rng.shuffle(&mut nodes);
-    nodes.into_iter().take(count as usize).collect()
 }

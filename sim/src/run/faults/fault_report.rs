@@ -1,23 +1,23 @@
 //! Describes the faults of a run, and summarizes them as plain data. This code does not depend on the type of the
 //! machine, so it is compiled only once.
 
-use super::faults::FaultState;
+use super::FaultState;
 use super::ineffective_faults::explain;
-use super::plan::{CALM_FAULT, Plan, damages_data};
 use super::targets::ResolvedTarget;
 use crate::cluster::FaultEffects;
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, FaultCount, ListedFault};
+use crate::run::plan::{CALM_FAULT, Plan};
 use crate::scenario::ChaosKind;
 use interregnum_core::{NodeSet, Span};
 use litemap::LiteMap;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest time between the end of a fault and a violation for which the fault is still named with the violation.
 const SHORTLY_BEFORE: Span = Span::secs(2);
 
 /// Describes the beginning of a fault: `fault 3: crash on {n1}`.
-pub(super) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) -> String {
+pub(in crate::run) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) -> String {
     match fault_id {
         CALM_FAULT => format!("calm: {kind} on {nodes}"),
         _ => format!("fault {fault_id}: {kind} on {nodes}"),
@@ -25,32 +25,29 @@ pub(super) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) ->
 }
 
 /// The faults of a run and their states.
-pub(super) struct FaultReport<'r> {
-    pub(super) plan: &'r Plan,
-    pub(super) fault_states: &'r [FaultState],
-    pub(super) effects: &'r [FaultEffects],
+pub(in crate::run) struct FaultReport<'r> {
+    pub(in crate::run) plan: &'r Plan,
+    pub(in crate::run) fault_states: &'r [FaultState],
+    pub(in crate::run) effects: &'r [FaultEffects],
     /// The number of records that each fault hit, by the fault's index and the kind of record.
-    pub(super) affected_records: &'r LiteMap<(u32, &'static str), u64>,
+    pub(in crate::run) affected_records: &'r LiteMap<(u32, &'static str), u64>,
     /// Describes the nodes, processes or links that a fault hit.
-    pub(super) describe: &'r dyn Fn(&ResolvedTarget) -> String,
+    pub(in crate::run) describe: &'r dyn Fn(&ResolvedTarget) -> String,
 }
 
 impl FaultReport<'_> {
     /// Returns the kinds of faults in the scenario file that damaged disks. Random faults within the limits are not
     /// included, because they leave enough nodes that can serve.
-    pub(super) fn listed_damage(&self) -> Vec<ChaosKind> {
+    pub(in crate::run) fn listed_damage(&self) -> Vec<ChaosKind> {
         let faults = self.fault_states.iter().zip(&self.plan.faults);
         let listed =
-            faults.filter(|(state, planned)| state.has_begun && planned.file_index.is_some());
+            faults.filter(|(state, planned)| state.has_begun() && planned.file_index.is_some());
         let kinds = listed.filter_map(|(_, planned)| planned.fault.chaos_kind());
-        let mut kinds: Vec<_> = kinds.filter(|kind| damages_data(*kind)).collect();
-        kinds.sort_unstable();
-        kinds.dedup();
-        kinds
+        BTreeSet::from_iter(kinds.filter(|kind| kind.damages_data())).into_iter().collect()
     }
 
     /// Describes the faults that were in effect at this time or ended shortly before.
-    pub(super) fn faults_near(&self, at: TrueTime) -> Vec<String> {
+    pub(in crate::run) fn faults_near(&self, at: TrueTime) -> Vec<String> {
         let is_near = |ended_at: Option<TrueTime>| {
             ended_at.is_some_and(|ended_at| at.since(ended_at) <= SHORTLY_BEFORE)
         };
@@ -72,7 +69,7 @@ impl FaultReport<'_> {
 
     /// Describes a clock whose error exceeded `bound` parts per million, if there is one. `property` depends on this
     /// bound.
-    pub(super) fn broken_clock(&self, property: &str, bound: u32) -> Option<String> {
+    pub(in crate::run) fn broken_clock(&self, property: &str, bound: u32) -> Option<String> {
         let mut faults = self.fault_states.iter().zip(&self.plan.faults);
         faults.find_map(|(state, planned)| {
             let began_after = state.began_at?.since(TrueTime::ZERO);
@@ -86,7 +83,7 @@ impl FaultReport<'_> {
     }
 
     /// Returns the result of each fault that the file lists.
-    pub(super) fn listed_faults(&self) -> Vec<ListedFault> {
+    pub(in crate::run) fn listed_faults(&self) -> Vec<ListedFault> {
         let mut records = vec![BTreeMap::new(); self.plan.faults.len()];
         for ((fault_index, kind), count) in self.affected_records.iter() {
             records[*fault_index as usize].insert((*kind).to_owned(), *count);
@@ -105,7 +102,7 @@ impl FaultReport<'_> {
     }
 
     /// Returns the numbers of the faults in the file that had no effect, each with the reason. The run ended at `end`.
-    pub(super) fn without_effect(&self, end: TrueTime) -> (Vec<usize>, Vec<Caveat>) {
+    pub(in crate::run) fn without_effect(&self, end: TrueTime) -> (Vec<usize>, Vec<Caveat>) {
         let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.effects);
         let idle = faults.filter(|(_, effects)| effects.count == 0);
         let idle = idle.filter_map(|((planned, state), effects)| {
@@ -117,13 +114,13 @@ impl FaultReport<'_> {
     }
 
     /// Returns true if a fault after the first `listed_count` had an effect. The cuts of the calm phase do not count.
-    pub(super) fn has_random_effect(&self, listed_count: usize) -> bool {
+    pub(in crate::run) fn has_random_effect(&self, listed_count: usize) -> bool {
         let mut random = self.plan.faults.iter().zip(self.effects).skip(listed_count);
         random.any(|(planned, effects)| planned.id != CALM_FAULT && effects.count > 0)
     }
 
     /// Returns the number of faults of each kind: planned, begun, and with an effect.
-    pub(super) fn counts(&self) -> Vec<FaultCount> {
+    pub(in crate::run) fn counts(&self) -> Vec<FaultCount> {
         let mut kinds: BTreeMap<&str, FaultCount> = BTreeMap::new();
         for ((planned, state), effects) in
             self.plan.faults.iter().zip(self.fault_states).zip(self.effects)
@@ -132,7 +129,7 @@ impl FaultReport<'_> {
             let count = kinds.entry(kind).or_default();
             kind.clone_into(&mut count.kind);
             count.offered += 1;
-            count.fired += u64::from(state.has_begun);
+            count.fired += u64::from(state.has_begun());
             count.bit += u64::from(effects.count > 0);
         }
         kinds.into_values().collect()

@@ -1,7 +1,7 @@
 //! The targets of a fault, in a form for files.
 
 use crate::cluster::Cluster;
-use crate::run::targets::ResolvedTarget;
+use crate::run::faults::targets::ResolvedTarget;
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 use serde::{Deserialize, Serialize};
 
@@ -40,12 +40,9 @@ impl FaultTargets {
             nodes.iter().copied().filter(|node| node.0 < NodeSet::CAPACITY).collect()
         };
         let cut_links = self.cut_links.iter().map(|(from, to)| (to_set(from), to_set(to)));
+        let process_indices = self.processes.iter().filter_map(|id| cluster.process_index(*id));
         ResolvedTarget {
-            process_indices: self
-                .processes
-                .iter()
-                .filter_map(|id| cluster.process_index(*id))
-                .collect(),
+            process_indices: process_indices.collect(),
             nodes: to_set(&self.nodes),
             cut_links: cut_links.collect(),
             ..ResolvedTarget::default()

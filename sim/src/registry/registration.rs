@@ -1,0 +1,197 @@
+//! Implements the registry's interface for every [`System`].
+
+use crate::check::{BugExemption, PlantedBug, Property};
+use crate::explore::cluster::SearchFunctions;
+use crate::registry::system_scenario::{AsLive, SystemScenario};
+use crate::registry::{AnySystem, PreparedScenario, limits, validation};
+use crate::scenario::{Mistake, Scenario, decode_settings};
+use crate::system::{ExplorableSystem, Setup, System, means_processes};
+use interregnum_core::SharesDisks;
+use interregnum_core::encoded::EncodableMachine;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde_json::Value;
+use std::sync::Arc;
+
+/// Prepares a system for the registry.
+pub fn register<S: System>(system: S) -> Box<dyn AnySystem> {
+    Registration::of(system).done()
+}
+
+/// Prepares a system for the registry that also supports exhaustive search.
+pub fn register_searchable<S: ExplorableSystem>(system: S) -> Box<dyn AnySystem> {
+    Registration::of(system).searchable().done()
+}
+
+/// Like [`register_searchable`], for systems with shared disks. In a search, each disk is a process.
+pub fn register_searchable_with_shared_disks<S>(system: S) -> Box<dyn AnySystem>
+where
+    S: ExplorableSystem<Process: SharesDisks> + Clone,
+{
+    let search_functions = Some(SearchFunctions::with_disks_as_processes());
+    Registration { search_functions, ..Registration::of(system) }.done()
+}
+
+/// A system that is being registered, with the functions that it supports besides simulation.
+pub struct Registration<S: System> {
+    system: Arc<S>,
+    search_functions: Option<SearchFunctions<S>>,
+    as_live: Option<AsLive<S>>,
+}
+
+impl<S: System> Registration<S> {
+    /// Begins the registration of a system that can be simulated.
+    #[must_use]
+    pub fn of(system: S) -> Self {
+        Self { system: Arc::new(system), search_functions: None, as_live: None }
+    }
+
+    /// Adds support for running the system's processes on real computers.
+    #[must_use]
+    pub fn hosted(self) -> Self
+    where
+        S::Process: EncodableMachine,
+    {
+        Self { as_live: Some(|scenario| scenario), ..self }
+    }
+
+    /// Adds support for exhaustive search.
+    #[must_use]
+    pub fn searchable(self) -> Self
+    where
+        S: ExplorableSystem,
+    {
+        Self { search_functions: Some(SearchFunctions::new()), ..self }
+    }
+
+    /// Completes the registration.
+    #[must_use]
+    pub fn done(self) -> Box<dyn AnySystem> {
+        Box::new(self)
+    }
+}
+
+impl<S: System> std::fmt::Debug for Registration<S> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Registration").field(&self.id()).finish()
+    }
+}
+
+impl<S: System> AnySystem for Registration<S> {
+    fn id(&self) -> &'static str {
+        self.system.system_id()
+    }
+
+    fn about(&self) -> &'static str {
+        S::ABOUT
+    }
+
+    fn notation(&self) -> &'static [(&'static str, &'static str)] {
+        S::NOTATION
+    }
+
+    fn settings_schema(&self) -> Schema {
+        schema_of::<S::Settings>()
+    }
+
+    fn workload_schema(&self) -> Schema {
+        schema_of::<S::Load>()
+    }
+
+    fn target_words(&self) -> &'static [&'static str] {
+        self.system.target_words()
+    }
+
+    fn targets_with_argument(&self) -> &'static [&'static str] {
+        self.system.targets_with_argument()
+    }
+
+    fn process_words(&self) -> Vec<&'static str> {
+        let words = self.target_words().iter().copied();
+        words.filter(|word| means_processes(&*self.system, word)).collect()
+    }
+
+    fn wrong_argument(&self, scenario: &Scenario, word: &str, argument: &Value) -> Option<String> {
+        let is_known = self.system.target_words().contains(&word);
+        self.system.wrong_argument(scenario, word, argument).filter(|_| is_known)
+    }
+
+    fn parts(&self) -> &'static [&'static str] {
+        self.system.parts()
+    }
+
+    fn message_classes(&self) -> &'static [&'static str] {
+        S::MESSAGE_CLASSES
+    }
+
+    fn seams(&self) -> &'static [&'static str] {
+        S::SEAMS
+    }
+
+    fn record_kinds(&self) -> &'static [&'static str] {
+        S::RECORD_KINDS
+    }
+
+    fn mutants(&self) -> &'static [PlantedBug] {
+        self.system.mutants()
+    }
+
+    fn exempt(&self) -> &'static [BugExemption] {
+        self.system.exempt()
+    }
+
+    fn properties(&self) -> Vec<Property> {
+        self.system.properties()
+    }
+
+    fn counters(&self) -> &'static [&'static str] {
+        self.system.counters()
+    }
+
+    fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
+        let scenario = &within_limits::<S>(scenario).0;
+        // A planted bug does not change the number of disks.
+        let settings = decode_settings("settings", &scenario.settings).ok()?;
+        let workload = decode_settings("workload", &scenario.workload).ok()?;
+        let setup = Setup { scenario, settings: &settings, load: &workload, mutant: None };
+        Some(self.system.deploy(&setup).ok()?.shared_disks)
+    }
+
+    fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
+        let planted_bug = match &scenario.mutant {
+            None => None,
+            Some(wanted) => {
+                let planted_bug = self.mutants().iter().find(|bug| bug.id == wanted);
+                let message = || format!("`{}` has no planted bug `{wanted}`", self.id());
+                Some(planted_bug.ok_or_else(|| vec![Mistake::new("mutant", message())])?)
+            }
+        };
+        let (scenario, mut mistakes) = within_limits::<S>(scenario);
+        match SystemScenario::prepare(&self.system, &scenario, planted_bug, self.search_functions) {
+            Ok(mut prepared) => {
+                prepared.as_live = self.as_live;
+                mistakes.extend(validation::check_against_setup(&*self.system, &prepared.setup()));
+                if mistakes.is_empty() {
+                    return Ok(Box::new(prepared));
+                }
+            }
+            Err(mut further) => {
+                // These would quote the lowered number.
+                further.retain(|new| mistakes.iter().all(|known| known.path != new.path));
+                mistakes.append(&mut further);
+            }
+        }
+        Err(mistakes)
+    }
+}
+
+/// Returns the scenario with every number within its limit, and a mistake for each that was not.
+fn within_limits<S: System>(scenario: &Scenario) -> (Scenario, Vec<Mistake>) {
+    let mut scenario = scenario.clone();
+    let mistakes =
+        limits::enforce_limits(&mut scenario, schema_of::<S::Settings>, schema_of::<S::Load>);
+    (scenario, mistakes)
+}
+
+fn schema_of<T: JsonSchema>() -> Schema {
+    SchemaGenerator::default().into_root_schema_for::<T>()
+}

@@ -1,0 +1,262 @@
+//! Applies the effect of each kind of fault to processes, links, clocks and disks.
+
+use super::targets::ResolvedTarget;
+use crate::cluster::clock::TrueTime;
+use crate::cluster::rng::{DelayDistribution, SeededRng};
+use crate::cluster::seen::CrashCause;
+use crate::cluster::{
+    ClockFaultEffect, DamageCause, DelaySelector, Interruption, PlannedInterruption, PowerLossOdds,
+    RecordSelector, SlotDefect, remove_first,
+};
+use crate::run::Run;
+use crate::run::plan::random_clock_reading;
+use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter};
+use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, Ratio, Target};
+use crate::system::System;
+use interregnum_core::{NodeId, NodeSet};
+
+/// A fault that has just begun.
+pub(super) struct Onset<'f> {
+    pub(super) fault_index: u32,
+    pub(super) kind: FaultKind<'f>,
+    pub(super) affected: &'f ResolvedTarget,
+    pub(super) rng: SeededRng,
+}
+
+impl<S: System> Run<'_, S> {
+    /// Applies the effect of a fault.
+    pub(super) fn apply(&mut self, onset: Onset<'_>) {
+        use FaultKind::*;
+        let ends_at = self.end_of(onset.fault_index);
+        let delay = DelayDistribution::new;
+        match onset.kind {
+            Crash(_) => self.stop_processes(onset, Interruption::Crash),
+            Pause(pause) if pause.clock_stops => self.suspend(onset.fault_index, onset.affected),
+            Pause(_) => self.stop_processes(onset, Interruption::Pause),
+            PowerLoss(_) | TornWrite(_) | BlankDisk(_) => {
+                self.fault_states[onset.fault_index as usize].rng = Some(onset.rng.clone());
+                self.stop_processes(onset, Interruption::Power);
+            }
+            Partition(_) => self.cut_links(onset),
+            Loss(share) => self.add_link_fault(onset, LinkEffect::Loss(share.ratio)),
+            Duplication(share) => self.add_link_fault(onset, LinkEffect::Duplication(share.ratio)),
+            Delay(slow) => self.add_link_fault(onset, LinkEffect::Delay(delay(&slow.extra))),
+            Hold(held) => {
+                self.add_link_fault(onset, LinkEffect::Hold(held.ratio, delay(&held.extra)))
+            }
+            Clog(_) => self.add_link_fault(onset, LinkEffect::Clog(ends_at)),
+            Slow(slow) => self.add_link_fault(onset, LinkEffect::Slow(slow.times, ends_at)),
+            ClockRate(rate) => self.change_clocks(onset, ClockFaultEffect::Rate(rate.ppm)),
+            ClockStep(step) => self.change_clocks(onset, ClockFaultEffect::Step(step.offset_ns())),
+            Rot(records) => self.damage_records(onset, records, SlotDefect::Damaged),
+            BadSector(records) => self.damage_records(onset, records, SlotDefect::Unreadable),
+            DiskError(errors) => {
+                let effect = DiskEffect::Errors { ratio: errors.ratio, only: errors.only };
+                self.add_disk_fault(onset, effect, &errors.from, None);
+            }
+            FullDisk(_) => self.add_disk_fault(onset, DiskEffect::Full, &None, None),
+            SlowDisk(slow) => {
+                self.add_disk_fault(onset, DiskEffect::Slow(delay(&slow.extra)), &slow.from, None)
+            }
+            HungDisk(disks) => self.add_disk_fault(onset, DiskEffect::Hung, &disks.from, None),
+            DeadDisk(disks) => self.add_disk_fault(onset, DiskEffect::Dead, &disks.from, None),
+            LostWrite(disks) => self.add_silent_fault(onset, DiskEffect::LosesWrites, disks),
+            MisdirectedWrite(disks) => self.add_silent_fault(onset, DiskEffect::Misdirects, disks),
+            StaleRead(disks) => {
+                for node in onset.affected.nodes.iter() {
+                    self.cluster.keep_old_content(node, true);
+                }
+                self.add_silent_fault(onset, DiskEffect::Stale, disks);
+            }
+        }
+    }
+
+    /// Returns the time at which a current fault ends, which is the start of the calm phase at the latest.
+    fn end_of(&self, fault_index: u32) -> TrueTime {
+        let calm = self.plan.calm_at;
+        self.fault_states[fault_index as usize].ends_at.map_or(calm, |ends| ends.min(calm))
+    }
+
+    /// Stops or pauses processes, at once or in the middle of a coming step, after `after_effects` effects.
+    fn stop_processes(&mut self, onset: Onset<'_>, kind: Interruption) {
+        let Onset { fault_index: fault, affected, .. } = onset;
+        let after_effects = onset.kind.after_effects().and_then(|count| count.try_into().ok());
+        let processes = affected.process_indices.iter().copied();
+        match (after_effects, kind) {
+            (Some(after_effects), _) => processes.for_each(|process_index| {
+                let planned = PlannedInterruption { after_effects, kind, fault, at_once: false };
+                self.cluster.plan_interruption(process_index, planned);
+            }),
+            (None, Interruption::Pause) => processes.for_each(|process_index| {
+                if self.cluster.process_at(process_index).is_up {
+                    self.cluster.pause(process_index, fault, &mut self.timeline);
+                }
+            }),
+            (None, Interruption::Crash) => {
+                processes.for_each(|index| self.stop_process(index, fault, CrashCause::Crash));
+            }
+            (None, Interruption::Power) => {
+                affected.nodes.iter().for_each(|node| self.cut_node_power(fault, node));
+            }
+        }
+    }
+
+    /// Stops a process, which cannot start again while the fault lasts.
+    fn stop_process(&mut self, process_index: usize, fault_index: u32, why: CrashCause) {
+        if self.cluster.keep_down(process_index, fault_index, why, &mut self.timeline) {
+            self.cluster.record_fault_effect(fault_index);
+        }
+    }
+
+    /// Suspends whole nodes, including their clocks.
+    pub(super) fn suspend(&mut self, fault_index: u32, affected: &ResolvedTarget) {
+        for node in affected.nodes.iter() {
+            self.cluster.suspend(node, fault_index, &mut self.timeline);
+        }
+    }
+
+    /// Changes the rate or the wall clocks of nodes.
+    fn change_clocks(&mut self, onset: Onset<'_>, effect: ClockFaultEffect) {
+        for node in onset.affected.nodes.iter() {
+            self.cluster.apply_clock_fault(node, onset.fault_index, effect, &mut self.timeline);
+        }
+    }
+
+    /// Cuts links. The cluster knows only those between nodes, so those of clients lose every message instead.
+    fn cut_links(&mut self, Onset { fault_index, affected, rng, .. }: Onset<'_>) {
+        self.cluster.network.add_cut(fault_index, affected.cut_links.clone());
+        for (ends, peers) in affected.cut_client_links.iter().cloned() {
+            let (peers, all) = (Some(peers), ResolvedFilter::default());
+            let filter = ResolvedFilter { ends, peers, is_one_way: true, ..all };
+            let (effect, rng) = (LinkEffect::Loss(Ratio::ONE), rng.clone());
+            self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
+        }
+    }
+
+    /// Adds a fault that changes messages on their way, such as loss or delay. If it has `per_message`, its nodes also
+    /// need that time for each message and call.
+    fn add_link_fault(&mut self, onset: Onset<'_>, effect: LinkEffect) {
+        let Onset { fault_index, kind, affected, mut rng } = onset;
+        if let Some(per_message) = self.plan.faults[fault_index as usize].fault.per_message {
+            let period = (self.timeline.time(), self.end_of(fault_index));
+            for node in affected.nodes.iter() {
+                self.cluster.add_load(node, fault_index, per_message.0, period);
+            }
+        }
+        let only = kind.message_filter().cloned().unwrap_or_default();
+        let filter = ResolvedFilter {
+            ends: affected.ends(),
+            peers: only.peer.map(|target| self.resolve(&target, &mut rng).ends()),
+            is_one_way: false,
+            message_class: only.class,
+            link_kind: only.links,
+        };
+        self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
+    }
+
+    /// Adds a fault that affects disk operations while it lasts: those that the nodes `from` request, on records of one
+    /// kind. `None` means all.
+    fn add_disk_fault(
+        &mut self,
+        Onset { fault_index, affected, mut rng, .. }: Onset<'_>,
+        effect: DiskEffect,
+        from: &Option<Target>,
+        record_kind: Option<String>,
+    ) {
+        let requesters = match from {
+            Some(target) => self.resolve(target, &mut rng).nodes,
+            None => NodeSet::first(NodeSet::CAPACITY),
+        };
+        let disks = affected.nodes;
+        let fault = DiskFault { fault_index, disks, requesters, record_kind, effect, rng };
+        self.timeline.disk_faults.push_back(fault);
+    }
+
+    /// Adds a fault with which disks report success for operations that went wrong.
+    fn add_silent_fault(
+        &mut self,
+        onset: Onset<'_>,
+        effect: fn(Ratio) -> DiskEffect,
+        disks: &FaultyDisks,
+    ) {
+        self.add_disk_fault(onset, effect(disks.ratio), &disks.from, disks.records.clone());
+    }
+
+    /// Damages records that are already on the disks. Random faults respect the damage budget of the plan.
+    fn damage_records(&mut self, onset: Onset<'_>, records: &DamagedRecords, defect: SlotDefect) {
+        let Onset { fault_index: fault, affected, mut rng, .. } = onset;
+        let [first, last] = records.slots.unwrap_or([0, u64::MAX]);
+        let selector = RecordSelector {
+            kind: records.records.clone(),
+            slots: first..=last,
+            highest: records.highest.and_then(|highest| usize::try_from(highest).ok()),
+            ratio: records.ratio,
+        };
+        let Self { plan, system, setup, cluster, timeline, .. } = self;
+        let may_damage = |node, at, _| plan.may_damage(fault, node, system.chunk(setup, at));
+        for node in affected.nodes.iter() {
+            let cause = DamageCause { fault, defect };
+            cluster.damage_records(node, &selector, cause, &may_damage, &mut rng, timeline);
+        }
+    }
+
+    /// Cuts the power of a node. Its processes stop, and unsynced writes may be lost or torn. The fault may also
+    /// replace the disk by a blank one.
+    pub(in crate::run) fn cut_node_power(&mut self, fault_index: u32, node: NodeId) {
+        for process_index in self.cluster.processes_of(node) {
+            self.stop_process(process_index, fault_index, CrashCause::Power);
+        }
+        self.cluster.keep_disk_down(node, fault_index);
+        let Some(rng) = &mut self.fault_states[fault_index as usize].rng else { return };
+        // The share of unsynced changes that survive is 0, 1/4, 1/2, 3/4 or 1.
+        let keep = Ratio::ppm(u32::try_from(rng.word() % 5).unwrap_or(0) * 250_000);
+        let fault = &self.plan.faults[fault_index as usize].fault;
+        let torn = fault.torn_write.as_ref();
+        let odds = PowerLossOdds { keep, torn: torn.map_or(Ratio::default(), |torn| torn.ratio) };
+        let torn_kind = torn.and_then(|torn| torn.records.as_deref());
+        let (plan, system, setup) = (&self.plan, self.system, self.setup);
+        let may_tear = |node, at, record_kind: &str| {
+            torn_kind.is_none_or(|kind| kind == record_kind)
+                && plan.may_damage(fault_index, node, system.chunk(setup, at))
+        };
+        let clock_reading = random_clock_reading(rng);
+        let next_outcome = &mut || odds.random_outcome(rng);
+        let mut had_effect = self.cluster.lose_power(
+            node,
+            fault_index,
+            clock_reading,
+            next_outcome,
+            &may_tear,
+            &mut self.timeline,
+        );
+        if fault.blank_disk.is_some() {
+            had_effect |= self.cluster.replace_disk(node, &mut self.timeline);
+        }
+        if had_effect {
+            self.cluster.record_fault_effect(fault_index);
+        }
+    }
+
+    /// Ends the effects of a fault on disk operations. Processes that could not start or had stopped because of a disk
+    /// start again.
+    pub(super) fn end_disk_fault(&mut self, fault_index: u32, nodes: NodeSet) {
+        let ended =
+            remove_first(&mut self.timeline.disk_faults, |fault| fault.fault_index == fault_index);
+        let Some(ended) = ended else { return };
+        let is_stale = |disk_fault: &DiskFault| matches!(disk_fault.effect, DiskEffect::Stale(_));
+        for node in nodes.iter().filter(|_| is_stale(&ended)) {
+            let mut stale_faults =
+                self.timeline.disk_faults.iter().filter(|disk_fault| is_stale(disk_fault));
+            // The old content of a disk is kept only while a fault may return it.
+            if !stale_faults.any(|disk_fault| disk_fault.disks.contains(node)) {
+                self.cluster.keep_old_content(node, false);
+            }
+        }
+        self.cluster.release_delayed(DelaySelector::HangingDuring(fault_index), &mut self.timeline);
+        let process_indices: Vec<_> =
+            nodes.iter().flat_map(|node| self.cluster.processes_of(node)).collect();
+        for process_index in process_indices {
+            self.cluster.restart_after_repair(process_index, &mut self.timeline);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Explains why a fault of the scenario file had no effect.
+
+use super::FaultState;
+use crate::cluster::Miss;
+use crate::cluster::clock::TrueTime;
+use crate::run::outcome::AFTER_THE_END;
+use crate::scenario::{Fault, FaultKind};
+
+/// The name of the count of wall clock readings.
+pub(crate) const WALL_CLOCK_READ: &str = "wall-clock-read";
+
+const HAD_STOPPED: &str = "its target had already stopped";
+
+/// Returns the reason that a run, which ended at `end`, recorded for a fault without an effect.
+pub(super) fn explain(
+    fault: &Fault,
+    state: &FaultState,
+    miss: Option<Miss>,
+    end: TrueTime,
+) -> String {
+    let reason = match (fault.fault_kind().filter(|_| state.has_begun()), &fault.when) {
+        (Some(kind), _) => match miss {
+            // The process may have started again while the fault lasted.
+            Some(Miss::NotRunning) if !kind.kind().stops_processes() => {
+                return format!("{HAD_STOPPED}, and {}", describe_by_kind(kind, None, state));
+            }
+            Some(Miss::NotRunning) => HAD_STOPPED,
+            Some(Miss::Stopped) => "its target stopped before any message, call or timer was due",
+            Some(Miss::FewEffects) => "no step had more effects than `after_effects`",
+            Some(Miss::NotAMessage) => {
+                "only messages between nodes are duplicated, and none matched"
+            }
+            Some(Miss::Protected) => "its `limits` allowed no damage to the chosen records",
+            Some(Miss::Preceded | Miss::Ratio | Miss::Unnoticed | Miss::NoChange) | None => {
+                describe_by_kind(kind, miss, state)
+            }
+        },
+        _ if !state.has_no_target && TrueTime::ZERO.after(fault.at.0) >= end => AFTER_THE_END,
+        (_, Some(when)) if !state.has_no_target => {
+            let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
+            return format!("`{}` was not reached{times} while the fault waited", when.seam);
+        }
+        _ if fault.partition.is_some() => "its targets gave no link to cut",
+        _ => "no node matched its target",
+    };
+    reason.to_owned()
+}
+
+/// Words a miss for this kind of fault. Without a miss, the fault never had a chance, and the text names what it needs.
+fn describe_by_kind(kind: FaultKind<'_>, miss: Option<Miss>, state: &FaultState) -> &'static str {
+    use crate::scenario::ChaosKind::*;
+    let is = |wanted| miss == Some(wanted);
+    match kind.kind() {
+        Pause if is(Miss::Preceded) => "another fault had already paused its target",
+        Crash | Pause if state.affected.process_indices.is_empty() => "its target runs no process",
+        Crash | Pause | PowerLoss | TornWrite if kind.after_effects().is_some() => {
+            "its target took no step during the fault"
+        }
+        Crash | Pause => "no message, call or timer was due at its target during the fault",
+        PowerLoss | TornWrite | BlankDisk => {
+            "the disk lost no data, and no request reached it during the fault"
+        }
+        Partition if is(Miss::Preceded) => "another fault had already cut its links",
+        Partition if is(Miss::NoChange) => "it cuts no link between two nodes",
+        Partition => "no message was on a link that only this fault had cut",
+        Duplication if is(Miss::Preceded) => "each matching message was already lost or duplicated",
+        Loss | Duplication | Delay | Hold | Clog | Slow => match miss {
+            Some(Miss::Preceded) => "each matching message was already lost",
+            Some(Miss::Ratio) => "its `ratio` hit no message",
+            Some(_) => "it made no message arrive later",
+            None => "no matching message was sent over an open link during the fault",
+        },
+        ClockRate if is(Miss::Preceded) => "another fault had already set the rate of the clock",
+        ClockRate if is(Miss::NoChange) => "the clock already had this rate",
+        ClockRate => "no process of its target read the clock or had a timer during the fault",
+        ClockStep => "no process of its target read the wall clock during the fault",
+        Rot | BadSector => match miss {
+            Some(Miss::Ratio) => "its `ratio` hit no record",
+            Some(_) => "no process read the damaged records; most are read when a process starts",
+            None => "the disk had no matching record",
+        },
+        StaleRead if is(Miss::NoChange) => {
+            "no record that it hit had changed since the fault began"
+        }
+        MisdirectedWrite if is(Miss::NoChange) => "the disk had no other slot in use",
+        DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk | LostWrite | MisdirectedWrite
+        | StaleRead => match miss {
+            Some(Miss::Preceded) => "another fault hit each matching disk operation first",
+            Some(Miss::Ratio) => "its `ratio` hit no operation",
+            Some(_) => "no write that it hit was made durable",
+            None => "no matching operation reached the disk during the fault",
+        },
+    }
+}

@@ -1,0 +1,87 @@
+//! The facts about the cluster and the system from which random faults are chosen.
+
+use super::damage_budget::DamageBudget;
+use crate::scenario::{
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, START_SEAM, Target, seams_with,
+};
+use crate::system::{Setup, System, Tolerance};
+use interregnum_core::{NodeSet, Span};
+use std::collections::BTreeMap;
+
+/// The properties of the cluster and the system that limit the choice of faults.
+#[derive(Clone, Debug)]
+pub(super) struct ClusterInfo<'s> {
+    /// The number of nodes, including shared disks.
+    pub(super) node_count: u8,
+    /// The number of nodes that run processes. The other nodes are shared disks.
+    pub(super) computer_count: u8,
+    /// The number of clients that faults can name.
+    pub(super) client_count: u32,
+    /// The kinds of faults to choose from.
+    pub(super) kinds: Vec<ChaosKind>,
+    /// The time during which faults begin.
+    pub(super) chaos_length: Span,
+    /// The mean time of a message, a sync and the reply.
+    pub(super) round_trip: Span,
+    pub(super) groups: &'s BTreeMap<String, Vec<u8>>,
+    /// The roles that a fault can target, such as `leader`.
+    pub(super) roles: &'static [&'static str],
+    pub(super) message_classes: &'static [&'static str],
+    /// The names of the processes of a node. Empty if a node runs only one.
+    pub(super) parts: &'static [&'static str],
+    /// The named points of the protocol at which a fault can begin.
+    pub(super) seams: Vec<&'static str>,
+    pub(super) tolerance: Tolerance,
+    /// The nodes that may permanently lose their disks.
+    pub(super) expendable_nodes: NodeSet,
+    /// The length of the period without changes that some seeds have. `None` if no seed has one.
+    pub(super) stable_period_length: Option<Span>,
+}
+
+impl<'s> ClusterInfo<'s> {
+    pub(super) fn new<S: System>(
+        system: &S,
+        setup: &Setup<'s, S>,
+        chaos: &Chaos,
+        (node_count, client_count): (u8, u32),
+        tolerance: Tolerance,
+        damage_budget: &DamageBudget,
+    ) -> Self {
+        let (scenario, roles) = (setup.scenario, system.target_words());
+        let expendable_nodes = match chaos.limits {
+            ChaosLimits::Beyond => NodeSet::first(node_count),
+            ChaosLimits::Tolerated => damage_budget.expendable_nodes(),
+        };
+        let is_allowed = |kind: &ChaosKind| {
+            chaos.kinds.as_ref().is_none_or(|kinds| kinds.contains(kind))
+                && (chaos.limits == ChaosLimits::Beyond || tolerance.kinds.contains(kind))
+        };
+        let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
+        // Faults in the scenario file keep their times, so no period can be inserted.
+        let has_periods = chaos.settings == ChaosSettings::Drawn && scenario.faults.is_empty();
+        Self {
+            node_count,
+            computer_count: scenario.cluster.nodes,
+            client_count: Target::client(0).as_client(roles).map_or(0, |_| client_count),
+            kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
+            chaos_length: chaos.lasts.0,
+            round_trip: round_trip.max(Span::micros(100)),
+            groups: &scenario.cluster.groups,
+            roles,
+            message_classes: S::MESSAGE_CLASSES,
+            parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
+            seams: seams_with(S::SEAMS).into_iter().filter(|seam| *seam != START_SEAM).collect(),
+            tolerance,
+            expendable_nodes,
+            stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
+        }
+    }
+
+    pub(super) const fn has_shared_disks(&self) -> bool {
+        self.node_count > self.computer_count
+    }
+
+    pub(super) fn allows(&self, kind: ChaosKind) -> bool {
+        self.kinds.contains(&kind)
+    }
+}
