@@ -22,6 +22,7 @@ const MIN_CONTROL_SEEDS: u64 = 50;
 
 /// A planted bug, ready to run.
 #[derive(Debug)]
+#[doc(alias = "mutant")]
 pub struct PreparedBug {
     /// The planted bug.
     pub mutant: &'static PlantedBug,
@@ -69,12 +70,8 @@ impl PreparedBug {
 pub fn load_without_bug(registry: &Registry, planted: &LoadedScenario) -> Option<LoadedScenario> {
     let scenario = without_bug(&planted.scenario);
     let prepared = registry.find(&scenario.system)?.prepare(&scenario).ok()?;
-    Some(LoadedScenario {
-        hash: scenario_hash(&scenario),
-        scenario,
-        prepared,
-        warnings: Vec::new(),
-    })
+    let hash = scenario_hash(&scenario);
+    Some(LoadedScenario { hash, scenario, prepared, warnings: Vec::new() })
 }
 
 /// Returns the scenario without its planted bug and its expectation.
@@ -155,92 +152,57 @@ impl BugTrial {
 ///
 /// # Errors
 /// Fails if the simulator panicked.
+#[doc(alias = "mutant")]
 pub fn try_planted_bug(
     bug: &PreparedBug,
     seeds: Seeds,
     pool: &ThreadPool,
     monitor: &dyn Monitor,
 ) -> Result<BugTrial, SimulatorFailure> {
-    let mut planted_runs = PlantedRuns::default();
-    let verify = RepeatedRuns::Failed;
-    let campaign = Campaign { prepared: &*bug.planted.prepared, seeds, verify };
-    let ended = campaign.run(pool, monitor, |outcome| planted_runs.add(outcome))?;
-    let interrupted = ended.interrupted && planted_runs.failed.is_none();
-    let mut trial = BugTrial {
-        catch: planted_runs.judge(bug, interrupted),
-        seeds: planted_runs.run_count,
-        deviations: planted_runs.deviations,
-        failed: planted_runs.failed,
-        twin: ControlRuns { interrupted: true, ..ControlRuns::default() },
+    let (runs, deviations) =
+        run_until_failure(&bug.planted, seeds, RepeatedRuns::Failed, pool, monitor)?;
+    let catch = match &runs.failed {
+        // If a run fails although the bug had no effect, the bug was not caught.
+        Some(failed) if failed.counts.get(DEVIATIONS) == Some(&0) => CatchResult::NeverDeviated,
+        Some(failed) if is_expected(bug, failed) => CatchResult::Caught,
+        Some(_) => CatchResult::CaughtByOther,
+        None if !runs.has_held() || runs.seeds == 0 => CatchResult::Inconclusive,
+        None if deviations == Some(0) => CatchResult::NeverDeviated,
+        None => CatchResult::Survived,
     };
+    // The control runs show that the bug, and nothing else, causes the failure.
+    let mut twin = ControlRuns { interrupted: true, ..ControlRuns::default() };
     if !monitor.is_cancelled() {
-        let count = trial.seeds.max(MIN_CONTROL_SEEDS.min(seeds.count));
-        trial.twin = run_without_bug(bug, Seeds { count, ..seeds }, pool, monitor)?;
+        let seeds = Seeds { count: runs.seeds.max(MIN_CONTROL_SEEDS.min(seeds.count)), ..seeds };
+        (twin, _) = run_until_failure(&bug.sound, seeds, RepeatedRuns::Share(0), pool, monitor)?;
     }
-    Ok(trial)
+    Ok(BugTrial { catch, seeds: runs.seeds, deviations, failed: runs.failed, twin })
 }
 
-/// Runs the scenario without the bug until a run fails. These are the control runs: they show that the bug, and nothing
-/// else, causes the failure.
-fn run_without_bug(
-    bug: &PreparedBug,
+/// Runs a scenario until a run fails. Returns the totals, and the number of times that a planted bug had an effect.
+fn run_until_failure(
+    loaded: &LoadedScenario,
     seeds: Seeds,
+    verify: RepeatedRuns,
     pool: &ThreadPool,
     monitor: &dyn Monitor,
-) -> Result<ControlRuns, SimulatorFailure> {
-    let mut control = ControlRuns::default();
-    let verify = RepeatedRuns::Share(0);
-    let campaign = Campaign { prepared: &*bug.sound.prepared, seeds, verify };
+) -> Result<(ControlRuns, Option<u64>), SimulatorFailure> {
+    let (mut runs, mut deviations) = (ControlRuns::default(), None);
+    let campaign = Campaign { prepared: &*loaded.prepared, seeds, verify };
     let ended = campaign.run(pool, monitor, |outcome| {
-        control.seeds += 1;
+        runs.seeds += 1;
+        if let Some(count) = outcome.counts.get(DEVIATIONS) {
+            deviations = Some(count.saturating_add(deviations.unwrap_or(0)));
+        }
         if outcome.is_failed() {
-            control.failed = Some(outcome);
+            runs.failed = Some(outcome);
             return ControlFlow::Break(());
         }
-        control.undecided += u64::from(outcome.observed != Observed::Held);
+        runs.undecided += u64::from(outcome.observed != Observed::Held);
         ControlFlow::Continue(())
     })?;
-    control.interrupted = ended.interrupted && control.failed.is_none();
-    Ok(control)
-}
-
-/// Totals of the runs with a planted bug.
-#[derive(Debug, Default)]
-struct PlantedRuns {
-    run_count: u64,
-    inconclusive_count: u64,
-    deviations: Option<u64>,
-    failed: Option<Outcome>,
-}
-
-impl PlantedRuns {
-    fn add(&mut self, outcome: Outcome) -> ControlFlow<()> {
-        self.run_count += 1;
-        if let Some(count) = outcome.counts.get(DEVIATIONS) {
-            let total = self.deviations.get_or_insert(0);
-            *total = total.saturating_add(*count);
-        }
-        if outcome.is_failed() {
-            self.failed = Some(outcome);
-            return ControlFlow::Break(());
-        }
-        self.inconclusive_count += u64::from(outcome.observed != Observed::Held);
-        ControlFlow::Continue(())
-    }
-
-    fn judge(&self, bug: &PreparedBug, interrupted: bool) -> CatchResult {
-        // If a run fails although the bug had no effect, the bug was not caught.
-        match &self.failed {
-            Some(failed) if failed.counts.get(DEVIATIONS) == Some(&0) => CatchResult::NeverDeviated,
-            Some(failed) if is_expected(bug, failed) => CatchResult::Caught,
-            Some(_) => CatchResult::CaughtByOther,
-            None if interrupted || self.inconclusive_count > 0 || self.run_count == 0 => {
-                CatchResult::Inconclusive
-            }
-            None if self.deviations == Some(0) => CatchResult::NeverDeviated,
-            None => CatchResult::Survived,
-        }
-    }
+    runs.interrupted = ended.interrupted && runs.failed.is_none();
+    Ok((runs, deviations))
 }
 
 /// Returns true if `failed` is the failure that the planted bug and its scenario expect.

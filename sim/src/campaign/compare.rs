@@ -20,21 +20,6 @@ use crate::system::{Recommendation, RunTotals, TimingFigure};
 use interregnum_core::Span;
 use std::collections::BTreeMap;
 
-/// The kinds of random faults that affect all systems alike.
-const COMPARABLE_KINDS: &[ChaosKind] = &[
-    ChaosKind::Crash,
-    ChaosKind::PowerLoss,
-    ChaosKind::Pause,
-    ChaosKind::Partition,
-    ChaosKind::Loss,
-    ChaosKind::Duplication,
-    ChaosKind::Delay,
-    ChaosKind::Hold,
-    ChaosKind::Clog,
-    ChaosKind::Slow,
-    ChaosKind::SlowDisk,
-];
-
 /// An entry of a comparison: a system with its settings and clients.
 pub struct ComparedSystem<'r> {
     /// The system.
@@ -85,7 +70,8 @@ impl<'r> Comparison<'r> {
     /// Panics if `entries` is empty.
     pub fn new(entries: Vec<ComparedSystem<'r>>) -> Result<Self, UnfitSystem> {
         let mut first = entries[0].scenario.clone();
-        let mut kinds = COMPARABLE_KINDS.to_vec();
+        let mut kinds = ChaosKind::ALL.to_vec();
+        kinds.retain(|kind| kind.is_comparable());
         for (number, entry) in entries.iter().enumerate() {
             let scenario = with_conditions_of(&first, &entry.scenario, Vec::new());
             let prepared = prepare(entry, number, &scenario)?;
@@ -134,7 +120,10 @@ impl<'r> Comparison<'r> {
             let mut scenario = with_conditions_of(&conditions, &entry.scenario, faults.clone());
             let left_out_faults = remove_impossible_faults(&mut scenario, entry.system);
             let outcome = prepare(entry, number, &scenario)?.run(seed);
-            let mut measured = Measurements::of(&outcome).with_left_out_faults(&left_out_faults);
+            let mut measured = Measurements::of(&outcome);
+            for fault in left_out_faults {
+                *measured.spared.entry(fault.kind_name()).or_default() += 1;
+            }
             if outcome.is_failed() {
                 let scenario = Scenario { seed: Some(Seed(seed)), ..scenario };
                 measured.failures.push(FailedRun { scenario, outcome });
@@ -273,23 +262,15 @@ impl Measurements {
     pub fn of(outcome: &Outcome) -> Self {
         let watched_ns = outcome.calm_began_ns();
         let outages = outages_until(watched_ns, &outcome.latency.outages);
-        let first = (outages.clone(), outcome.virtual_ns);
+        let (faults, first) = (fault_times(outcome), (outages.clone(), outcome.virtual_ns));
+        let one_run = Self { runs: 1, faults, first, ..Self::default() };
         if outcome.is_failed() {
-            return Self {
-                runs: 1,
-                failed: 1,
-                faults: fault_times(outcome),
-                first,
-                ..Self::default()
-            };
+            return Self { failed: 1, ..one_run };
         }
         let count = |name: &str| outcome.counts.get(name).copied().unwrap_or(0);
         let new_leaders =
             outcome.highlights.iter().filter(|highlight| highlight.kind == HighlightKind::Rose);
         Self {
-            runs: 1,
-            failed: 0,
-            failures: Vec::new(),
             cut_short: u64::from(matches!(outcome.observed, Observed::Inconclusive(_))),
             outages,
             virtual_ns: outcome.virtual_ns,
@@ -298,19 +279,9 @@ impl Measurements {
             served: count("served"),
             messages: count("sent"),
             writes: count("written"),
-            spared: BTreeMap::new(),
-            faults: fault_times(outcome),
-            first,
             counts: outcome.counts.clone(),
+            ..one_run
         }
-    }
-
-    /// Adds the number of faults that were left out for this system.
-    fn with_left_out_faults(mut self, faults: &[Fault]) -> Self {
-        for fault in faults {
-            *self.spared.entry(fault.kind_name()).or_default() += 1;
-        }
-        self
     }
 
     /// Adds the measurements of a later run.

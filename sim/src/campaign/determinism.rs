@@ -7,8 +7,8 @@
 //! This module does not look for the cause. It is in the code that handles the reported input.
 
 use super::recording::repeat_run;
+use crate::check::Evidence;
 use crate::check::common::REPEATABLE;
-use crate::check::{Evidence, Highlight, HighlightKind};
 use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine, Violation};
@@ -45,12 +45,7 @@ pub(super) fn unrepeatable_outcome(
     let violation =
         difference.map_or_else(|| unexplained_difference(&first, repeated), Difference::violation);
     let mut highlights = first.highlights;
-    highlights.push(Highlight {
-        at_ns: violation.at_ns,
-        node: violation.nodes.first().copied(),
-        kind: HighlightKind::Violated,
-        what: format!("{}: {}", violation.invariant, violation.what),
-    });
+    highlights.push(violation.highlight());
     Outcome { observed: Observed::Violated, violation: Some(violation), highlights, ..first }
 }
 
@@ -60,7 +55,7 @@ fn repeatability_violation(
     evidence: Vec<Evidence>,
     line: Option<&TraceLine>,
 ) -> Violation {
-    let node = line.and_then(|line| line.process.as_deref()).and_then(node_number);
+    let node = line.and_then(TraceLine::node);
     Violation {
         invariant: REPEATABLE.id.to_owned(),
         name: REPEATABLE.name.to_owned(),
@@ -85,11 +80,6 @@ fn unexplained_difference(first: &Outcome, repeated: &Outcome) -> Violation {
          effect, but rarely"
     };
     repeatability_violation(description.to_owned(), Vec::new(), None)
-}
-
-/// Returns the number of the node: 3 for the process `n3/p1`.
-fn node_number(process: &str) -> Option<u8> {
-    process.strip_prefix('n')?.split('/').next()?.parse().ok()
 }
 
 /// Makes the run twice at the same time and compares the traces. Returns `None` if they are equal or `monitor`
@@ -253,7 +243,7 @@ impl Difference {
         };
         let to_evidence = |line: &TraceLine, run: &str| Evidence {
             at_ns: line.at_ns,
-            node: line.process.as_deref().and_then(node_number),
+            node: line.node(),
             what: format!("{run}: {}", describe_line(line)),
         };
         let mut evidence: Vec<_> =

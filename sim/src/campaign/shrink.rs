@@ -36,6 +36,7 @@ const MAX_COUNTED_EVENTS: u64 = 200_000;
 
 /// A failing run after shrinking.
 #[derive(Clone, Debug)]
+#[doc(alias = "reduction")]
 pub struct ShrunkRun {
     /// The smaller scenario, with listed faults instead of `chaos`, and with its seed.
     pub scenario: Scenario,
@@ -152,6 +153,7 @@ pub fn shrink_to_smallest(
 ///
 /// # Errors
 /// Returns the reason if the run cannot be shrunk.
+#[doc(alias = "reduction", alias = "minimization")]
 pub fn shrink_run(
     system: &dyn AnySystem,
     scenario: &Scenario,

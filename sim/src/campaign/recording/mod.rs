@@ -8,12 +8,12 @@
 //!
 //! The difference is not necessarily the smallest one. Candidates are tried in a fixed order.
 
+mod failure_names;
 mod failure_trace;
-mod names;
 mod neighbour;
 
+pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};
-pub use names::FailureNames;
 
 use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};
@@ -80,15 +80,8 @@ pub fn record_failure(
     let prepared = system.prepare(scenario).ok()?;
     let mut selector = LineSelector::new(failed, false).select(&*prepared, failed, monitor)?;
     let (lines, total) = (selector.take_lines(), selector.line_count);
-    let search = neighbour::find_neighbour(
-        system,
-        scenario,
-        &*prepared,
-        failed,
-        &selector.fingerprints,
-        total,
-        monitor,
-    );
+    let search =
+        neighbour::find_neighbour(system, scenario, &*prepared, failed, &selector, monitor);
     let (interrupted, neighbour) = (search.is_err(), search.ok().flatten());
     Some(FailureRecording { lines, total, neighbour, interrupted })
 }

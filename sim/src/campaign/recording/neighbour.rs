@@ -1,5 +1,6 @@
 //! Finds the neighbour of a failed run: the most similar run that holds.
 
+use super::failure_trace::LineSelector;
 use super::{NeighbourRun, repeat_run, upper_half};
 use crate::campaign::audit::without_bug;
 use crate::campaign::run_once;
@@ -9,7 +10,7 @@ use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::Recorder;
 use crate::scenario::{Scenario, Seed};
 use interregnum_core::Fingerprint;
-use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 
 /// The number of lines to keep before the first difference.
 const LINES_BEFORE: u64 = 8;
@@ -35,16 +36,14 @@ impl From<Cancelled> for SearchCancelled {
 
 /// Returns the first candidate that holds, or `None` if there is none within the limits.
 ///
-/// `prepared` and `failed` are the failed run. `fingerprints` and `line_count` describe its trace: the fingerprint of
-/// the run up to each line, and the number of lines. The comparison stops at the first line with another fingerprint,
-/// so the lines themselves need not be stored. Further runs then record the lines around it.
+/// `prepared` and `failed` are the failed run, and `trace` has its fingerprint up to each line. The comparison stops at
+/// the first line with another fingerprint, so the lines need not be stored. Further runs record those around it.
 pub(super) fn find_neighbour(
     system: &dyn AnySystem,
     scenario: &Scenario,
     prepared: &dyn PreparedScenario,
     failed: &Outcome,
-    fingerprints: &[u64],
-    line_count: u64,
+    trace: &LineSelector,
     monitor: &dyn Monitor,
 ) -> Result<Option<NeighbourRun>, SearchCancelled> {
     let mut event_count = 0;
@@ -59,20 +58,27 @@ pub(super) fn find_neighbour(
         if outcome.observed != Observed::Held {
             continue;
         }
-        let mut comparison = TraceComparison::new(fingerprints, line_count);
+        let mut comparison = TraceComparison::new(&trace.fingerprints, trace.line_count);
         repeat_run(&*other, seed, &mut comparison, monitor)?;
         let Some((differs_at, alike)) = comparison.first_difference() else { continue };
         let lines_around = |run: &dyn PreparedScenario, seed| {
-            let mut recorder = LinesAroundDifference { differs_at, lines: Vec::new() };
+            let mut lines = Vec::new();
             // Without a difference, there are no lines to show next to each other.
             if !alike {
-                repeat_run(run, seed, &mut recorder, monitor)?;
+                let numbers = differs_at.saturating_sub(LINES_BEFORE)..=differs_at + LINES_AFTER;
+                repeat_run(run, seed, &mut LineRange(numbers, |line| lines.push(line)), monitor)?;
             }
-            Ok::<_, Cancelled>(recorder.lines)
+            Ok::<_, Cancelled>(lines)
         };
-        let mut meanwhile = LinesAtFailure::new(failed, line_count);
-        repeat_run(&*other, seed, &mut meanwhile, monitor)?;
-        let meanwhile = meanwhile.lines.into();
+        // The neighbour reaches the time of the failure at a similar line.
+        let numbers =
+            trace.line_count.saturating_sub(MAX_DISTANCE)..=trace.line_count + MAX_DISTANCE;
+        let mut meanwhile = Vec::new();
+        let keep_last = |line| {
+            meanwhile.extend(Some(line).filter(|line| precedes_failure(line, failed)));
+            meanwhile.drain(..meanwhile.len().saturating_sub(MAX_LINES_AT_FAILURE));
+        };
+        repeat_run(&*other, seed, &mut LineRange(numbers, keep_last), monitor)?;
         let fingerprint = outcome.fingerprint.to_string();
         let (here, there) = (lines_around(prepared, failed.seed)?, lines_around(&*other, seed)?);
         return Ok(Some(NeighbourRun {
@@ -169,63 +175,22 @@ impl Recorder for TraceComparison<'_> {
     fn take(&mut self, _: TraceLine) {}
 }
 
-/// Keeps the last lines of some nodes before a given time.
-struct LinesAtFailure {
-    /// The time of the failure, in nanoseconds.
-    at_ns: u64,
-    /// The number of lines of the failed run. The neighbour reaches the same time at a similar line.
-    line_count: u64,
-    nodes: Vec<String>,
-    lines: VecDeque<TraceLine>,
+/// Returns true if a line is on a node that the failure names, and not later than the failure.
+fn precedes_failure(line: &TraceLine, failed: &Outcome) -> bool {
+    let (Some(violation), Some(node)) = (&failed.violation, line.node()) else { return false };
+    line.at_ns <= violation.at_ns && violation.nodes.contains(&node)
 }
 
-impl LinesAtFailure {
-    fn new(failed: &Outcome, line_count: u64) -> Self {
-        let violation = failed.violation.as_ref();
-        let nodes = violation.map_or(&[][..], |violation| &violation.nodes);
-        Self {
-            at_ns: violation.map_or(0, |violation| violation.at_ns),
-            line_count,
-            nodes: nodes.iter().map(|node| format!("n{node}")).collect(),
-            lines: VecDeque::new(),
-        }
-    }
+/// Passes the lines with these numbers to a function. The run makes no text for the others.
+struct LineRange<F>(RangeInclusive<u64>, F);
 
-    fn is_relevant(&self, line: &TraceLine) -> bool {
-        let node = line.process.as_deref().and_then(|process| process.split('/').next());
-        line.at_ns <= self.at_ns && node.is_some_and(|node| self.nodes.iter().any(|n| n == node))
-    }
-}
-
-impl Recorder for LinesAtFailure {
+impl<F: FnMut(TraceLine) + Send> Recorder for LineRange<F> {
     fn wants(&mut self, line: u64, _: u64, _: Fingerprint) -> bool {
-        line.abs_diff(self.line_count) <= MAX_DISTANCE
+        self.0.contains(&line)
     }
 
     fn take(&mut self, line: TraceLine) {
-        if self.is_relevant(&line) {
-            self.lines.push_back(line);
-            if self.lines.len() > MAX_LINES_AT_FAILURE {
-                self.lines.pop_front();
-            }
-        }
-    }
-}
-
-/// Keeps the lines around the first difference.
-struct LinesAroundDifference {
-    differs_at: u64,
-    lines: Vec<TraceLine>,
-}
-
-impl Recorder for LinesAroundDifference {
-    fn wants(&mut self, line: u64, _: u64, _: Fingerprint) -> bool {
-        line.saturating_add(LINES_BEFORE) >= self.differs_at
-            && line <= self.differs_at.saturating_add(LINES_AFTER)
-    }
-
-    fn take(&mut self, line: TraceLine) {
-        self.lines.push(line);
+        self.1(line);
     }
 }
 

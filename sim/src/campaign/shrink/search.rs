@@ -66,18 +66,16 @@ impl<'s> Search<'s> {
         failed: &'s Outcome,
         monitor: &'s dyn Monitor,
     ) -> Self {
-        let (steps, original_size) = (Steps::new(system, original, failed.seed), Size::default());
-        let (events_left, limit_percent, run_count, is_cut_short) = (0, 200, 0, false);
         Self {
             system,
             failed,
             monitor,
-            steps,
-            original_size,
-            events_left,
-            limit_percent,
-            run_count,
-            is_cut_short,
+            steps: Steps::new(system, original, failed.seed),
+            original_size: Size::default(),
+            events_left: 0,
+            limit_percent: 200,
+            run_count: 0,
+            is_cut_short: false,
         }
     }
 
@@ -256,16 +254,12 @@ impl<'s> Search<'s> {
             self.system.prepare(&limited).ok().filter(|_| is_valid(&limited, self.system))?;
         for &seed in seeds.iter().take_while(|_| !self.monitor.is_cancelled()) {
             self.run_count += 1;
-            let outcome = run_once(&*prepared, seed, self.monitor);
+            let outcome = run_once(&*prepared, seed, self.monitor).ok().flatten();
             // A check or the workload may panic at any time before the limit.
-            let events = outcome
-                .as_ref()
-                .ok()
-                .and_then(Option::as_ref)
-                .map_or(limited.max_events, |outcome| outcome.events);
+            let events = outcome.as_ref().map_or(limited.max_events, |outcome| outcome.events);
             self.events_left =
                 self.events_left.saturating_sub(events + START_EVENTS + 10 * fault_count);
-            let outcome = outcome.ok()??;
+            let outcome = outcome?;
             if matches!(outcome.observed, Observed::Inconclusive(_)) {
                 let needed = limited.max_events.saturating_mul(120) / events.max(1);
                 self.limit_percent = (7 * self.limit_percent + needed.min(1000)) / 8;

@@ -56,16 +56,14 @@ impl<'s> Steps<'s> {
     pub(super) fn new_chaos(&mut self, like: &Scenario) -> Option<Scenario> {
         let chaos = self.original.chaos.as_ref()?;
         let lasts = self.part_of(chaos.lasts.0);
-        let mut kinds = Vec::from_iter(like.faults.iter().filter_map(Fault::chaos_kind));
-        kinds.sort_unstable();
-        kinds.dedup();
+        let mut kinds = BTreeSet::from_iter(like.faults.iter().filter_map(Fault::chaos_kind));
         // Episodes need these two.
         kinds.retain(|kind| {
             matches!(kind, ChaosKind::Crash | ChaosKind::Partition) || self.below(3) > 0
         });
         let mut chaos = Chaos { lasts: Duration(rounded(lasts)), ..chaos.clone() };
         if !kinds.is_empty() && self.below(3) > 0 {
-            chaos.kinds = Some(kinds);
+            chaos.kinds = Some(kinds.into_iter().collect());
         }
         let mut scenario = self.original.clone();
         if self.below(3) > 0 {
@@ -135,12 +133,11 @@ impl<'s> Steps<'s> {
 
     /// Drops a fault, and lets another one last through the time of both.
     fn merge_faults(&mut self, faults: &mut Vec<Fault>, end: Span) -> Option<()> {
-        use ChaosKind::{BlankDisk, Crash, Pause, PowerLoss, TornWrite};
         let dropped = faults.remove(self.rng.index(faults.len())?);
         let index = self.rng.index(faults.len())?;
         let other = &mut faults[index];
         // A system may tolerate only some stopped nodes at once.
-        if matches!(other.chaos_kind()?, Crash | PowerLoss | Pause | TornWrite | BlankDisk) {
+        if other.chaos_kind()?.stops_processes() {
             return None;
         }
         let until = end_of(other).max(end_of(&dropped)).min(end.times(2));
