@@ -164,10 +164,8 @@ where
 
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
         // Nodes that only start, and are idle or down until the faults are over, have not put the invariant to the test.
-        match std::mem::take(&mut self.is_passive) || self.is_calm {
-            true => self.counts.checked(),
-            false => self.counts.exercised(view.now()),
-        }
+        let is_idle = std::mem::take(&mut self.is_passive) || self.is_calm;
+        self.counts.exercised_if(!is_idle, view.now());
         let cluster = Cluster { view, visible: view.nodes() };
         if let Some(reason) = violation(|| (self.holds)(&mut self.memory, cluster)) {
             let failure = cluster

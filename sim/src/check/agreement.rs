@@ -1,6 +1,6 @@
 //! The ready-made safety check: all nodes show the same value for the same key.
 
-use crate::check::{Check, Failure, Property, PropertyCounts, Report, View};
+use crate::check::{Check, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 use interregnum_core::{DiskPlace, Machine, NodeId, ProcessId};
@@ -67,9 +67,10 @@ impl<M: Machine, K: Ord + Copy + Debug, V: PartialEq + Debug> Agreement<M, K, V>
                 self.counts.exercised(now);
                 let (first_value, first_node, since) = entry.get();
                 if *first_value != value {
-                    self.counts.violated += 1;
                     let description = format!("two nodes differ about {key:?}");
-                    let failure = Failure::new(self.counts.property, description)
+                    let failure = self
+                        .counts
+                        .violation(description)
                         .because(*since, *first_node, format!("shows {first_value:?}"))
                         .because(now, node, format!("shows {value:?}"));
                     report.fail(failure);
@@ -127,9 +128,5 @@ where
 
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.counts.clone()]
-    }
-
-    fn each_tally(&self, see: &mut dyn FnMut(&PropertyCounts)) {
-        see(&self.counts);
     }
 }

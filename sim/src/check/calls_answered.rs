@@ -3,7 +3,7 @@
 //! Deliberately absent: the content of the answers. [`ClientsServed`](super::ClientsServed) checks that a client is
 //! served.
 
-use super::{Check, CopyableCheck, Failure, Property, PropertyCounts, Report, View};
+use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, NodeSet, Span, StableHash};
@@ -80,15 +80,11 @@ impl CallsAnswered {
         let TrackedCall { node, called_at, due_since } = call;
         let took = now.since(due_since);
         self.counts.took = self.counts.took.max(Some(took));
-        if took > self.bound || due_since.after(self.bound) < self.watched_until {
-            self.counts.exercised(now);
-        } else {
-            self.counts.checked();
-        }
+        let could_fail = took > self.bound || due_since.after(self.bound) < self.watched_until;
+        self.counts.exercised_if(could_fail, now);
         if took > self.bound {
-            self.counts.violated += 1;
             let description = format!("a client waits for {took}; the bound is {}", self.bound);
-            let failure = Failure::new(self.counts.property, description);
+            let failure = self.counts.violation(description);
             report.fail(failure.because(called_at, node, "receives the call"));
         }
     }

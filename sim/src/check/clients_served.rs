@@ -1,6 +1,6 @@
 //! The ready-made liveness check: clients are served after the faults.
 
-use super::{Check, CopyableCheck, Failure, Property, PropertyCounts, Report, View};
+use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
@@ -52,7 +52,6 @@ impl<M: Machine> ClientsServed<M> {
     }
 
     fn report_late(&mut self, took: Span, report: &mut Report) {
-        self.counts.violated += 1;
         let bound = self.counts.bound.unwrap_or(Span::ZERO);
         let limit = if took > bound {
             format!("the limit is {bound}")
@@ -60,7 +59,7 @@ impl<M: Machine> ClientsServed<M> {
             "that is the limit".to_owned()
         };
         let description = format!("no client was answered for {took} after the faults; {limit}");
-        report.fail(Failure::new(self.counts.property, description));
+        report.fail(self.counts.violation(description));
     }
 }
 

@@ -16,7 +16,6 @@ use interregnum_core::networked::{DiskRequest, Message, Networked, RecordStored,
 use interregnum_core::{
     Contains, DiskPlace, DiskSlot, FingerprintHasher, Layered, Layers, Machine, ProcessId, Volume,
 };
-use std::marker::PhantomData;
 
 /// The events that end a leader's term without any action of the leader.
 const PROCESS_ENDS: EventKinds = EventKinds::of(&[EventKind::Crashed, EventKind::Halted]);
@@ -36,7 +35,6 @@ pub struct LayerCheck<U: Machine, L: Machine, C: ?Sized = dyn Check<L>> {
     translate: TranslateEvent<U, L>,
     /// The leaders of the layer over time. `None` if they are not reported.
     leader_lane: Option<RoleLane>,
-    layer: PhantomData<fn() -> L>,
 }
 
 impl<U: Layered<L>, L: Machine> LayerCheck<U, L> {
@@ -51,7 +49,6 @@ impl<U: Layered<L>, L: Machine> LayerCheck<U, L> {
             interest,
             translate: layer_event,
             leader_lane: None,
-            layer: PhantomData,
         }
     }
 
@@ -78,15 +75,7 @@ impl<M: SharesDisks> LayerCheck<Networked<M>, M> {
         let check_interest = check.interest();
         let interest = check_interest.union(EventKinds::of(&[EventKind::Sent, EventKind::Fact]));
         let (leader_lane, translate) = (None, disk_request_as_write as TranslateEvent<_, _>);
-        Self {
-            check,
-            excluded_properties: &[],
-            check_interest,
-            interest,
-            translate,
-            leader_lane,
-            layer: PhantomData,
-        }
+        Self { check, excluded_properties: &[], check_interest, interest, translate, leader_lane }
     }
 }
 
@@ -186,15 +175,7 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
 
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<U>>> {
         // A search does not report lanes.
-        let Self {
-            check,
-            excluded_properties,
-            check_interest,
-            interest,
-            translate,
-            leader_lane: _,
-            layer,
-        } = *self;
+        let Self { check, excluded_properties, check_interest, interest, translate, .. } = *self;
         let (check, leader_lane) = (check.branching()?, None);
         type Copied<U, L> = LayerCheck<U, L, dyn CopyableCheck<L>>;
         Some(Box::new(Copied {
@@ -204,24 +185,13 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
             interest,
             translate,
             leader_lane,
-            layer,
         }))
     }
 }
 
 impl<U: Layered<L>, L: Machine> CopyableCheck<U> for LayerCheck<U, L, dyn CopyableCheck<L>> {
     fn branch(&self) -> Box<dyn CopyableCheck<U>> {
-        let Self { excluded_properties, check_interest, interest, translate, layer, .. } = *self;
-        let (check, leader_lane) = (self.check.branch(), None);
-        Box::new(Self {
-            check,
-            excluded_properties,
-            check_interest,
-            interest,
-            translate,
-            leader_lane,
-            layer,
-        })
+        Box::new(Self { check: self.check.branch(), leader_lane: None, ..*self })
     }
 
     fn fold(&self, view: View<'_, U>, into: &mut FingerprintHasher) {

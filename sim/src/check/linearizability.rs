@@ -194,7 +194,7 @@ impl<S: Sequential> Linearizability<S> {
                     latest.answer = Some(output.clone());
                     self.checker.returned(now.0, operation_id, output)
                 } else if let Some(description) = latest.contradiction(client, &output) {
-                    return Some(self.record_violation(description));
+                    return Some(self.counts.violation(description));
                 } else {
                     Ok(())
                 }
@@ -221,20 +221,14 @@ impl<S: Sequential> Linearizability<S> {
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
-        self.counts.violated += 1;
-        Some(failure_of(self.counts.property, *violation, [EventKind::Asked, EventKind::Answered]))
-    }
-
-    fn record_violation(&mut self, description: String) -> Failure {
-        self.counts.violated += 1;
-        Failure::new(self.counts.property, description)
+        Some(failure_of(&mut self.counts, *violation, [EventKind::Asked, EventKind::Answered]))
     }
 }
 
-/// Converts a violation into a failure of `property`. The clients' calls and answers are its evidence. `kinds` are
+/// Counts a violation, and converts it into a failure. The clients' calls and answers are its evidence. `kinds` are
 /// those of the events with which an operation begins and ends.
 pub(super) fn failure_of<S: Sequential>(
-    property: &'static Property,
+    counts: &mut PropertyCounts,
     violation: HistoryViolation<S>,
     kinds: [EventKind; 2],
 ) -> Failure {
@@ -245,7 +239,7 @@ pub(super) fn failure_of<S: Sequential>(
     let mut events: Vec<_> =
         operations.flat_map(|operation| client_evidence(operation, kinds)).collect();
     events.sort_by_key(|(event, _)| event.at);
-    let failure = Failure::new(property, description);
+    let failure = counts.violation(description);
     events.into_iter().fold(failure, |failure, (event, what)| failure.because_of(event, what))
 }
 

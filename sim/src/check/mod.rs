@@ -14,6 +14,7 @@ mod copyable_check;
 mod curve;
 mod event_name;
 mod finding;
+mod judge;
 mod lane;
 mod layer_check;
 pub mod leases;
@@ -23,6 +24,7 @@ pub mod planted_bugs;
 mod property_counts;
 mod recent_calls;
 mod role_timeline;
+mod rule;
 mod still_cluster;
 mod strict_linearizability;
 mod sufficient_sets;
@@ -35,6 +37,7 @@ pub use copyable_check::CopyableCheck;
 pub use curve::Curve;
 pub use event_name::EventName;
 pub use finding::{Evidence, Finding, Highlight, HighlightKind, Property, PropertyKind};
+pub use judge::Judge;
 pub(crate) use lane::MAX_TERMS;
 pub use lane::{HolderTerm, LanePeriod, ReportTable, RoleLane};
 pub use layer_check::{LayerCheck, layer_event};
@@ -43,6 +46,7 @@ pub use planted_bugs::{BugExemption, PlantedBug};
 pub use property_counts::PropertyCounts;
 pub use recent_calls::RecentCalls;
 pub use role_timeline::RoleTimeline;
+pub use rule::{CheckRule, CopyableRule};
 pub use still_cluster::StillCluster;
 pub use strict_linearizability::StrictLinearizability;
 pub use sufficient_sets::SufficientSets;
@@ -53,7 +57,8 @@ use crate::cluster::seen::{Event, EventKinds};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 use std::ops::{Deref, DerefMut};
 
-/// A check of one or more properties of a system.
+/// A check of one or more properties of a system, as runs and searches use it. To write one, implement [`CheckRule`],
+/// which also keeps the counts.
 pub trait Check<M: Machine>: Send {
     /// Returns the kinds of events that the check needs. It is shown no others.
     fn interest(&self) -> EventKinds;

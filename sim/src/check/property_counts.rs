@@ -1,7 +1,7 @@
 //! The counts that a check keeps for each property.
 
-use crate::check::Property;
 use crate::check::linear::Overload;
+use crate::check::{Failure, Property};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{FingerprintHasher, Span, StableHash};
 
@@ -66,6 +66,20 @@ impl PropertyCounts {
         self.checked();
         self.exercised = self.exercised.wrapping_add(1);
         self.last_exercised = Some(now);
+    }
+
+    /// Counts an evaluation, which could have been false if `could_fail` is true.
+    #[inline]
+    pub const fn exercised_if(&mut self, could_fail: bool, now: TrueTime) {
+        if could_fail { self.exercised(now) } else { self.checked() }
+    }
+
+    /// Counts a violation, and returns its failure. A [`CheckRule`](super::CheckRule) leaves the counting to its judge.
+    #[cold]
+    #[must_use]
+    pub fn violation(&mut self, description: String) -> Failure {
+        self.violated += 1;
+        Failure::new(self.property, description)
     }
 }
 

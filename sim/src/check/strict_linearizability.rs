@@ -71,8 +71,7 @@ impl<S: Sequential> StrictLinearizability<S> {
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
-        self.counts.violated += 1;
-        Some(failure_of(self.counts.property, *violation, [EventKind::Called, EventKind::Replied]))
+        Some(failure_of(&mut self.counts, *violation, [EventKind::Called, EventKind::Replied]))
     }
 }
 

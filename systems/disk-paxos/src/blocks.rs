@@ -6,7 +6,7 @@ use interregnum_core::disk_paxos::{Ballot, Block, InstanceNumber, Record, SlotRe
 use interregnum_core::{
     DiskPlace, FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash, Volume,
 };
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -27,9 +27,6 @@ struct BlockWrites {
 /// Judges blocks.
 #[derive(Clone, Debug)]
 pub(super) struct BlockCheck<V> {
-    one_proposal_counts: PropertyCounts,
-    rising_ballots_counts: PropertyCounts,
-    own_blocks_counts: PropertyCounts,
     processors: u8,
     disks: u8,
     reuse: SlotReuse,
@@ -41,16 +38,7 @@ pub(super) struct BlockCheck<V> {
 /// Writers and times are kept for the evidence only.
 impl<V: StableHash> StableHash for BlockCheck<V> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        let Self {
-            one_proposal_counts: _,
-            rising_ballots_counts: _,
-            own_blocks_counts: _,
-            processors: _,
-            disks: _,
-            reuse: _,
-            proposed,
-            writes,
-        } = self;
+        let Self { processors: _, disks: _, reuse: _, proposed, writes } = self;
         proposed.len().fold(into);
         proposed.iter().for_each(|(ballot, (proposal, ..))| (ballot, proposal).fold(into));
         writes.fold(into);
@@ -73,46 +61,27 @@ pub(super) fn block_at(
 
 impl<V: OpaqueValue> BlockCheck<V> {
     pub(super) const fn new(processors: u8, disks: u8, reuse: SlotReuse) -> Self {
-        Self {
-            one_proposal_counts: PropertyCounts::new(&K3),
-            rising_ballots_counts: PropertyCounts::new(&K4),
-            own_blocks_counts: PropertyCounts::new(&K5),
-            processors,
-            disks,
-            reuse,
-            proposed: BTreeMap::new(),
-            writes: LiteMap::new(),
-        }
+        Self { processors, disks, reuse, proposed: BTreeMap::new(), writes: LiteMap::new() }
     }
 
     /// Judges a block that a processor writes (K4, K5). It must be the processor's own, and neither of its ballots may
     /// be lower than before. After a restart, the processor must still know the ballot of phase 2 that a majority of
     /// the disks has.
-    fn judge_write(
-        &mut self,
-        now: TrueTime,
-        node: NodeId,
-        at: DiskPlace,
-        block: &Block<V>,
-        report: &mut Report,
-    ) {
-        self.own_blocks_counts.exercised(now);
+    fn judge_write(&mut self, node: NodeId, at: DiskPlace, block: &Block<V>, judge: &mut Judge) {
+        let now = judge.now();
+        judge.exercised(&K5);
         let place = block_at(at, self.processors).filter(|(_, (_, owner), _)| *owner == node);
         let is_own = |ballot: Ballot| ballot.is_none() || ballot.node == node;
         let Some((disk, block_id, _)) = place.filter(|_| is_own(block.mbal) && is_own(block.bal))
         else {
-            self.own_blocks_counts.violated += 1;
             let failure = Failure::new(&K5, format!("{node} writes a block or ballot of another"));
-            return report.fail(failure.because(now, node, format!("writes {block:?} to {at:?}")));
+            return judge.fail(failure.because(now, node, format!("writes {block:?} to {at:?}")));
         };
         let writes = self.writes.entry(block_id).or_default();
         let instance_of = |ballot| self.reuse.instance_of(block_id.0, ballot);
         let (ballots, number) = ((block.mbal, block.bal), instance_of(block.mbal));
         let last_ballots = writes.last_ballots.insert(disk, ballots);
-        match last_ballots.is_some() || writes.majority_ballot.is_some() {
-            true => self.rising_ballots_counts.exercised(now),
-            false => self.rising_ballots_counts.checked(),
-        }
+        judge.exercised_if(&K4, last_ballots.is_some() || writes.majority_ballot.is_some());
         // The next instance in these slots begins with phase 0, which may miss a block on a minority of the disks.
         let has_fallen = last_ballots.is_some_and(|(mbal, bal)| {
             block.mbal < mbal || (block.bal < bal && instance_of(mbal) == number)
@@ -120,7 +89,6 @@ impl<V: OpaqueValue> BlockCheck<V> {
         let forgotten_ballot =
             writes.majority_ballot.filter(|majority_ballot| block.bal < *majority_ballot);
         if has_fallen || forgotten_ballot.is_some() {
-            self.rising_ballots_counts.violated += 1;
             let summary = match forgotten_ballot {
                 Some(majority_ballot) => {
                     format!(
@@ -130,20 +98,14 @@ impl<V: OpaqueValue> BlockCheck<V> {
                 None => format!("{node} returns to a lower ballot in {number}"),
             };
             let failure = Failure::new(&K4, summary);
-            report.fail(failure.because(now, node, format!("writes {block:?} to {disk}")));
+            judge.fail(failure.because(now, node, format!("writes {block:?} to {disk}")));
         }
     }
 
     /// Judges a block that became durable (K3): a ballot has one proposal. Also records the ballot that a majority of
     /// the disks now has, with which K4 compares later writes.
-    fn judge_durable(
-        &mut self,
-        now: TrueTime,
-        node: NodeId,
-        at: DiskPlace,
-        block: &Block<V>,
-        report: &mut Report,
-    ) {
+    fn judge_durable(&mut self, node: NodeId, at: DiskPlace, block: &Block<V>, judge: &mut Judge) {
+        let now = judge.now();
         let Some((disk, block_id, copy)) = block_at(at, self.processors) else { return };
         let writes = self.writes.entry(block_id).or_default();
         writes.durable.entry(disk).or_default()[copy] = Some(block.bal);
@@ -158,9 +120,9 @@ impl<V: OpaqueValue> BlockCheck<V> {
             .majority_ballot
             .max(durable_ballots.get(majority).copied().filter(|b| !b.is_none()));
         if block.bal.is_none() {
-            return self.one_proposal_counts.checked();
+            return judge.checked(&K3);
         }
-        self.one_proposal_counts.exercised(now);
+        judge.exercised(&K3);
         // The writer carries the ballot of an earlier instance in its blocks only until it begins another phase 2.
         let number = self.reuse.instance_of(block_id.0, block.bal);
         let lower_ballots =
@@ -174,37 +136,31 @@ impl<V: OpaqueValue> BlockCheck<V> {
             self.proposed.entry((block_id.0, block.bal)).or_insert((block.inp, node, now));
         let (proposal, first_writer, first_written_at) = *first_write;
         if proposal != block.inp || block.bal > block.mbal {
-            self.one_proposal_counts.violated += 1;
             let summary = format!("{} of {number} has two proposals", block.bal);
             let failure = Failure::new(&K3, summary)
                 .because(first_written_at, first_writer, format!("proposes {proposal:?}"))
                 .because(now, node, format!("writes {block:?}"));
-            report.fail(failure);
+            judge.fail(failure);
         }
     }
 }
 
-impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for BlockCheck<V> {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+impl<V: OpaqueValue, M: Machine<Record = Record<V>>> CheckRule<M> for BlockCheck<V> {
+    const PROPERTIES: &[Property] = &[K3, K4, K5];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Written,
+        EventKind::Durable,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Written,
-            EventKind::Durable,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Written { process, at, record: Record::Block(block) } => {
-                self.judge_write(view.now(), process.node, at, block, report);
+                self.judge_write(process.node, at, block, judge);
             }
             Event::Durable { at, by, record: Record::Block(block), .. } => {
-                self.judge_durable(view.now(), by.node, at, block, report);
+                self.judge_durable(by.node, at, block, judge);
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 let blocks =
@@ -213,13 +169,5 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for BlockCheck<V> 
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![
-            self.one_proposal_counts.clone(),
-            self.rising_ballots_counts.clone(),
-            self.own_blocks_counts.clone(),
-        ]
     }
 }

@@ -3,7 +3,7 @@
 use super::properties::K6;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply, SlotReuse};
 use interregnum_core::{CallId, Machine, OpaqueValue, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
@@ -18,7 +18,6 @@ struct OpenCall {
 /// Judges whether each reply is about what the client asked for.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct CallCheck {
-    counts: PropertyCounts,
     #[stable_hash(skip)]
     reuse: SlotReuse,
     /// The identifier of a call determines the rest in a search, so it need not tell states apart.
@@ -31,34 +30,24 @@ pub(super) struct CallCheck {
 
 impl CallCheck {
     pub(super) const fn new(reuse: SlotReuse) -> Self {
-        Self {
-            counts: PropertyCounts::new(&K6),
-            reuse,
-            open_calls: LiteMap::new_vec(),
-            newest: InstanceNumber(0),
-        }
+        Self { reuse, open_calls: LiteMap::new_vec(), newest: InstanceNumber(0) }
     }
 }
 
-impl<V, M> Check<M> for CallCheck
+impl<V, M> CheckRule<M> for CallCheck
 where
     V: OpaqueValue,
     M: Machine<Call = Call<V>, Reply = Reply<V>>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[K6];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call } => {
                 let proposed_for = match call {
@@ -76,9 +65,8 @@ where
                     (Reply::Latest(_), Some(number)) => self.reuse.is_retired(number, self.newest),
                     (Reply::Decided(_), None) => false,
                 };
-                self.counts.exercised(view.now());
+                judge.exercised(&K6);
                 if !is_fitting {
-                    self.counts.violated += 1;
                     let asked = match call.proposed_for {
                         Some(number) => format!("proposes a value for {number}"),
                         None => "asks for the latest decision".to_owned(),
@@ -86,7 +74,7 @@ where
                     let summary = format!("a client {asked}, and gets another answer");
                     let answer = format!("answers {reply:?}");
                     let failure = Failure::new(&K6, summary);
-                    report.fail(failure.because(view.now(), call.process.node, answer));
+                    judge.fail(failure.because(view.now(), call.process.node, answer));
                 }
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
@@ -94,9 +82,5 @@ where
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

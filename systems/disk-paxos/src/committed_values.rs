@@ -10,7 +10,7 @@ use interregnum_core::disk_paxos::{
     Ballot, Block, Decision, InstanceNumber, Record, Reply, SlotReuse,
 };
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
@@ -50,34 +50,20 @@ impl<V> Default for InstanceProposals<V> {
 /// Judges decisions by the blocks on the disks.
 #[derive(Debug)]
 pub(super) struct CommittedValueCheck<V> {
-    counts: PropertyCounts,
     processors: u8,
     disks: u8,
     reuse: SlotReuse,
     instances: RecentInstances<InstanceProposals<V>>,
-    first_failure: Option<Failure>,
 }
 
 impl<V: OpaqueValue> CommittedValueCheck<V> {
     pub(super) const fn new(processors: u8, disks: u8, reuse: SlotReuse) -> Self {
-        Self {
-            counts: PropertyCounts::new(&K8),
-            processors,
-            disks,
-            reuse,
-            instances: RecentInstances::new(),
-            first_failure: None,
-        }
-    }
-
-    fn fail(&mut self, failure: Failure) {
-        self.counts.violated += 1;
-        self.first_failure.get_or_insert(failure);
+        Self { processors, disks, reuse, instances: RecentInstances::new() }
     }
 
     /// Records a copy of a block that became durable. Only blocks written in phase 2 count. In them, both ballots are
     /// the same.
-    fn on_durable(&mut self, now: TrueTime, node: NodeId, at: DiskPlace, block: &Block<V>) {
+    fn on_durable(&mut self, node: NodeId, at: DiskPlace, block: &Block<V>, judge: &mut Judge) {
         let Some((disk, (first, _), copy)) = block_at(at, self.processors) else { return };
         if block.bal.is_none() || block.bal != block.mbal {
             return;
@@ -93,18 +79,20 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
         }
         let mut disks_by_copy = [NodeSet::EMPTY; 2];
         disks_by_copy[copy].insert(disk);
+        let since = judge.now();
         let proposal =
-            BallotProposal { ballot: block.bal, proposal: block.inp, since: now, disks_by_copy };
+            BallotProposal { ballot: block.bal, proposal: block.inp, since, disks_by_copy };
         instance.by_ballot.push(proposal);
         let Some(decision) = instance.decision else { return };
-        self.counts.exercised(now);
+        judge.exercised(&K8);
         if contradicts(&proposal, &decision) {
-            self.fail(contradiction(number, node, &proposal, &decision));
+            judge.hold_back(contradiction(number, node, &proposal, &decision));
         }
     }
 
     /// Judges the first report of an instance's decision. K2 compares the later ones with it.
-    fn on_reported(&mut self, now: TrueTime, node: NodeId, decision: &Decision<V>) {
+    fn on_reported(&mut self, node: NodeId, decision: &Decision<V>, judge: &mut Judge) {
+        let now = judge.now();
         let Decision { number, proposal } = *decision;
         let majority = u32::from(self.disks) / 2 + 1;
         let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
@@ -113,7 +101,7 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
         if instance.decision.is_some() {
             return;
         }
-        self.counts.exercised(now);
+        judge.exercised(&K8);
         let is_committed = |known: &&BallotProposal<V>| {
             let [first, second] = known.disks_by_copy;
             known.proposal == Some(proposal) && first.intersection(second).len() >= majority
@@ -122,13 +110,13 @@ impl<V: OpaqueValue> CommittedValueCheck<V> {
         let Some(ballot) = committed.max() else {
             let summary = format!("{number} decides {proposal:?}, which too few disks have");
             let failure = Failure::new(&K8, summary);
-            return self.fail(failure.because(now, node, format!("reports {proposal:?}")));
+            return judge.hold_back(failure.because(now, node, format!("reports {proposal:?}")));
         };
         let decision = ReportedDecision { proposal, ballot, node, at: now };
         instance.decision = Some(decision);
         let other = instance.by_ballot.iter().find(|other| contradicts(other, &decision)).copied();
         if let Some(other) = other {
-            self.fail(contradiction(number, other.ballot.node, &other, &decision));
+            judge.hold_back(contradiction(number, other.ballot.node, &other, &decision));
         }
     }
 }
@@ -151,42 +139,27 @@ fn contradiction<V: OpaqueValue>(
         .because(*since, node, format!("proposes {proposal:?}"))
 }
 
-impl<V, M> Check<M> for CommittedValueCheck<V>
+impl<V, M> CheckRule<M> for CommittedValueCheck<V>
 where
     V: OpaqueValue,
     M: Machine<Record = Record<V>, Reply = Reply<V>>,
 {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Durable, EventKind::Written, EventKind::Replied])
-    }
+    const PROPERTIES: &[Property] = &[K8];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Durable, EventKind::Written, EventKind::Replied]);
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
-        let now = view.now();
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Durable { at, by, record: Record::Block(block), .. } => {
-                self.on_durable(now, by.node, at, block);
+                self.on_durable(by.node, at, block, judge);
             }
             Event::Written { process, record: Record::Decided(decision), .. }
             | Event::Replied {
                 process,
                 reply: Reply::Decided(decision) | Reply::Latest(Some(decision)),
                 ..
-            } => self.on_reported(now, process.node, decision),
+            } => self.on_reported(process.node, decision, judge),
             _ => {}
         }
-    }
-
-    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.first_failure.take() {
-            report.fail(failure);
-        }
-    }
-
-    fn held_back(&self) -> Option<&Failure> {
-        self.first_failure.as_ref()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

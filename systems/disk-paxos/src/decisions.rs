@@ -5,7 +5,7 @@ use super::properties::{K2, K6};
 use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{Call, Decision, Record, Reply, SlotReuse};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Client, Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -35,8 +35,6 @@ impl<V: StableHash> StableHash for InstanceEvidence<V> {
 /// Judges decisions.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct DecisionCheck<V> {
-    one_decision_counts: PropertyCounts,
-    proposed_counts: PropertyCounts,
     /// True if clients make the proposals, and false if a layer above does.
     has_clients: bool,
     processors: u8,
@@ -51,11 +49,7 @@ pub(super) struct DecisionCheck<V> {
 
 impl<V: OpaqueValue + Ord> DecisionCheck<V> {
     pub(super) const fn new(processors: u8, reuse: SlotReuse) -> Self {
-        let one_decision_counts = PropertyCounts::new(&K2);
-        let proposed_counts = PropertyCounts::new(&K6);
         Self {
-            one_decision_counts,
-            proposed_counts,
             has_clients: true,
             processors,
             reuse,
@@ -77,78 +71,60 @@ impl<V: OpaqueValue + Ord> DecisionCheck<V> {
     }
 
     /// Judges a decision of an instance whose evidence was dropped.
-    fn on_reported_late(
-        &mut self,
-        now: TrueTime,
-        node: NodeId,
-        decision: Decision<V>,
-        report: &mut Report,
-    ) {
-        self.one_decision_counts.checked();
+    fn on_reported_late(&mut self, node: NodeId, decision: Decision<V>, judge: &mut Judge) {
+        judge.checked(&K2);
         let mut late_proposals = self.late_proposals.values();
         if let Some((_, proposed_at)) = late_proposals.find(|(late, _)| *late == decision) {
-            self.one_decision_counts.violated += 1;
             let Decision { number, proposal } = decision;
             let asked = format!("is asked for {proposal:?}, long after {number} has decided");
             let failure = Failure::new(&K2, format!("{number} has two decisions"))
                 .because(*proposed_at, node, asked)
-                .because(now, node, format!("reports {proposal:?}"));
-            report.fail(failure);
+                .because(judge.now(), node, format!("reports {proposal:?}"));
+            judge.fail(failure);
         }
     }
 
     /// Judges a decision that a processor answers or writes to a disk: it must equal the first one reported for its
     /// instance (K2), and a client must have proposed it (K6).
-    fn on_reported(
-        &mut self,
-        now: TrueTime,
-        node: NodeId,
-        decision: Decision<V>,
-        report: &mut Report,
-    ) {
+    fn on_reported(&mut self, node: NodeId, decision: Decision<V>, judge: &mut Judge) {
+        let now = judge.now();
         let Decision { number, proposal } = decision;
         let Some(instance) = self.instances.visit(Participant::Processor(node), number) else {
-            return self.on_reported_late(now, node, decision, report);
+            return self.on_reported_late(node, decision, judge);
         };
         if self.has_clients {
-            self.proposed_counts.exercised(now);
+            judge.exercised(&K6);
         }
         if self.has_clients && !instance.proposed.contains(&proposal) {
-            self.proposed_counts.violated += 1;
             let summary = format!("{number} decides {proposal:?}, which no client proposed for it");
             let failure = Failure::new(&K6, summary);
-            report.fail(failure.because(now, node, format!("reports {proposal:?}")));
+            judge.fail(failure.because(now, node, format!("reports {proposal:?}")));
         }
         let Some((first_proposal, first_node, first_reported_at)) = instance.first_decision else {
-            self.one_decision_counts.checked();
+            judge.checked(&K2);
             instance.first_decision = Some((proposal, node, now));
             return;
         };
-        self.one_decision_counts.exercised(now);
+        judge.exercised(&K2);
         if first_proposal != proposal {
-            self.one_decision_counts.violated += 1;
             let failure = Failure::new(&K2, format!("{number} has two decisions"))
                 .because(first_reported_at, first_node, format!("reports {first_proposal:?}"))
                 .because(now, node, format!("reports {proposal:?}"));
-            report.fail(failure);
+            judge.fail(failure);
         }
     }
 }
 
-impl<V, M> Check<M> for DecisionCheck<V>
+impl<V, M> CheckRule<M> for DecisionCheck<V>
 where
     V: OpaqueValue + Ord,
     M: Machine<Record = Record<V>, Call = Call<V>, Reply = Reply<V>>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[K2, K6];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Asked, EventKind::Replied, EventKind::Written]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Asked, EventKind::Replied, EventKind::Written])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let (process, decision) = match *event {
             Event::Asked { client, call: &Call::Propose { number, proposal }, .. } => {
                 return self.on_proposed(view.now(), client, Decision { number, proposal });
@@ -173,11 +149,6 @@ where
             }
             _ => return,
         };
-        self.on_reported(view.now(), process.node, decision, report);
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        let proposed = self.has_clients.then(|| self.proposed_counts.clone());
-        [self.one_decision_counts.clone()].into_iter().chain(proposed).collect()
+        self.on_reported(process.node, decision, judge);
     }
 }

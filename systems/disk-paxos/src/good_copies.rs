@@ -8,7 +8,7 @@ use super::blocks::block_at;
 use super::properties::{K10, K11};
 use interregnum_core::disk_paxos::{DiskOperation, InstanceNumber, Record, SlotReuse, Ticket};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue, Volume};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -37,8 +37,6 @@ struct UnsyncedWrite {
 /// Judges which copy of its block a processor overwrites.
 #[derive(Debug)]
 pub(super) struct GoodCopyCheck {
-    counts: PropertyCounts,
-    order_counts: PropertyCounts,
     processors: u8,
     reuse: SlotReuse,
     /// Both copies of each block.
@@ -56,8 +54,6 @@ const WRITE_FAULTS: [&str; 4] = ["disk_error", "full_disk", "bad_sector", "dead_
 impl GoodCopyCheck {
     pub(super) const fn new(processors: u8, reuse: SlotReuse) -> Self {
         Self {
-            counts: PropertyCounts::new(&K10),
-            order_counts: PropertyCounts::new(&K11),
             processors,
             reuse,
             copies: BTreeMap::new(),
@@ -69,10 +65,9 @@ impl GoodCopyCheck {
 
     fn judge_write(
         &mut self,
-        now: TrueTime,
         (disk, block, copy): (NodeId, (InstanceNumber, NodeId), usize),
         number: InstanceNumber,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let Some(copies) = self.copies.get_mut(&(block, disk)) else { return };
         let (_, owner) = block;
@@ -84,48 +79,46 @@ impl GoodCopyCheck {
         let is_good =
             |copy: &BlockCopy| matches!(copy, BlockCopy::IntactSince(since) if *since < started_at);
         let Some(damaged_at) = earlier_damage.filter(|_| copies.iter().any(is_good)) else {
-            return self.counts.checked();
+            return judge.checked(&K10);
         };
-        self.counts.exercised(now);
+        judge.exercised(&K10);
         let is_good = is_good(&copies[copy]);
         // The processor has written the damaged copy. If the disk loses this write, the processor may not learn of it
         // before it writes the other copy.
         copies[copy] = BlockCopy::Absent;
         if is_good {
-            self.counts.violated += 1;
             let summary = format!("{owner} overwrites the only good copy of its block in {number}");
             let failure = Failure::new(&K10, summary);
             let failure = failure
                 .because(damaged_at, disk, format!("copy {} is damaged", 1 - copy))
                 .because(started_at, owner, "starts, and can read both copies")
-                .because(now, owner, format!("writes copy {copy} to {disk} first"));
-            report.fail(failure);
+                .because(judge.now(), owner, format!("writes copy {copy} to {disk} first"));
+            judge.fail(failure);
         }
     }
 
     /// Judges K11: the other copy must not be in the course of being written.
     fn judge_order(
         &mut self,
-        now: TrueTime,
         (disk, block, copy): (NodeId, (InstanceNumber, NodeId), usize),
         number: InstanceNumber,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         if self.failing_disks.values().any(|disks| disks.contains(disk)) {
-            return self.order_counts.checked();
+            return judge.checked(&K11);
         }
         let unsynced = self.unsynced.entry((block, disk)).or_default();
-        self.order_counts.exercised(now);
+        judge.exercised(&K11);
         unsynced[copy] = Some(UnsyncedWrite { number: Some(number), at: now });
         if let Some(UnsyncedWrite { at: written_at, .. }) = unsynced[1 - copy] {
-            self.order_counts.violated += 1;
             let (_, owner) = block;
             let summary = format!("{owner} writes both copies of its block in {number} at once");
             let failure = Failure::new(&K11, summary);
             let failure = failure
                 .because(written_at, disk, format!("copy {} is written", 1 - copy))
                 .because(now, disk, format!("copy {copy} is written, and neither is durable"));
-            report.fail(failure);
+            judge.fail(failure);
         }
     }
 
@@ -150,27 +143,28 @@ impl GoodCopyCheck {
     }
 }
 
-impl<V: OpaqueValue, M: Machine<Record = Record<V>, Ticket = Ticket>> Check<M> for GoodCopyCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Written,
-            EventKind::Durable,
-            EventKind::DiskDone,
-            EventKind::Damaged,
-            EventKind::Replaced,
-            EventKind::Booted,
-            EventKind::FaultBegan,
-            EventKind::FaultEnded,
-        ])
-    }
+impl<V: OpaqueValue, M: Machine<Record = Record<V>, Ticket = Ticket>> CheckRule<M>
+    for GoodCopyCheck
+{
+    const PROPERTIES: &[Property] = &[K10, K11];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Written,
+        EventKind::Durable,
+        EventKind::DiskDone,
+        EventKind::Damaged,
+        EventKind::Replaced,
+        EventKind::Booted,
+        EventKind::FaultBegan,
+        EventKind::FaultEnded,
+    ]);
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Written { at, record: Record::Block(block), .. } => {
                 if let Some(place @ (_, (first, _), _)) = block_at(at, self.processors) {
                     let number = self.reuse.instance_of(first, block.mbal);
-                    self.judge_write(view.now(), place, number, report);
-                    self.judge_order(view.now(), place, number, report);
+                    self.judge_write(place, number, judge);
+                    self.judge_order(place, number, judge);
                 }
             }
             Event::Durable { at, record: Record::Block(_), .. } => {
@@ -209,9 +203,5 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>, Ticket = Ticket>> Check<M> f
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone(), self.order_counts.clone()]
     }
 }

@@ -9,7 +9,7 @@ use interregnum_core::disk_paxos::{Call, Decision, InstanceNumber, Record, Reply
 use interregnum_core::{
     CallId, DiskSlot, Machine, NodeId, OpaqueValue, ProcessId, StableHash, Volume,
 };
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -30,7 +30,6 @@ struct LatestQuestion {
 /// Judges answers about the latest decision.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct LatestAnswerCheck {
-    counts: PropertyCounts,
     processors: u8,
     disks: u8,
     questions: LiteMap<CallId, LatestQuestion>,
@@ -70,7 +69,6 @@ struct RecordedDecision {
 impl LatestAnswerCheck {
     pub(super) const fn new(processors: u8, disks: u8) -> Self {
         Self {
-            counts: PropertyCounts::new(&K7),
             processors,
             disks,
             questions: LiteMap::new(),
@@ -134,13 +132,12 @@ impl LatestAnswerCheck {
     /// question, and must not report an earlier decision than every majority had when the question arrived.
     fn judge_answer(
         &mut self,
-        now: TrueTime,
         question: LatestQuestion,
         latest: InstanceNumber,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let LatestQuestion { process, asked_at, reads_before, lowest_correct } = question;
-        self.counts.exercised(now);
+        judge.exercised(&K7);
         // A disk counts if one query read the records of all processors there.
         let own_reads = self.reads.iter().filter(|((reader, _), _)| *reader == process);
         let read_count = own_reads.filter(|(_, reads)| reads.complete_from > reads_before).count();
@@ -153,38 +150,32 @@ impl LatestAnswerCheck {
         } else {
             return;
         };
-        self.counts.violated += 1;
         let failure = Failure::new(&K7, summary)
             .because(asked_at, process.node, "is asked for the latest decision")
-            .because(now, process.node, "answers");
-        report.fail(failure);
+            .because(judge.now(), process.node, "answers");
+        judge.fail(failure);
     }
 }
 
-impl<V, M> Check<M> for LatestAnswerCheck
+impl<V, M> CheckRule<M> for LatestAnswerCheck
 where
     V: OpaqueValue,
     M: Machine<Ticket = Ticket, Call = Call<V>, Reply = Reply<V>, Record = Record<V>>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[K7];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::DiskDone,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::Written,
+        EventKind::Durable,
+        EventKind::Damaged,
+        EventKind::Replaced,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::DiskDone,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::Written,
-            EventKind::Durable,
-            EventKind::Damaged,
-            EventKind::Replaced,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();
         match *event {
             Event::Called { process, id, call: Call::Latest } => {
@@ -207,7 +198,7 @@ where
                     _ => InstanceNumber::default(),
                 };
                 if let Some(question) = self.questions.remove(&id) {
-                    self.judge_answer(now, question, latest, report);
+                    self.judge_answer(question, latest, judge);
                 }
             }
             Event::Written { at, record: Record::Decided(Decision { number, .. }), .. } => {
@@ -230,9 +221,5 @@ where
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

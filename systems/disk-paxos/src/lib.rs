@@ -47,7 +47,8 @@ use interregnum_core::disk_paxos::{Config, DiskPaxos, Phase, Proposal, Record, R
 use interregnum_core::{DiskPlace, NodeId, ProcessId, Span};
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
-    BugExemption, CallsAnswered, Check, ClientsServed, PlantedBug, Property, PropertyKind, View,
+    BugExemption, CallsAnswered, Check, CheckRule, ClientsServed, PlantedBug, Property,
+    PropertyKind, View,
 };
 use interregnum_sim::cluster::seen::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
@@ -150,15 +151,15 @@ impl System for DiskPaxosSystem {
         let reuse = settings::slot_reuse(setup.scenario);
         let decision_bound = setup.settings.decision_bound(setup.scenario);
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(decisions::DecisionCheck::new(processors, reuse)),
-            Box::new(blocks::BlockCheck::new(processors, disks, reuse)),
-            Box::new(latest_answers::LatestAnswerCheck::new(processors, disks)),
+            decisions::DecisionCheck::new(processors, reuse).into_copyable_check(),
+            blocks::BlockCheck::new(processors, disks, reuse).into_copyable_check(),
+            latest_answers::LatestAnswerCheck::new(processors, disks).into_copyable_check(),
             Box::new(
                 CallsAnswered::new(&properties::V13, decision_bound)
                     .with_earlier_calls()
                     .watched_for(self.calm_bound(setup)),
             ),
-            Box::new(calls::CallCheck::new(reuse)),
+            calls::CallCheck::new(reuse).into_copyable_check(),
         ];
         if setup.load.has_proposals() {
             let clients_served = ClientsServed::new(&properties::V6, self.calm_bound(setup));
@@ -169,15 +170,15 @@ impl System for DiskPaxosSystem {
         if setup.scenario.explore.is_none() {
             let committed_values =
                 committed_values::CommittedValueCheck::new(processors, disks, reuse);
-            checks.push(Box::new(committed_values));
-            checks.push(Box::new(phases::PhaseCheck::new(processors, disks, reuse)));
+            checks.push(committed_values.into_check());
+            checks.push(phases::PhaseCheck::new(processors, disks, reuse).into_check());
             let recorded = recorded_decisions::RecordedDecisionCheck::new(processors, disks);
-            checks.push(Box::new(recorded));
+            checks.push(recorded.into_check());
             // This check notices dangerous writes at once. The planted bugs of other properties must show that those notice
             // the consequences.
             let may_judge = |bug: &PlantedBug| ["K10", "K11"].contains(&bug.expected);
             if setup.mutant.is_none_or(may_judge) {
-                checks.push(Box::new(good_copies::GoodCopyCheck::new(processors, reuse)));
+                checks.push(good_copies::GoodCopyCheck::new(processors, reuse).into_check());
             }
         }
         if setup.mutant.is_some() {

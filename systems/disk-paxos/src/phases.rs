@@ -9,7 +9,7 @@ use super::properties::K12;
 use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{Ballot, Block, Record, SlotReuse};
 use interregnum_core::{Machine, NodeSet, OpaqueValue};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The blocks of one ballot.
@@ -87,33 +87,23 @@ fn find_mistake<V: OpaqueValue>(
 /// Judges the phases of each ballot by the blocks on the disks.
 #[derive(Debug)]
 pub(super) struct PhaseCheck<V> {
-    counts: PropertyCounts,
     processors: u8,
     disks: u8,
     reuse: SlotReuse,
     instances: RecentInstances<Vec<BallotBlocks<V>>>,
-    first_failure: Option<Failure>,
 }
 
 impl<V> PhaseCheck<V> {
     pub(super) const fn new(processors: u8, disks: u8, reuse: SlotReuse) -> Self {
-        Self {
-            counts: PropertyCounts::new(&K12),
-            processors,
-            disks,
-            reuse,
-            instances: RecentInstances::new(),
-            first_failure: None,
-        }
+        Self { processors, disks, reuse, instances: RecentInstances::new() }
     }
 }
 
-impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for PhaseCheck<V> {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Written, EventKind::Durable])
-    }
+impl<V: OpaqueValue, M: Machine<Record = Record<V>>> CheckRule<M> for PhaseCheck<V> {
+    const PROPERTIES: &[Property] = &[K12];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Written, EventKind::Durable]);
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let (Event::Written { process, at, record: Record::Block(block) }
         | Event::Durable { by: process, at, record: Record::Block(block), .. }) = *event
         else {
@@ -130,26 +120,11 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>>> Check<M> for PhaseCheck<V> 
             }
             return;
         }
-        self.counts.exercised(view.now());
+        judge.exercised(&K12);
         if let Some(mistake) = find_mistake(ballots, block, view.start_count(process), self.disks) {
-            self.counts.violated += 1;
             let failure = Failure::new(&K12, format!("in {number}, {node} {mistake}"));
             let fact = format!("writes {block:?} to {disk}");
-            self.first_failure.get_or_insert(failure.because(view.now(), node, fact));
+            judge.hold_back(failure.because(view.now(), node, fact));
         }
-    }
-
-    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.first_failure.take() {
-            report.fail(failure);
-        }
-    }
-
-    fn held_back(&self) -> Option<&Failure> {
-        self.first_failure.as_ref()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

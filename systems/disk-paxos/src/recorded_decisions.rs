@@ -4,14 +4,13 @@ use super::properties::K9;
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
 use interregnum_core::disk_paxos::{Decision, InstanceNumber, Record, Reply};
 use interregnum_core::{Machine, NodeId, OpaqueValue, Volume};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// Judges the records of decisions.
 #[derive(Debug)]
 pub(super) struct RecordedDecisionCheck {
-    counts: PropertyCounts,
     processors: u8,
     disks: u8,
     /// The latest decision that each processor recorded on each disk since it started.
@@ -23,7 +22,6 @@ pub(super) struct RecordedDecisionCheck {
 impl RecordedDecisionCheck {
     pub(super) const fn new(processors: u8, disks: u8) -> Self {
         Self {
-            counts: PropertyCounts::new(&K9),
             processors,
             disks,
             recorded: LiteMap::new_vec(),
@@ -48,21 +46,20 @@ impl RecordedDecisionCheck {
     }
 }
 
-impl<V, M> Check<M> for RecordedDecisionCheck
+impl<V, M> CheckRule<M> for RecordedDecisionCheck
 where
     V: OpaqueValue,
     M: Machine<Record = Record<V>, Reply = Reply<V>>,
 {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Written,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+    const PROPERTIES: &[Property] = &[K9];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Written,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Written { process, at, record: Record::Decided(decision) } => {
                 let is_own =
@@ -73,36 +70,28 @@ where
                         self.recorded.insert((process.node, disk), decision.number)
                     && previous > decision.number
                 {
-                    self.counts.violated += 1;
                     let (node, number) = (process.node, decision.number);
-                    let failure = Failure::new(
-                        &K9,
-                        format!("{node} replaces its record of {previous} with {number}"),
-                    );
-                    report.fail(failure.because(
-                        view.now(),
-                        node,
-                        format!("records {number} on {disk}"),
-                    ));
+                    let summary = format!("{node} replaces its record of {previous} with {number}");
+                    let fact = format!("records {number} on {disk}");
+                    judge.fail(Failure::new(&K9, summary).because(view.now(), node, fact));
                 }
             }
             Event::Replied { process, reply: Reply::Decided(Decision { number, .. }), .. } => {
                 let node = process.node;
                 if self.may_have_read(node, *number) {
-                    return self.counts.checked();
+                    return judge.checked(&K9);
                 }
-                self.counts.exercised(view.now());
+                judge.exercised(&K9);
                 let has_record = |disk: &NodeId| {
                     self.recorded.get(&(node, *disk)).is_some_and(|recorded| recorded >= number)
                 };
                 let mut disks =
                     NodeId::first(self.disks).map(|disk| NodeId(self.processors + disk.0));
                 if let Some(disk) = disks.find(|disk| !has_record(disk)) {
-                    self.counts.violated += 1;
                     let summary =
                         format!("{node} does not record the decision of {number} on {disk}");
                     let failure = Failure::new(&K9, summary);
-                    report.fail(failure.because(view.now(), node, "tells a client the decision"));
+                    judge.fail(failure.because(view.now(), node, "tells a client the decision"));
                 }
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
@@ -110,9 +99,5 @@ where
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

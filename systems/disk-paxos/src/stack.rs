@@ -9,7 +9,7 @@ use super::properties::{K2, K3, K4, K5};
 use super::settings::{DiskPaxosSettings, slot_reuse};
 use interregnum_core::disk_paxos::{DiskPaxos, Rules};
 use interregnum_core::{Layered, Machine, NodeSet, OpaqueValue};
-use interregnum_sim::check::{Check, LayerCheck, Property, SufficientSets, View};
+use interregnum_sim::check::{Check, CheckRule, LayerCheck, Property, SufficientSets, View};
 use interregnum_sim::scenario::Scenario;
 
 /// The properties that are judged. K6 to K12 are left out, because most are about the answers to clients, and only the
@@ -25,10 +25,9 @@ where
     R: Rules,
 {
     let (processors, reuse) = (scenario.cluster.nodes, slot_reuse(scenario));
-    let decisions =
-        LayerCheck::new(Box::new(DecisionCheck::<V>::without_clients(processors, reuse)));
-    let blocks = LayerCheck::new(Box::new(BlockCheck::<V>::new(processors, settings.disks, reuse)));
-    vec![Box::new(decisions), Box::new(blocks)]
+    let decisions = DecisionCheck::<V>::without_clients(processors, reuse).into_copyable_check();
+    let blocks = BlockCheck::<V>::new(processors, settings.disks, reuse).into_copyable_check();
+    vec![Box::new(LayerCheck::new(decisions).without(&["K6"])), Box::new(LayerCheck::new(blocks))]
 }
 
 /// Returns the sets of processors that can decide once they are healed. A single processor is enough, because

@@ -6,7 +6,7 @@ use super::properties::F4;
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Message, Reply};
 use interregnum_core::{CallId, FingerprintHasher, Layers, NodeId, ProcessId, StableHash};
 use interregnum_sim::check::{
-    Check, CopyableCheck, Failure, PropertyCounts, RecentCalls, Report, View,
+    CheckRule, CopyableRule, Failure, Judge, Property, RecentCalls, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -15,61 +15,50 @@ use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 #[derive(Clone, Debug)]
 pub(super) struct ActReplyCheck {
     resource: ProcessId,
-    counts: PropertyCounts,
     /// The calls to act that the resource has not accepted yet: the node asked, and the time.
     open_calls: RecentCalls<(NodeId, TrueTime)>,
 }
 
 impl ActReplyCheck {
     pub(super) const fn new(resource: ProcessId) -> Self {
-        Self { resource, counts: PropertyCounts::new(&F4), open_calls: RecentCalls::new() }
+        Self { resource, open_calls: RecentCalls::new() }
     }
 
     /// Judges a reply that an act took effect. The call is still open if the resource has not accepted the act.
-    fn on_acted(&mut self, now: TrueTime, node: NodeId, id: CallId, report: &mut Report) {
-        self.counts.exercised(now);
+    fn on_acted(&mut self, node: NodeId, id: CallId, judge: &mut Judge) {
+        judge.exercised(&F4);
         if let Some((asked_node, asked_at)) = self.open_calls.remove(id) {
-            self.counts.violated += 1;
             let summary =
                 "a client is told that it acted, although the resource has not accepted its act";
             let failure =
                 Failure::new(&F4, summary).because(asked_at, asked_node, "is asked to act");
-            report.fail(failure.because(now, node, "tells the client that it acted"));
+            judge.fail(failure.because(judge.now(), node, "tells the client that it acted"));
         }
     }
 }
 
-impl<D: DecreeService> CopyableCheck<ElectionProcess<D, Planted>> for ActReplyCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<ElectionProcess<D, Planted>>> {
-        Box::new(self.clone())
-    }
-
+impl<D: DecreeService> CopyableRule<ElectionProcess<D, Planted>> for ActReplyCheck {
     fn fold(&self, _: View<'_, ElectionProcess<D, Planted>>, into: &mut FingerprintHasher) {
         self.open_calls.ids().count().fold(into);
         self.open_calls.ids().for_each(|id| id.fold(into));
     }
 }
 
-impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for ActReplyCheck {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<ElectionProcess<D, Planted>>>> {
-        Some(self)
-    }
-
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Sent,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for ActReplyCheck {
+    const PROPERTIES: &[Property] = &[F4];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Sent,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
     fn observe(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let now = view.now();
         match *event {
@@ -84,7 +73,7 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for ActReplyCheck {
                 self.open_calls.remove(*call);
             }
             Event::Replied { process, id, reply: Layers::Upper(Reply::Acted { .. }) } => {
-                self.on_acted(now, process.node, id, report);
+                self.on_acted(process.node, id, judge);
             }
             Event::Replied { id, .. } => {
                 self.open_calls.remove(id);
@@ -96,9 +85,5 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for ActReplyCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -12,7 +12,7 @@ use interregnum_core::{
     StableHash,
 };
 use interregnum_sim::check::{
-    Check, CopyableCheck, Failure, HighlightKind, PropertyCounts, Report, RoleLane, View,
+    CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -68,10 +68,6 @@ struct StoredPeriod {
 #[derive(Clone, Debug)]
 pub(super) struct LeaderCheck {
     resource: ProcessId,
-    one_leader_counts: PropertyCounts,
-    acts_in_time_counts: PropertyCounts,
-    old_periods_counts: PropertyCounts,
-    one_owner_counts: PropertyCounts,
     leaders: LiteMap<NodeId, ReportedLeader>,
     /// The timeline of leaders for reports.
     timeline: RoleLane,
@@ -104,10 +100,6 @@ impl LeaderCheck {
     pub(super) fn new(resource: ProcessId, needs_both_copies: bool) -> Self {
         Self {
             resource,
-            one_leader_counts: PropertyCounts::new(&L1),
-            acts_in_time_counts: PropertyCounts::new(&L6),
-            old_periods_counts: PropertyCounts::new(&F3),
-            one_owner_counts: PropertyCounts::new(&F2),
             leaders: LiteMap::new(),
             timeline: RoleLane::new("leader", "led"),
             timeline_leader: None,
@@ -139,7 +131,7 @@ impl LeaderCheck {
         node: NodeId,
         leader: ReportedLeader,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         self.periods_led += 1;
         // A leader that gets the next period before its own is over goes on with the same term.
@@ -151,18 +143,17 @@ impl LeaderCheck {
             self.timeline.begin(node.to_string(), view.now());
             self.timeline_leader = Some(node);
             let summary = format!("leads in period {}", leader.period);
-            report.highlight(Some(node), HighlightKind::Rose, summary);
+            judge.highlight(Some(node), HighlightKind::Rose, summary);
         }
         self.leaders.insert(node, leader);
         if leader.until.is_passed(view.local_time(node)) {
-            return self.one_leader_counts.checked();
+            return judge.checked(&L1);
         }
-        self.one_leader_counts.exercised(view.now());
+        judge.exercised(&L1);
         let may_lead = |(other, rival): &(&NodeId, &ReportedLeader)| {
             **other != node && !rival.until.is_passed(view.local_time(**other))
         };
         if let Some((other, rival)) = self.leaders.iter().find(may_lead) {
-            self.one_leader_counts.violated += 1;
             let remaining = rival.until.remaining(view.local_time(*other));
             let failure = Failure::new(&L1, format!("{node} and {other} both lead"))
                 .because(
@@ -171,7 +162,7 @@ impl LeaderCheck {
                     format!("leads in period {}, for another {remaining}", rival.period),
                 )
                 .because(view.now(), node, format!("leads in period {}", leader.period));
-            report.fail(failure);
+            judge.fail(failure);
         }
     }
 
@@ -189,35 +180,28 @@ impl LeaderCheck {
     ///
     /// L6 counts from the request, not from the decision: the other nodes wait for the end of the period from the
     /// moment when they learn of it, and that may be any moment after the request.
-    fn on_act(
-        &mut self,
-        (now, clock): (TrueTime, LocalTime),
-        node: NodeId,
-        period: u64,
-        report: &mut Report,
-    ) {
+    fn on_act(&mut self, clock: LocalTime, node: NodeId, period: u64, judge: &mut Judge) {
+        let now = judge.now();
         self.highest_sent = self.highest_sent.max(period);
         let (owner, since) = *self.owners.entry(period).or_insert((node, now));
-        self.one_owner_counts.exercised(now);
+        judge.exercised(&F2);
         if owner != node {
-            self.one_owner_counts.violated += 1;
             let failure =
                 Failure::new(&F2, format!("{owner} and {node} both act in period {period}"))
                     .because(since, owner, format!("acts in period {period}"))
                     .because(now, node, format!("acts in period {period}"));
-            report.fail(failure);
+            judge.fail(failure);
         }
         if self.resumed.contains(node) {
             return;
         }
-        self.acts_in_time_counts.exercised(now);
+        judge.exercised(&L6);
         let reported_period = self.leaders.get(&node).map(|leader| leader.period);
         if reported_period != Some(period) {
-            self.acts_in_time_counts.violated += 1;
             let summary = format!(
                 "{node} acts in period {period}, but reports that it leads in {reported_period:?}"
             );
-            report.fail(Failure::new(&L6, summary).because(now, node, "acts").inconsistent());
+            judge.fail(Failure::new(&L6, summary).because(now, node, "acts").inconsistent());
         }
         let requests = self.requests.range((period, node, Attempt::default())..);
         let own_requests = requests
@@ -225,7 +209,6 @@ impl LeaderCheck {
             .map(|(_, request)| *request);
         let last_request = own_requests.max_by_key(|request| (request.at, request.until));
         if last_request.is_none_or(|request| request.is_over(now, clock)) {
-            self.acts_in_time_counts.violated += 1;
             let summary = format!("{node} acts in period {period}, which is over");
             let mut failure = Failure::new(&L6, summary);
             if let Some(PeriodRequest { at, longest_hold, .. }) = last_request {
@@ -237,7 +220,7 @@ impl LeaderCheck {
                     format!("acts; it may lead for at most {longest_hold} after its request"),
                 );
             }
-            report.fail(failure);
+            judge.fail(failure);
         }
     }
 
@@ -251,14 +234,13 @@ impl LeaderCheck {
     fn on_stored_copy_event<D: DecreeService>(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         match *event {
             Event::Written { process, at, record: Layers::Upper(Record::Seen(_)) }
                 if process == self.resource =>
             {
-                self.on_copy_written(now, at, report);
+                self.on_copy_written(at, judge);
             }
             Event::Durable { by, at, record: &Layers::Upper(Record::Seen(period)), .. }
                 if by == self.resource =>
@@ -282,39 +264,38 @@ impl LeaderCheck {
     }
 
     /// Judges a write of the resource. A power failure may destroy this copy, so the other one must be enough.
-    fn on_copy_written(&mut self, now: TrueTime, at: DiskPlace, report: &mut Report) {
+    fn on_copy_written(&mut self, at: DiskPlace, judge: &mut Judge) {
         let copies = Resource::COPIES.iter().zip(self.stored_copies);
         let other_period =
             copies.filter(|(place, _)| **place != at).map(|(_, copy)| copy.period).max();
         let (highest, accepted_at) = self.highest_accepted;
         let Some(other_period) = other_period.filter(|period| *period < highest) else { return };
-        self.old_periods_counts.violated += 1;
         let node = self.resource.node;
         let summary = format!("the resource overwrites the only copy of period {highest}");
+        let write = format!("writes one copy; the other holds period {other_period}");
         let failure = Failure::new(&F3, summary)
             .because(accepted_at, node, format!("accepts an act of period {highest}"))
-            .because(now, node, format!("writes one copy; the other holds period {other_period}"));
-        report.fail(failure);
+            .because(judge.now(), node, write);
+        judge.fail(failure);
     }
 
     /// Handles an answer of the resource.
-    fn on_answer(&mut self, now: TrueTime, period: u64, accepted: bool, report: &mut Report) {
+    fn on_answer(&mut self, period: u64, accepted: bool, judge: &mut Judge) {
+        let now = judge.now();
         if !accepted {
             self.refused_act_count += 1;
             if period >= self.highest_sent {
-                self.old_periods_counts.violated += 1;
                 let summary =
                     format!("the resource refuses an act of period {period}, the latest one");
                 let failure = Failure::new(&F3, summary);
-                report.fail(failure.because(now, self.resource.node, "refuses the act"));
+                judge.fail(failure.because(now, self.resource.node, "refuses the act"));
             }
             return;
         }
         self.accepted_act_count += 1;
-        self.old_periods_counts.exercised(now);
+        judge.exercised(&F3);
         let (highest, first_accepted_at) = self.highest_accepted;
         if period < highest {
-            self.old_periods_counts.violated += 1;
             let summary = format!(
                 "the resource accepts an act of period {period} after one of period {highest}"
             );
@@ -325,7 +306,7 @@ impl LeaderCheck {
                     format!("accepts an act of period {highest}"),
                 )
                 .because(now, self.resource.node, format!("accepts an act of period {period}"));
-            report.fail(failure);
+            judge.fail(failure);
         }
         let [first_copy, second_copy] = self.stored_copies.map(|copy| copy.period);
         let is_durable = if self.needs_both_copies {
@@ -334,12 +315,11 @@ impl LeaderCheck {
             period <= first_copy.max(second_copy)
         };
         if !is_durable {
-            self.old_periods_counts.violated += 1;
             let summary = format!(
                 "the resource accepts an act of period {period} before the period is durable in two copies"
             );
             let why = format!("the copies on its disk hold {first_copy} and {second_copy}");
-            report.fail(Failure::new(&F3, summary).because(now, self.resource.node, why));
+            judge.fail(Failure::new(&F3, summary).because(now, self.resource.node, why));
         }
         if period > highest {
             self.highest_accepted = (period, now);
@@ -348,11 +328,7 @@ impl LeaderCheck {
 }
 
 /// Includes only what affects later verdicts. The times of events serve as evidence in reports, so they are left out.
-impl<D: DecreeService> CopyableCheck<ElectionProcess<D, Planted>> for LeaderCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<ElectionProcess<D, Planted>>> {
-        Box::new(self.clone())
-    }
-
+impl<D: DecreeService> CopyableRule<ElectionProcess<D, Planted>> for LeaderCheck {
     fn fold(&self, view: View<'_, ElectionProcess<D, Planted>>, into: &mut FingerprintHasher) {
         for (node, leader) in &self.leaders {
             into.set_reference_time(view.local_time(*node));
@@ -373,31 +349,26 @@ impl<D: DecreeService> CopyableCheck<ElectionProcess<D, Planted>> for LeaderChec
     }
 }
 
-impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for LeaderCheck {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<ElectionProcess<D, Planted>>>> {
-        Some(self)
-    }
-
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Written,
-            EventKind::Durable,
-            EventKind::Damaged,
-            EventKind::Booted,
-            EventKind::Fact,
-            EventKind::Called,
-            EventKind::Resumed,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for LeaderCheck {
+    const PROPERTIES: &[Property] = &[L1, L6, F3, F2];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Written,
+        EventKind::Durable,
+        EventKind::Damaged,
+        EventKind::Booted,
+        EventKind::Fact,
+        EventKind::Called,
+        EventKind::Resumed,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
     fn observe(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let now = view.now();
         match *event {
@@ -411,18 +382,18 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for LeaderCheck {
                     process.node,
                     ReportedLeader { period, until, since: now },
                     view,
-                    report,
+                    judge,
                 );
             }
             Event::Sent { from, message: &Layers::Upper(Message::Act { period, .. }), .. } => {
                 let clock = view.local_time(from.node);
-                self.on_act((now, clock), from.node, period, report);
+                self.on_act(clock, from.node, period, judge);
             }
             Event::Sent {
                 from,
                 message: &Layers::Upper(Message::Acted { period, accepted, .. }),
                 ..
-            } if from == self.resource => self.on_answer(now, period, accepted, report),
+            } if from == self.resource => self.on_answer(period, accepted, judge),
             Event::Resumed { process } => {
                 self.resumed.insert(process.node);
             }
@@ -436,29 +407,16 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for LeaderCheck {
                 self.timeline.end(&process.node.to_string(), now, "died");
                 self.leaders.remove(&process.node);
             }
-            _ => self.on_stored_copy_event(event, now, report),
+            _ => self.on_stored_copy_event(event, judge),
         }
     }
 
-    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, _: &mut Report) {
+    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, _: &mut Judge) {
         self.end_overdue_term(view);
     }
 
     fn lanes(&self) -> Vec<RoleLane> {
         vec![self.timeline.clone()]
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        let Self {
-            one_leader_counts,
-            acts_in_time_counts,
-            old_periods_counts,
-            one_owner_counts,
-            ..
-        } = self;
-        [one_leader_counts, acts_in_time_counts, old_periods_counts, one_owner_counts]
-            .map(Clone::clone)
-            .to_vec()
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {

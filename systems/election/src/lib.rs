@@ -41,7 +41,7 @@ use interregnum_core::{DiskPlace, Layers, Machine, NodeId, NodeSet, ProcessId, S
 use interregnum_register::disks;
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
-    BugExemption, Check, ClientsServed, PlantedBug, Property, PropertyKind, View,
+    BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, View,
 };
 use interregnum_sim::cluster::seen::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
@@ -216,29 +216,25 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
+        let (settings, scenario) = (setup.settings, setup.scenario);
+        let resource = explore::resource(scenario);
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(leaders::LeaderCheck::new(
-                explore::resource(setup.scenario),
-                setup.scenario.explore.is_none(),
-            )),
-            Box::new(act_replies::ActReplyCheck::new(explore::resource(setup.scenario))),
+            leaders::LeaderCheck::new(resource, scenario.explore.is_none()).into_copyable_check(),
+            act_replies::ActReplyCheck::new(resource).into_copyable_check(),
             Box::new(
                 ClientsServed::new(&properties::V11, service_bound(setup))
                     .counting(Self::is_answer),
             ),
         ];
         // These are not needed in searches, which would have to tell more states apart.
-        if setup.scenario.explore.is_none() {
-            let (settings, scenario) = (setup.settings, setup.scenario);
+        if scenario.explore.is_none() {
             let decision = S::undisturbed_decision_bound(substrate_setup(setup));
-            checks.push(Box::new(requests::RequestCheck::new()));
+            checks.push(requests::RequestCheck::default().into_check());
             let reply_bound = setup.load.client_settings(scenario).answer;
-            let resource = explore::resource(scenario);
-            checks.push(Box::new(refusals::RefusalCheck::new(resource, reply_bound)));
-            checks.push(Box::new(steady_leaders::SteadyLeaderCheck::new(
-                steady_leader_bound(setup),
-                settings.can_renew(scenario, decision),
-            )));
+            checks.push(refusals::RefusalCheck::new(resource, reply_bound).into_check());
+            let (bound, can_renew) =
+                (steady_leader_bound(setup), settings.can_renew(scenario, decision));
+            checks.push(steady_leaders::SteadyLeaderCheck::new(bound, can_renew).into_check());
         }
         checks.extend(S::checks(substrate_setup(setup)));
         if setup.mutant.is_some() {

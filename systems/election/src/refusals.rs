@@ -5,7 +5,7 @@ use super::planted_bugs::Planted;
 use super::properties::{F7, V21};
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Fact, Message, Reply};
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -43,8 +43,6 @@ const fn client_number(id: CallId) -> u64 {
 #[derive(Debug)]
 pub(super) struct RefusalCheck {
     resource: ProcessId,
-    refusal_counts: PropertyCounts,
-    reply_counts: PropertyCounts,
     /// The longest time from a call to its reply.
     reply_bound: Span,
     open_calls: LiteMap<CallId, OpenCall>,
@@ -63,11 +61,8 @@ pub(super) struct RefusalCheck {
 
 impl RefusalCheck {
     pub(super) const fn new(resource: ProcessId, reply_bound: Span) -> Self {
-        let reply_counts = PropertyCounts { bound: Some(reply_bound), ..PropertyCounts::new(&V21) };
         Self {
             resource,
-            refusal_counts: PropertyCounts::new(&F7),
-            reply_counts,
             reply_bound,
             open_calls: LiteMap::new(),
             met_deadlines: VecDeque::new(),
@@ -79,10 +74,11 @@ impl RefusalCheck {
     }
 
     /// Handles a call that reaches a node.
-    fn on_call(&mut self, now: TrueTime, node: NodeId, id: CallId, report: &mut Report) {
+    fn on_call(&mut self, node: NodeId, id: CallId, judge: &mut Judge) {
+        let now = judge.now();
         self.open_calls.insert(id, OpenCall { node, at: now, act: None });
         if self.open_calls.len() > REMEMBERED_CALLS {
-            self.forget_oldest_call(now, report);
+            self.forget_oldest_call(judge);
         }
         // By now, replies to calls from a time as long as the bound are due.
         if let Some((_, calm_since)) = self.calm
@@ -90,16 +86,16 @@ impl RefusalCheck {
             && now > calm_since.after(self.reply_bound.times(3))
         {
             self.is_settled = true;
-            self.judge_late_calls(now, report);
+            self.judge_late_calls(judge);
         }
     }
 
     /// Forgets the oldest call without a reply. If its reply is late, the run fails.
-    fn forget_oldest_call(&mut self, now: TrueTime, report: &mut Report) {
+    fn forget_oldest_call(&mut self, judge: &mut Judge) {
         let oldest = self.open_calls.iter().min_by_key(|(id, call)| (call.at, **id));
         let Some((id, call)) = oldest.map(|(id, call)| (*id, *call)) else { return };
-        if self.is_late(call, now) {
-            self.fail_late_call(call, now, report);
+        if self.is_late(call, judge.now()) {
+            self.fail_late_call(call, judge);
         }
         self.open_calls.remove(&id);
         let highest = self.forgotten_calls.entry(client_number(id)).or_insert(id);
@@ -120,28 +116,28 @@ impl RefusalCheck {
     /// Judges the reply to a call.
     fn on_reply(
         &mut self,
-        (now, clock): (TrueTime, LocalTime),
+        clock: LocalTime,
         node: NodeId,
         id: CallId,
         reply: Reply,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let call = self.open_calls.remove(&id);
         if call.is_none() && self.may_be_forgotten(id) {
             return;
         }
-        self.refusal_counts.exercised(now);
+        judge.exercised(&F7);
         let Some(call) = call else {
-            self.refusal_counts.violated += 1;
             let failure = Failure::new(&F7, format!("{node} replies to a call a second time"));
-            return report.fail(failure.because(now, node, "sends another reply"));
+            return judge.fail(failure.because(now, node, "sends another reply"));
         };
         if self.is_late(call, now) {
-            self.fail_late_call(call, now, report);
+            self.fail_late_call(call, judge);
         } else if self.must_reply(call) {
             self.met_deadlines.push_back(call.at.after(self.reply_bound));
-            self.count_met_deadlines(now);
-            self.reply_counts.took = self.reply_counts.took.max(Some(now.since(call.at)));
+            self.count_met_deadlines(judge);
+            judge.took(&V21, now.since(call.at));
         }
         let act = call.act;
         let (is_true, claim) = match reply {
@@ -164,20 +160,19 @@ impl RefusalCheck {
         if is_true {
             return;
         }
-        self.refusal_counts.violated += 1;
         let mut failure =
             Failure::new(&F7, format!("{node} tells a client {claim}, which is wrong"));
         if let Some(SentAct { at, period, .. }) = act {
             let summary = format!("sends the client's act to the resource, in period {period}");
             failure = failure.because(at, node, summary);
         }
-        report.fail(failure.because(now, node, format!("tells the client {claim}")));
+        judge.fail(failure.because(now, node, format!("tells the client {claim}")));
     }
 
     /// Counts the calls with a reply whose bound has passed. Without the reply, they would be late now.
-    fn count_met_deadlines(&mut self, now: TrueTime) {
-        while self.met_deadlines.pop_front_if(|deadline| *deadline < now).is_some() {
-            self.reply_counts.exercised(now);
+    fn count_met_deadlines(&mut self, judge: &mut Judge) {
+        while self.met_deadlines.pop_front_if(|deadline| *deadline < judge.now()).is_some() {
+            judge.exercised(&V21);
         }
     }
 
@@ -195,50 +190,53 @@ impl RefusalCheck {
         self.must_reply(call) && now > call.at.after(self.reply_bound)
     }
 
-    /// Fails the run if a node should have replied to a call before `now`.
-    fn judge_late_calls(&mut self, now: TrueTime, report: &mut Report) {
-        let late_call = self.open_calls.values().find(|call| self.is_late(**call, now)).copied();
+    /// Fails the run if a node should have replied to a call by now.
+    fn judge_late_calls(&mut self, judge: &mut Judge) {
+        let late_call =
+            self.open_calls.values().find(|call| self.is_late(**call, judge.now())).copied();
         if let Some(call) = late_call {
-            self.fail_late_call(call, now, report);
+            self.fail_late_call(call, judge);
         }
     }
 
     /// Fails the run because a node has not replied to this call in time.
-    fn fail_late_call(&mut self, call: OpenCall, now: TrueTime, report: &mut Report) {
-        self.reply_counts.exercised(now);
-        self.reply_counts.violated += 1;
+    fn fail_late_call(&mut self, call: OpenCall, judge: &mut Judge) {
+        judge.exercised(&V21);
         let OpenCall { node, at, .. } = call;
-        let (took, bound) = (now.since(at), self.reply_bound);
+        let (took, bound) = (judge.now().since(at), self.reply_bound);
         let summary =
             format!("a client waits for {took} for a reply of {node}; the bound is {bound}");
-        report.fail(Failure::new(&V21, summary).because(at, node, "receives the call"));
+        judge.fail(Failure::new(&V21, summary).because(at, node, "receives the call"));
     }
 }
 
-impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RefusalCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Sent,
-            EventKind::Dropped,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::Fact,
-            EventKind::Calm,
-        ])
+impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RefusalCheck {
+    const PROPERTIES: &[Property] = &[F7, V21];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Sent,
+        EventKind::Dropped,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::Fact,
+        EventKind::Calm,
+    ]);
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(V21, self.reply_bound)]
     }
 
     fn observe(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let now = view.now();
         match *event {
             Event::Called { process, id, call: Layers::Upper(Call::Act) } => {
-                self.on_call(now, process.node, id, report);
+                self.on_call(process.node, id, judge);
             }
             Event::Sent { message: &Layers::Upper(Message::Act { period, call }), .. } => {
                 if let Some(open_call) = self.open_calls.get_mut(&call) {
@@ -267,7 +265,7 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RefusalCheck {
             }
             Event::Replied { process, id, reply: &Layers::Upper(reply) } => {
                 let clock = view.local_time(process.node);
-                self.on_reply((now, clock), process.node, id, reply, report);
+                self.on_reply(clock, process.node, id, reply, judge);
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. }
                 if process != self.resource =>
@@ -286,16 +284,12 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RefusalCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, report: &mut Report) {
-        self.count_met_deadlines(view.now());
-        self.judge_late_calls(view.now(), report);
+    fn finish(&mut self, _: View<'_, ElectionProcess<D, Planted>>, judge: &mut Judge) {
+        self.count_met_deadlines(judge);
+        self.judge_late_calls(judge);
     }
 
     fn settled(&self) -> bool {
         self.is_settled
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.refusal_counts.clone(), self.reply_counts.clone()]
     }
 }

@@ -6,7 +6,7 @@ use super::properties::{F6, L6, L7};
 use interregnum_core::election::{Attempt, Decree, DecreeService, ElectionProcess, Fact, Record};
 use interregnum_core::starts::{CountsStarts, StartNumber};
 use interregnum_core::{Deadline, DiskPlace, Layers, LocalTime, NodeId, NodeSet, ProcessId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -39,13 +39,10 @@ struct FirstRequest {
 }
 
 /// The check of L7, F6 and a part of L6.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct RequestCheck {
-    early_request_counts: PropertyCounts,
-    attempt_counts: PropertyCounts,
     requests: LiteMap<NodeId, LatestRequest>,
     terms: LiteMap<NodeId, LatestTerm>,
-    term_counts: PropertyCounts,
     /// The requests for periods that may still be decided.
     first_requests: Vec<FirstRequest>,
     /// The nodes whose latest term has not been compared with their request yet. At the time of the report, the node is
@@ -56,25 +53,12 @@ pub(super) struct RequestCheck {
 }
 
 impl RequestCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            early_request_counts: PropertyCounts::new(&L7),
-            attempt_counts: PropertyCounts::new(&F6),
-            requests: LiteMap::new(),
-            terms: LiteMap::new(),
-            term_counts: PropertyCounts::new(&L6),
-            first_requests: Vec::new(),
-            unjudged_terms: NodeSet::EMPTY,
-            stored_numbers: LiteMap::new(),
-        }
-    }
-
     /// Compares the time until which a node reports that it leads with its first request in the attempt that was
     /// decided. The agreed decree says which attempt that is.
     fn judge_terms<D: DecreeService>(
         &mut self,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         for node in self.unjudged_terms.iter() {
             let Some(ElectionProcess::Candidate(candidate)) = view.machine(ProcessId::main(node))
@@ -92,18 +76,17 @@ impl RequestCheck {
                     == (node, decree.period, decree.attempt)
             };
             let end_of = |deadline: Deadline| deadline.remaining(LocalTime(0));
-            self.term_counts.exercised(view.now());
+            judge.exercised(&L6);
             if let Some(request) = self.first_requests.iter().find(is_decided)
                 && end_of(term.until) > end_of(request.until)
             {
-                self.term_counts.violated += 1;
                 let excess = end_of(term.until) - end_of(request.until);
                 let period = term.period;
                 let summary = format!("{node} reports that it leads for {excess} too long");
                 let failure = Failure::new(&L6, summary)
                     .because(request.at, node, format!("asks for period {period}"))
                     .because(term.at, node, format!("leads in period {period}"));
-                report.fail(failure);
+                judge.fail(failure);
             }
             self.first_requests
                 .retain(|request| request.node != node || request.period > decree.period);
@@ -116,7 +99,7 @@ impl RequestCheck {
         process: ProcessId,
         decree: Decree,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let (node, Decree { period, attempt, .. }) = (process.node, decree);
         let (now, clock) = (view.now(), view.local_time(node));
@@ -126,15 +109,15 @@ impl RequestCheck {
             self.first_requests.push(FirstRequest { node, period, attempt, until, at: now });
         }
         let request = LatestRequest { period, attempt, at: now };
-        self.judge_attempt(request, node, report);
-        self.early_request_counts.exercised(now);
+        self.judge_attempt(request, node, judge);
+        judge.exercised(&L7);
         let leader = self.terms.iter().find(|(leader, term)| {
             **leader != node
                 && term.period < period
                 && !term.until.is_passed(view.local_time(**leader))
         });
         if let Some((leader, term)) = leader.map(|(leader, term)| (*leader, *term)) {
-            self.fail_early_request((leader, term), (node, request), report);
+            self.fail_early_request((leader, term), (node, request), judge);
         }
     }
 
@@ -150,13 +133,7 @@ impl RequestCheck {
     }
 
     /// Handles a node's report that it leads. No other node may have asked for a later period.
-    fn on_leads(
-        &mut self,
-        leader: NodeId,
-        term: LatestTerm,
-        clock: LocalTime,
-        report: &mut Report,
-    ) {
+    fn on_leads(&mut self, leader: NodeId, term: LatestTerm, clock: LocalTime, judge: &mut Judge) {
         self.terms.insert(leader, term);
         self.unjudged_terms.insert(leader);
         let early_request = self
@@ -166,28 +143,26 @@ impl RequestCheck {
         if let Some((node, request)) = early_request.map(|(node, request)| (*node, *request))
             && !term.until.is_passed(clock)
         {
-            self.fail_early_request((leader, term), (node, request), report);
+            self.fail_early_request((leader, term), (node, request), judge);
         }
     }
 
     /// Judges the attempt number of a request. It must be new, and both copies of the number of starts must be durable.
-    fn judge_attempt(&mut self, request: LatestRequest, node: NodeId, report: &mut Report) {
+    fn judge_attempt(&mut self, request: LatestRequest, node: NodeId, judge: &mut Judge) {
         let start = request.attempt.restart;
         let stored_numbers = self.stored_numbers.get(&node).copied().unwrap_or_default();
         if stored_numbers.iter().any(|stored| *stored < start) {
-            self.attempt_counts.violated += 1;
             let [first, second] = stored_numbers.map(|number| number.0);
             let summary =
                 format!("{node} uses a number of starts that is not durable in two copies");
             let why = format!("is in start {}; the copies hold {first} and {second}", start.0);
-            return report.fail(Failure::new(&F6, summary).because(request.at, node, why));
+            return judge.fail(Failure::new(&F6, summary).because(request.at, node, why));
         }
         let Some(previous) = self.requests.insert(node, request) else { return };
-        self.attempt_counts.exercised(request.at);
+        judge.exercised(&F6);
         if request.attempt > previous.attempt {
             return;
         }
-        self.attempt_counts.violated += 1;
         let describe = |LatestRequest { period, attempt, .. }: LatestRequest| {
             let Attempt { restart, number } = attempt;
             format!("asks for period {period} in attempt {number} of start {}", restart.0)
@@ -196,7 +171,7 @@ impl RequestCheck {
         let failure = Failure::new(&F6, summary)
             .because(previous.at, node, describe(previous))
             .because(request.at, node, describe(request));
-        report.fail(failure);
+        judge.fail(failure);
     }
 
     /// Fails the run because `node` asks for a period while another node leads in an earlier one.
@@ -204,9 +179,8 @@ impl RequestCheck {
         &mut self,
         (leader, term): (NodeId, LatestTerm),
         (node, request): (NodeId, LatestRequest),
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
-        self.early_request_counts.violated += 1;
         let summary = format!(
             "{node} asks for period {}, although {leader} still leads in period {}",
             request.period, term.period
@@ -214,29 +188,28 @@ impl RequestCheck {
         let failure = Failure::new(&L7, summary)
             .because(term.at, leader, format!("leads in period {}", term.period))
             .because(request.at, node, format!("asks for period {}", request.period));
-        report.fail(failure);
+        judge.fail(failure);
     }
 }
 
-impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RequestCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Fact,
-            EventKind::Called,
-            EventKind::Durable,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RequestCheck {
+    const PROPERTIES: &[Property] = &[L7, F6, L6];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Fact,
+        EventKind::Called,
+        EventKind::Durable,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
     fn observe(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         if !self.unjudged_terms.is_empty() {
-            self.judge_terms(view, report);
+            self.judge_terms(view, judge);
         }
         match *event {
             Event::Durable { node, at: DiskPlace { volume, slot }, record, .. }
@@ -251,11 +224,11 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RequestCheck {
                 }
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Asks(decree)) } => {
-                self.on_asks(process, decree, view, report);
+                self.on_asks(process, decree, view, judge);
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Leads { period, until }) } => {
                 let term = LatestTerm { period, until, at: view.now() };
-                self.on_leads(process.node, term, view.local_time(process.node), report);
+                self.on_leads(process.node, term, view.local_time(process.node), judge);
             }
             // The attempts of the node's next start must still have new numbers.
             Event::Crashed { process, .. } | Event::Halted { process, .. }
@@ -267,10 +240,5 @@ impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for RequestCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        let Self { early_request_counts, attempt_counts, term_counts, .. } = self;
-        vec![early_request_counts.clone(), attempt_counts.clone(), term_counts.clone()]
     }
 }

@@ -4,7 +4,7 @@ use super::planted_bugs::Planted;
 use super::properties::{V19, V20};
 use interregnum_core::election::{DecreeService, ElectionProcess, Fact};
 use interregnum_core::{Deadline, Layers, NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
@@ -17,10 +17,8 @@ struct ReportedTerm {
 }
 
 /// The check of V19 and V20.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct SteadyLeaderCheck {
-    renewal_counts: PropertyCounts,
-    news_counts: PropertyCounts,
     bound: Span,
     /// True if a decision takes so little time that a leader can always renew its leadership.
     can_renew: bool,
@@ -33,24 +31,16 @@ pub(super) struct SteadyLeaderCheck {
     last_step_at: TrueTime,
     /// The time after the faults since which all candidates know `first_period` or a later one.
     informed_after: Option<Span>,
+    /// True once a leader has renewed its leadership after the faults.
+    has_renewed: bool,
+    /// True once V20 has held or failed.
+    is_news_judged: bool,
 }
 
 impl SteadyLeaderCheck {
     /// Creates the check. `bound` is the time after the faults within which both properties must have become true.
-    pub(super) const fn new(bound: Span, can_renew: bool) -> Self {
-        let renewal_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V19) };
-        let news_counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V20) };
-        Self {
-            renewal_counts,
-            news_counts,
-            bound,
-            can_renew,
-            last_term: None,
-            calm: None,
-            first_period: None,
-            last_step_at: TrueTime::ZERO,
-            informed_after: None,
-        }
+    pub(super) fn new(bound: Span, can_renew: bool) -> Self {
+        Self { bound, can_renew, ..Self::default() }
     }
 
     /// Handles a node's report that it leads.
@@ -58,7 +48,7 @@ impl SteadyLeaderCheck {
         &mut self,
         term: ReportedTerm,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let previous = self.last_term.replace(term);
         let clock = view.local_time(term.node);
@@ -72,23 +62,23 @@ impl SteadyLeaderCheck {
                 && previous.period + 1 == term.period
                 && !previous.until.is_passed(clock)
         });
-        if is_renewal && self.renewal_counts.took.is_none() {
-            self.renewal_counts.took = Some(view.now().since(calm_since));
-            self.judge_renewal(view.now(), calm_since, report);
+        if is_renewal && !self.has_renewed {
+            self.has_renewed = true;
+            judge.took(&V19, view.now().since(calm_since));
+            self.judge_renewal(calm_since, judge);
         }
     }
 
     /// Judges V19 at the first renewal after the faults, or at the end of a run without one.
-    fn judge_renewal(&mut self, now: TrueTime, calm_since: TrueTime, report: &mut Report) {
+    fn judge_renewal(&mut self, calm_since: TrueTime, judge: &mut Judge) {
         if !self.can_renew {
-            return self.renewal_counts.checked();
+            return judge.checked(&V19);
         }
-        self.renewal_counts.exercised(now);
-        if self.renewal_counts.took.is_none_or(|took| took > self.bound) {
-            self.renewal_counts.violated += 1;
-            let took = now.since(calm_since);
+        judge.exercised(&V19);
+        if judge.counts(&V19).took.is_none_or(|took| took > self.bound) {
+            let took = judge.now().since(calm_since);
             let summary = format!("in {took} after the faults, no leader has kept its leadership");
-            report.fail(Failure::new(&V19, summary));
+            judge.fail(Failure::new(&V19, summary));
         }
     }
 
@@ -97,7 +87,7 @@ impl SteadyLeaderCheck {
     fn watch_news<D: DecreeService>(
         &mut self,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         let (Some((healed, calm_since)), Some(first_period)) = (self.calm, self.first_period)
         else {
@@ -119,12 +109,12 @@ impl SteadyLeaderCheck {
         }
         self.informed_after = None;
         if took >= self.bound {
-            self.news_counts.exercised(view.now());
-            self.news_counts.violated += 1;
+            judge.exercised(&V20);
+            self.is_news_judged = true;
             let summary = format!(
                 "{took} after the faults, {uninformed_nodes} have not learned of period {first_period} or a later one"
             );
-            report.fail(Failure::new(&V20, summary));
+            judge.fail(Failure::new(&V20, summary));
         }
     }
 
@@ -132,81 +122,77 @@ impl SteadyLeaderCheck {
     fn judge_news<D: DecreeService>(
         &mut self,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
-        self.watch_news(view, report);
+        self.watch_news(view, judge);
         let (Some((healed, _)), Some(took)) = (self.calm, self.informed_after) else { return };
-        self.news_counts.took = Some(took);
+        self.is_news_judged = true;
+        judge.took(&V20, took);
         // The leader knows its own period in any case.
-        if healed.len() > 1 {
-            self.news_counts.exercised(view.now());
-        } else {
-            self.news_counts.checked();
-        }
+        judge.exercised_if(&V20, healed.len() > 1);
     }
 
     fn must_renew(&self) -> bool {
-        self.can_renew && self.calm.is_some() && self.renewal_counts.took.is_none()
+        self.can_renew && self.calm.is_some() && !self.has_renewed
     }
 
     const fn must_inform(&self) -> bool {
-        self.calm.is_some() && self.news_counts.took.is_none() && self.news_counts.violated == 0
+        self.calm.is_some() && !self.is_news_judged
     }
 }
 
-impl<D: DecreeService> Check<ElectionProcess<D, Planted>> for SteadyLeaderCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Fact,
-            EventKind::Calm,
-            EventKind::Answered,
-            EventKind::Delivered,
-            EventKind::Fired,
-            EventKind::DiskDone,
-        ])
+impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCheck {
+    const PROPERTIES: &[Property] = &[V19, V20];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Fact,
+        EventKind::Calm,
+        EventKind::Answered,
+        EventKind::Delivered,
+        EventKind::Fired,
+        EventKind::DiskDone,
+    ]);
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(V19, self.bound), (V20, self.bound)]
     }
 
     fn observe(
         &mut self,
         event: &Event<'_, ElectionProcess<D, Planted>>,
         view: View<'_, ElectionProcess<D, Planted>>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         match *event {
             Event::Calm { core } => {
                 self.calm = Some((core, view.now())).filter(|_| !core.is_empty())
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Leads { period, until }) } => {
-                self.on_leads(ReportedTerm { node: process.node, period, until }, view, report);
+                self.on_leads(ReportedTerm { node: process.node, period, until }, view, judge);
             }
             // Each of these events comes just before its step.
             Event::Delivered { .. } | Event::Fired { .. } | Event::DiskDone { .. }
                 if self.must_inform() =>
             {
-                self.watch_news(view, report);
+                self.watch_news(view, judge);
                 self.last_step_at = view.now();
             }
-            Event::Answered { .. } if self.must_inform() => self.judge_news(view, report),
+            Event::Answered { .. } if self.must_inform() => self.judge_news(view, judge),
             _ => {}
         }
     }
 
-    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, report: &mut Report) {
+    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, judge: &mut Judge) {
         // If no node leads at all, V11 fails.
         let (Some((_, calm_since)), Some(_)) = (self.calm, self.first_period) else { return };
         if self.must_inform() {
-            self.judge_news(view, report);
+            self.judge_news(view, judge);
         }
         if self.must_renew() {
-            self.judge_renewal(view.now(), calm_since, report);
+            self.judge_renewal(calm_since, judge);
         }
     }
 
     fn settled(&self) -> bool {
         !self.must_renew() && !self.must_inform()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.renewal_counts.clone(), self.news_counts.clone()]
     }
 }

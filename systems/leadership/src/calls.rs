@@ -3,13 +3,11 @@
 //! Users repeat calls that get no answer, and watchers do, too. So a lost answer would otherwise go unnoticed.
 
 use crate::forgetting::KEPT_CALLS;
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::SI9;
-use interregnum_core::leadership::{
-    Call, LastKnownChange, LeadershipProcess, Message, RoleId, STORE,
-};
+use interregnum_core::leadership::{Call, LastKnownChange, Message, RoleId, STORE};
 use interregnum_core::{CallId, Layers, ProcessId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
@@ -18,10 +16,9 @@ use litemap::LiteMap;
 const KEPT_ACTIONS: usize = 64;
 
 /// The check of SI9.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct CallCheck {
     processes: LiteMap<ProcessId, OpenCalls>,
-    counts: PropertyCounts,
 }
 
 /// The calls that a client process has received in its present life and has not answered.
@@ -105,61 +102,45 @@ impl OpenCalls {
 }
 
 impl CallCheck {
-    pub(super) const fn new() -> Self {
-        Self { processes: LiteMap::new(), counts: PropertyCounts::new(&SI9) }
-    }
-
     /// Handles an input of a client process. All answers that were due before it must have been given.
-    fn on_input(
-        &mut self,
-        process: ProcessId,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) -> &mut OpenCalls {
+    fn on_input(&mut self, process: ProcessId, judge: &mut Judge) -> &mut OpenCalls {
         let calls = self.processes.entry(process).or_default();
         if !calls.due.is_empty() {
             let count = calls.due.len();
             calls.due.clear();
-            self.counts.violated += 1;
             let summary = format!("{process} does not answer {count} calls that are due");
             let why = "the process goes on to its next input";
-            report.fail(Failure::new(&SI9, summary).because(view.now(), process.node, why));
+            judge.fail(Failure::new(&SI9, summary).because(judge.now(), process.node, why));
         }
         calls
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for CallCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Replied,
-            EventKind::Sent,
-            EventKind::Delivered,
-            EventKind::Noticed,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl CheckRule<Process> for CallCheck {
+    const PROPERTIES: &[Property] = &[SI9];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Replied,
+        EventKind::Sent,
+        EventKind::Delivered,
+        EventKind::Noticed,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call: &Layers::Upper(call) } => {
-                self.on_input(process, view, report).on_call(id, call);
+                self.on_input(process, judge).on_call(id, call);
             }
             Event::Noticed { to, .. } if to.part > STORE => {
-                self.on_input(to, view, report);
+                self.on_input(to, judge);
             }
             Event::Delivered {
                 to, message: &Layers::Upper(Message::Acted { call, .. }), ..
-            } => self.on_input(to, view, report).on_store_answer(call),
+            } => self.on_input(to, judge).on_store_answer(call),
             Event::Replied { process, id, .. } => {
-                self.counts.exercised(view.now());
+                judge.exercised(&SI9);
                 if let Some(calls) = self.processes.get_mut(&process) {
                     calls.on_reply(id);
                 }
@@ -176,9 +157,5 @@ impl Check<LeadershipProcess<Planted>> for CallCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::clients::Users;
 use crate::planted_bugs::Planted;
+use crate::process::Process;
 use interregnum_core::leadership::{LeadershipProcess, RoleId, Roles, SERVICE};
 use interregnum_core::{ProcessId, paxos};
 use interregnum_paxos::stack;
@@ -22,7 +23,7 @@ pub(super) const PROCESS_WORDS: &[&str] = &["holder", "holder-service"];
 pub(super) fn resolve(
     word: &str,
     argument: Option<&Value>,
-    view: View<'_, LeadershipProcess<Planted>>,
+    view: View<'_, Process>,
 ) -> Vec<ProcessId> {
     let role = argument.and_then(role_of);
     let is_leader = |process: &ProcessId| {

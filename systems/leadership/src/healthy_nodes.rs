@@ -1,7 +1,7 @@
 //! Finds the nodes that nothing disturbs, so that their clients must be served while faults last.
 
-use crate::planted_bugs::Planted;
-use interregnum_core::leadership::{LeadershipProcess, SERVICE};
+use crate::process::Process;
+use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
@@ -52,11 +52,7 @@ impl HealthyNodes {
     }
 
     /// Handles one of the [`CHANGES`].
-    pub(super) fn on_change(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        now: TrueTime,
-    ) {
+    pub(super) fn on_change(&mut self, event: &Event<'_, Process>, now: TrueTime) {
         match event {
             Event::FaultBegan { index, kind, .. } if !CONSTANT_FAULTS.contains(kind) => {
                 self.varying_faults.push(*index);
@@ -96,7 +92,7 @@ impl HealthyNodes {
     }
 
     /// Returns the healthy nodes.
-    pub(super) fn nodes(&mut self, view: View<'_, LeadershipProcess<Planted>>) -> NodeSet {
+    pub(super) fn nodes(&mut self, view: View<'_, Process>) -> NodeSet {
         let healed = self.healed;
         *self.nodes.get_or_insert_with(|| {
             let nodes = find_healthy(view);
@@ -107,7 +103,7 @@ impl HealthyNodes {
 
 /// Returns the nodes whose services run, and which are connected to a majority. Returns no nodes if more than one link
 /// between them is cut, or cut in one direction.
-pub(super) fn find_healthy(view: View<'_, LeadershipProcess<Planted>>) -> NodeSet {
+pub(super) fn find_healthy(view: View<'_, Process>) -> NodeSet {
     let runs = |node: &NodeId| {
         let service = ProcessId { node: *node, part: SERVICE };
         view.is_up(service) && !view.is_stopped(service)

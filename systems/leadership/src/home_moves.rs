@@ -4,21 +4,21 @@
 
 use crate::forgetting::role_entry;
 use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::V4;
 use interregnum_core::consensus::LogEntry;
 use interregnum_core::leadership::{
-    Change, Command, Epoch, LeadershipProcess, Message, Notice, Record, RoleId, Roles, SERVICE,
-    STORE, SessionId,
+    Change, Command, Epoch, Message, Notice, Record, RoleId, Roles, SERVICE, STORE, SessionId,
 };
 use interregnum_core::{Layers, Life, NodeId, Ppm, ProcessId, Span, paxos};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// The check of V4.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct HomeMoveCheck {
     /// The latest session of each node, and the time at which it was first renewed.
     sessions: LiteMap<NodeId, (SessionId, TrueTime)>,
@@ -28,7 +28,6 @@ pub(super) struct HomeMoveCheck {
     epoch_nodes: LiteMap<(RoleId, Epoch), NodeId>,
     /// The clients that have ended according to their service, and the life that ended. They may have restarted since.
     ended: LiteMap<ProcessId, Life>,
-    counts: PropertyCounts,
 }
 
 /// The nodes to which a role was to be moved.
@@ -46,16 +45,6 @@ struct ProposedMoves {
 type NodeRecord = Layers<paxos::Record<Roles<Planted>>, Record>;
 
 impl HomeMoveCheck {
-    pub(super) fn new() -> Self {
-        Self {
-            sessions: LiteMap::new(),
-            proposed_moves: LiteMap::new(),
-            epoch_nodes: LiteMap::new(),
-            ended: LiteMap::new(),
-            counts: PropertyCounts::new(&V4),
-        }
-    }
-
     fn moves_in(&mut self, role: RoleId, epoch: Epoch) -> &mut ProposedMoves {
         role_entry(
             &mut self.proposed_moves,
@@ -70,8 +59,8 @@ impl HomeMoveCheck {
         &mut self,
         process: ProcessId,
         change: &Change,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         match *change {
             // A service renews a session only after it has seen that the session is open.
@@ -88,7 +77,7 @@ impl HomeMoveCheck {
             Change::Move { role, epoch, to, goes_home: true } => {
                 let is_new = self.moves_in(role, epoch).to_home.insert(to);
                 if is_new && process.node == to {
-                    self.on_move_home(process, (role, epoch), view, report);
+                    self.on_move_home(process, (role, epoch), view, judge);
                 }
             }
             _ => {}
@@ -102,11 +91,11 @@ impl HomeMoveCheck {
         &mut self,
         process: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let now = view.now();
-        self.counts.exercised(now);
+        judge.exercised(&V4);
         let opened_at = self.sessions.get(&process.node).map_or(now, |(_, opened_at)| *opened_at);
         let session_age = now.since(opened_at);
         let required_age = required_session_age(process, view);
@@ -125,13 +114,12 @@ impl HomeMoveCheck {
         } else {
             return;
         };
-        self.counts.violated += 1;
         let summary = format!(
             "{process} wrongly moves {role} to its home, away from its leader in {epoch}: {why}"
         );
         let failure =
             Failure::new(&V4, summary).because(opened_at, process.node, "the session begins");
-        report.fail(failure.because(now, process.node, "the service proposes the move"));
+        judge.fail(failure.because(now, process.node, "the service proposes the move"));
     }
 
     /// Returns true if it is certain that a user's request moved the role to the node that leads it now: in the
@@ -148,7 +136,7 @@ impl HomeMoveCheck {
 
 /// Returns the age that a service's session must have before the service moves roles home. The result is in true time,
 /// for the fastest clock allowed.
-fn required_session_age(service: ProcessId, view: View<'_, LeadershipProcess<Planted>>) -> Span {
+fn required_session_age(service: ProcessId, view: View<'_, Process>) -> Span {
     let config = view.config(service);
     let age_and_rate = config.and_then(|config| Some((config.homes?, config.terms.rate)));
     age_and_rate.map_or(Span::MAX, |(homes, Ppm(rate))| {
@@ -167,33 +155,27 @@ const fn change_in(record: &NodeRecord) -> Option<&Change> {
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for HomeMoveCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Written,
-            EventKind::Notified,
-            EventKind::Noticed,
-            EventKind::ToldExit,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl CheckRule<Process> for HomeMoveCheck {
+    const PROPERTIES: &[Property] = &[V4];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Written,
+        EventKind::Notified,
+        EventKind::Noticed,
+        EventKind::ToldExit,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Sent {
                 from, message: Layers::Upper(Message::Propose { command, .. }), ..
-            } => self.on_change(from, &command.change, view, report),
+            } => self.on_change(from, &command.change, view, judge),
             // The leader of the log writes its own proposals without sending them.
             Event::Written { process, record, .. } => {
                 if let Some(change) = change_in(record) {
-                    self.on_change(process, change, view, report);
+                    self.on_change(process, change, view, judge);
                 }
             }
             Event::Notified { from, notice: Layers::Upper(notice), .. } => match notice {
@@ -222,9 +204,5 @@ impl Check<LeadershipProcess<Planted>> for HomeMoveCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

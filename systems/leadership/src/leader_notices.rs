@@ -3,7 +3,7 @@
 //! Each of these rules matters only if something else goes wrong as well: two clocks run at opposite errors, a notice is
 //! lost, or a client hangs. So this check judges each notice, and does not wait for two leaders or a lost role.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::{SI10, SI11, SI12, SI13};
 use crate::proposals::proposed_change;
 use interregnum_core::consensus::Consensus;
@@ -11,14 +11,12 @@ use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Notice, RoleId, SERVICE, SessionId,
 };
 use interregnum_core::{Deadline, Layers, LocalTime, NodeId, ProcessId};
-use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
-type SystemView<'a> = View<'a, LeadershipProcess<Planted>>;
-
 /// The check of SI10, SI11, SI12 and SI13.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct LeaderNoticeCheck {
     /// The latest session of each node, and the time on the node's clock at which each of its renewals was first sent.
     renewals: LiteMap<NodeId, (SessionId, LiteMap<u64, LocalTime>)>,
@@ -28,10 +26,6 @@ pub(super) struct LeaderNoticeCheck {
     heard_at: LiteMap<ProcessId, LocalTime>,
     /// What services have told the leaders of their nodes.
     told: LiteMap<(RoleId, ProcessId), Told>,
-    margin_counts: PropertyCounts,
-    repetition_counts: PropertyCounts,
-    silence_counts: PropertyCounts,
-    session_counts: PropertyCounts,
 }
 
 /// What a service has told a leader.
@@ -43,29 +37,13 @@ struct Told {
     deadlines_since_request: Option<u32>,
 }
 
-/// The properties that this check covers.
-pub(super) const PROPERTIES: [Property; 4] = [SI10, SI11, SI12, SI13];
-
 /// The number of renewals that are kept for each session. A renewal that is older has no effect, because later ones have
 /// been applied or the session has lapsed.
 const KEPT_RENEWALS: usize = 256;
 
 impl LeaderNoticeCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            renewals: LiteMap::new(),
-            expired: LiteMap::new(),
-            heard_at: LiteMap::new(),
-            told: LiteMap::new(),
-            margin_counts: PropertyCounts::new(&SI10),
-            repetition_counts: PropertyCounts::new(&SI11),
-            silence_counts: PropertyCounts::new(&SI12),
-            session_counts: PropertyCounts::new(&SI13),
-        }
-    }
-
     /// Records when a renewal was first sent or written.
-    fn on_change(&mut self, change: &Change, view: SystemView<'_>) {
+    fn on_change(&mut self, change: &Change, view: View<'_, Process>, judge: &mut Judge) {
         let Change::Renew { node, session, seq } = *change else { return };
         let latest = self.renewals.entry(node).or_insert((session, LiteMap::new()));
         if session > latest.0 {
@@ -79,13 +57,13 @@ impl LeaderNoticeCheck {
                 latest.1.remove(&oldest);
             }
             if self.has_silent_leader(node, view) {
-                self.silence_counts.exercised(view.now());
+                judge.exercised(&SI12);
             }
         }
     }
 
     /// Returns true if a leader on this node has been silent for so long that a renewal must not extend its time.
-    fn has_silent_leader(&self, node: NodeId, view: SystemView<'_>) -> bool {
+    fn has_silent_leader(&self, node: NodeId, view: View<'_, Process>) -> bool {
         let Some(config) = view.config(ProcessId { node, part: SERVICE }) else { return false };
         let clock = view.local_time(node);
         let mut silent = self.heard_at.iter().filter(|(client, heard_at)| {
@@ -98,7 +76,7 @@ impl LeaderNoticeCheck {
     }
 
     /// Records if the session of this node has expired according to its service.
-    fn record_expired(&mut self, node: NodeId, view: SystemView<'_>) {
+    fn record_expired(&mut self, node: NodeId, view: View<'_, Process>) {
         let service = ProcessId { node, part: SERVICE };
         let Some(LeadershipProcess::Service(service)) = view.machine(service) else { return };
         if let Some(session) = service.log().app().session(node).filter(|session| !session.is_open)
@@ -108,21 +86,14 @@ impl LeaderNoticeCheck {
     }
 
     /// Judges a request of a service to open a session for its own node.
-    fn on_open(
-        &mut self,
-        from: ProcessId,
-        requested: SessionId,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
+    fn on_open(&mut self, from: ProcessId, requested: SessionId, judge: &mut Judge) {
         let Some(expired) = self.expired.get(&from.node) else { return };
-        self.session_counts.exercised(view.now());
+        judge.exercised(&SI13);
         if requested <= *expired {
-            self.session_counts.violated += 1;
             let summary =
                 format!("the service of {} asks again for a session that has expired", from.node);
-            let why = "the service has applied the end of this session".to_owned();
-            report.fail(Failure::new(&SI13, summary).because(view.now(), from.node, why));
+            let why = "the service has applied the end of this session";
+            judge.fail(Failure::new(&SI13, summary).because(judge.now(), from.node, why));
         }
     }
 
@@ -132,12 +103,12 @@ impl LeaderNoticeCheck {
         from: ProcessId,
         to: ProcessId,
         notice: &Notice,
-        view: SystemView<'_>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         match *notice {
             Notice::Elected { role, epoch, until, .. } => {
-                self.on_deadline((from, to), (role, epoch, until), view, report);
+                self.on_deadline((from, to), (role, epoch, until), view, judge);
             }
             Notice::Yield { role, epoch, .. } => {
                 if let Some(told) = self.told.get_mut(&(role, to))
@@ -156,8 +127,8 @@ impl LeaderNoticeCheck {
         &mut self,
         (service, client): (ProcessId, ProcessId),
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
-        view: SystemView<'_>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let (now, clock) = (view.now(), view.local_time(service.node));
         let known = self.told.get(&(role, client)).filter(|told| told.epoch == epoch).copied();
@@ -165,33 +136,31 @@ impl LeaderNoticeCheck {
         let deadlines_since_request =
             known.and_then(|told| told.deadlines_since_request).map(|count| count + 1);
         self.told.insert((role, client), Told { epoch, deadline, deadlines_since_request });
-        let fail = |property, counts: &mut PropertyCounts, summary, report: &mut Report| {
-            counts.violated += 1;
-            let why = "the service sends this notice".to_owned();
-            report.fail(Failure::new(property, summary).because(now, service.node, why));
-        };
+        let why = "the service sends this notice";
+        let failure =
+            |property, summary| Failure::new(property, summary).because(now, service.node, why);
 
         if let Some(count) = deadlines_since_request {
-            self.repetition_counts.exercised(now);
+            judge.exercised(&SI11);
             // A service first tells the deadline, and then repeats the request.
             if count > 1 {
                 let summary = format!(
                     "{client} is to give up {role} in {epoch}, but hears {count} deadlines and no further request"
                 );
-                return fail(&SI11, &mut self.repetition_counts, summary, report);
+                return judge.fail(failure(&SI11, summary));
             }
         }
 
         let Some(terms) = view.config(service).map(|config| config.terms) else { return };
         if let Some(heard_at) = self.heard_at.get(&client).filter(|_| is_later) {
-            self.silence_counts.checked();
+            judge.checked(&SI12);
             if Deadline::after(*heard_at, terms.silence()).is_passed(clock) {
-                self.silence_counts.exercised(now);
+                judge.exercised(&SI12);
                 let summary = format!(
                     "the service extends the time of {client} in {role}, but has not heard from it for {}",
                     clock.since(*heard_at)
                 );
-                fail(&SI12, &mut self.silence_counts, summary, report);
+                judge.fail(failure(&SI12, summary));
             }
         }
     }
@@ -202,8 +171,8 @@ impl LeaderNoticeCheck {
         &mut self,
         client: ProcessId,
         (role, deadline): (RoleId, Deadline),
-        view: SystemView<'_>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let service = ProcessId { part: SERVICE, ..client };
         let Some(rate) = view.config(service).map(|config| u64::from(config.terms.rate.0)) else {
@@ -216,20 +185,19 @@ impl LeaderNoticeCheck {
             return;
         };
         let (now, clock) = (view.now(), view.local_time(client.node));
-        self.margin_counts.exercised(now);
+        judge.exercised(&SI10);
         // The others may expire the session after its duration on the fastest clock. This node's clock may be the
         // slowest one.
         let usable_time = session.lasts.mul_div_ceil(1_000_000 - rate, 1_000_000 + rate);
         let latest_deadline = Deadline::after(*sent_at, usable_time);
         if deadline > latest_deadline {
-            self.margin_counts.violated += 1;
             let summary = format!(
                 "{client} may lead {role} for {}, but its node's session is certain only for {}",
                 deadline.remaining(clock),
                 latest_deadline.remaining(clock)
             );
-            let why = "the client hears this deadline".to_owned();
-            report.fail(Failure::new(&SI10, summary).because(now, client.node, why));
+            let why = "the client hears this deadline";
+            judge.fail(Failure::new(&SI10, summary).because(now, client.node, why));
         }
     }
 
@@ -247,36 +215,30 @@ impl LeaderNoticeCheck {
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for LeaderNoticeCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Written,
-            EventKind::Notified,
-            EventKind::Noticed,
-            EventKind::Resumed,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl CheckRule<Process> for LeaderNoticeCheck {
+    const PROPERTIES: &[Property] = &[SI10, SI11, SI12, SI13];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Written,
+        EventKind::Notified,
+        EventKind::Noticed,
+        EventKind::Resumed,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
-        let change = proposed_change(event).inspect(|change| self.on_change(change, view));
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+        let change = proposed_change(event).inspect(|change| self.on_change(change, view, judge));
         match *event {
             Event::Sent { from, .. } => {
                 if let Some(Change::Open { node, session, .. }) = change
                     && node == from.node
                 {
-                    self.on_open(from, session, view, report);
+                    self.on_open(from, session, judge);
                 }
             }
             Event::Notified { from, to, notice: Layers::Upper(notice) } => {
-                self.on_notice_sent(from, ProcessId { part: to, ..from }, notice, view, report);
+                self.on_notice_sent(from, ProcessId { part: to, ..from }, notice, view, judge);
             }
             Event::Noticed {
                 to,
@@ -284,7 +246,7 @@ impl Check<LeadershipProcess<Planted>> for LeaderNoticeCheck {
                 ..
             } if view.start_count(to) == life.0 => {
                 // A client ignores notices to its earlier lives. After a power loss the clock has restarted, too.
-                self.on_deadline_heard(to, (*role, *until), view, report);
+                self.on_deadline_heard(to, (*role, *until), view, judge);
             }
             Event::Noticed { from, to, notice: Layers::Upper(Notice::Status(_)) } => {
                 self.heard_at.insert(ProcessId { part: from, ..to }, view.local_time(to.node));
@@ -298,11 +260,5 @@ impl Check<LeadershipProcess<Planted>> for LeaderNoticeCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        [&self.margin_counts, &self.repetition_counts, &self.silence_counts, &self.session_counts]
-            .map(PropertyCounts::clone)
-            .into()
     }
 }

@@ -1,6 +1,6 @@
 //! The terms of all leaders, for reports: which client led which role, from when to when, and why its term ended.
 
-use crate::process_name;
+use crate::process::process_name;
 use interregnum_core::ProcessId;
 use interregnum_core::leadership::{Epoch, RoleId};
 use interregnum_sim::check::{HolderTerm, RoleLane};

@@ -8,7 +8,7 @@
 
 use crate::forgetting::role_entry;
 use crate::leader_terms::{EndReason, LeaderTerms};
-use crate::planted_bugs::Planted;
+use crate::process::{Process, is_library, process_name};
 use crate::properties::{SI1, SI2, SI3, V2};
 use crate::proposals::{is_latest_renewal, proposed_change};
 use crate::role_liveness::RoleLiveness;
@@ -20,7 +20,7 @@ use interregnum_core::{
     Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, ProcessId, Span, StableHash,
 };
 use interregnum_sim::check::{
-    Check, CopyableCheck, Failure, HighlightKind, Property, PropertyCounts, Report, RoleLane, View,
+    CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
@@ -43,7 +43,7 @@ struct KnownLeader {
 }
 
 /// The check of SI1, SI2, SI3 and V2.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LeaderCheck {
     leaders: LiteMap<(RoleId, ProcessId), KnownLeader>,
     /// The last epoch that each client has left in its present life.
@@ -66,32 +66,13 @@ pub(super) struct LeaderCheck {
     /// The time at which overdue terms were last ended.
     terms_checked_at: TrueTime,
     liveness: RoleLiveness,
-    one_leader_counts: PropertyCounts,
-    epoch_counts: PropertyCounts,
-    deadline_counts: PropertyCounts,
     election_count: u64,
 }
 
 impl LeaderCheck {
     /// `bound` is that of V2, and `calm_length` the longest duration of the calm phase.
     pub(super) fn new(bound: Span, calm_length: Span) -> Self {
-        Self {
-            leaders: LiteMap::new(),
-            last_left_epochs: LiteMap::new(),
-            declined: BTreeSet::new(),
-            epoch_leaders: LiteMap::new(),
-            first_leaders: LiteMap::new(),
-            yield_epochs: LiteMap::new(),
-            resumed: BTreeSet::new(),
-            service_ended_at: LiteMap::new(),
-            terms: LeaderTerms::default(),
-            terms_checked_at: TrueTime::ZERO,
-            liveness: RoleLiveness::new(bound, calm_length),
-            one_leader_counts: PropertyCounts::new(&SI1),
-            epoch_counts: PropertyCounts::new(&SI2),
-            deadline_counts: PropertyCounts::new(&SI3),
-            election_count: 0,
-        }
+        Self { liveness: RoleLiveness::new(bound, calm_length), ..Self::default() }
     }
 
     /// Returns another client that may lead the role now.
@@ -99,7 +80,7 @@ impl LeaderCheck {
         &self,
         role: RoleId,
         client: ProcessId,
-        view: View<'_, LeadershipProcess<Planted>>,
+        view: View<'_, Process>,
     ) -> Option<(ProcessId, KnownLeader)> {
         let leaders = self
             .leaders
@@ -110,7 +91,7 @@ impl LeaderCheck {
     }
 
     /// Returns true if the role has a leader that wants it. A leader that does not want the role only blocks it.
-    fn has_willing_leader(&self, role: RoleId, view: View<'_, LeadershipProcess<Planted>>) -> bool {
+    fn has_willing_leader(&self, role: RoleId, view: View<'_, Process>) -> bool {
         let mut leaders = self.leaders.iter().filter(|((led_role, _), _)| *led_role == role);
         leaders.any(|(role_client, leader)| {
             let (_, client) = role_client;
@@ -125,16 +106,12 @@ impl LeaderCheck {
         (role, epoch): (RoleId, Epoch),
         client: ProcessId,
         action: &str,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         // The property is exercised only if the role has had more than one leader.
-        match self.first_leaders.get(&role) {
-            Some((_, true)) => self.one_leader_counts.exercised(view.now()),
-            _ => self.one_leader_counts.checked(),
-        }
+        judge.exercised_if(&SI1, matches!(self.first_leaders.get(&role), Some((_, true))));
         let Some((other, leader)) = self.find_rival(role, client, view) else { return };
-        self.one_leader_counts.violated += 1;
         let summary = format!(
             "{client} {action} {role} in {epoch} while {other} may lead it in {}",
             leader.epoch
@@ -152,16 +129,11 @@ impl LeaderCheck {
                 format!("by its node's clock {other} may lead for another {remaining}"),
             )
             .because(view.now(), client.node, format!("{client} {action} the role"));
-        report.fail(failure);
+        judge.fail(failure);
     }
 
     /// Checks SI1 when a change is proposed. The table cannot tell if the leaders that it removes may still lead.
-    fn check_proposal(
-        &mut self,
-        change: Change,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn check_proposal(&mut self, change: Change, view: View<'_, Process>, judge: &mut Judge) {
         let removes = |role: RoleId, client: ProcessId, leader: &KnownLeader| match change {
             Change::Leave { role: freed, epoch } => (freed, epoch) == (role, leader.epoch),
             Change::Expire { node, session, seq } => {
@@ -174,11 +146,10 @@ impl LeaderCheck {
                 && !leader.deadline.is_passed(view.local_time(client.node))
         });
         let Some(((role, client), leader)) = removed else { return };
-        self.one_leader_counts.violated += 1;
         let summary = format!("a service proposes to free {role} while {client} may lead it");
         let heard = format!("{client} heard that it leads in {}", leader.epoch);
         let failure = Failure::new(&SI1, summary).because(leader.elected_at, client.node, heard);
-        report.fail(failure.because(view.now(), client.node, format!("{change:?} is proposed")));
+        judge.fail(failure.because(view.now(), client.node, format!("{change:?} is proposed")));
     }
 
     /// Checks SI2 when a client hears that it leads: no other client, and no other life, has heard of this epoch.
@@ -186,23 +157,18 @@ impl LeaderCheck {
         &mut self,
         (client, life): (ProcessId, Life),
         (role, epoch): (RoleId, Epoch),
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
-        self.epoch_counts.exercised(now);
+        judge.exercised(&SI2);
         let (owner, owner_life) =
             *role_entry(&mut self.epoch_leaders, (role, epoch), |epoch| epoch.0, (client, life));
         if (owner, owner_life) != (client, life) {
-            self.epoch_counts.violated += 1;
             let summary = format!(
                 "{client} in its life {} hears that it leads {role} in {epoch}, the epoch of {owner} in its life {}",
                 life.0, owner_life.0
             );
-            report.fail(Failure::new(&SI2, summary).because(
-                now,
-                client.node,
-                "the client hears of its election",
-            ));
+            let fact = "the client hears of its election";
+            judge.fail(Failure::new(&SI2, summary).because(judge.now(), client.node, fact));
         }
     }
 
@@ -215,11 +181,11 @@ impl LeaderCheck {
         client: ProcessId,
         life: Life,
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let now = view.now();
-        self.check_epoch((client, life), (role, epoch), now, report);
+        self.check_epoch((client, life), (role, epoch), judge);
         let has_left =
             self.last_left_epochs.get(&(role, client)).is_some_and(|last_left| epoch <= *last_left);
         let is_deadline_passed = deadline.is_passed(view.local_time(client.node));
@@ -242,8 +208,8 @@ impl LeaderCheck {
             }
             None => {
                 self.election_count += 1;
-                let summary = format!("{} leads {role} in {epoch}", crate::process_name(client));
-                report.highlight(Some(client.node), HighlightKind::Rose, summary);
+                let summary = format!("{} leads {role} in {epoch}", process_name(client));
+                judge.highlight(Some(client.node), HighlightKind::Rose, summary);
                 self.end_overdue_terms(view);
                 self.terms.begin(role, client, epoch, now);
                 KnownLeader { epoch, deadline, elected_at: now, deadline_heard_at: now }
@@ -254,19 +220,14 @@ impl LeaderCheck {
             self.first_leaders.entry(role).or_insert((client, false));
         *is_contested |= *first_leader != client;
         if !self.declined.contains(&(role, client)) {
-            self.liveness.on_led(role, now);
+            self.liveness.on_led(role, judge);
         }
-        self.check_rivals((role, epoch), client, "hears that it leads", view, report);
+        self.check_rivals((role, epoch), client, "hears that it leads", view, judge);
     }
 
     /// Records which client the log has elected, according to the service on the client's node. The elected client may
     /// be cut off and never lead.
-    fn record_elected(
-        &mut self,
-        client: ProcessId,
-        status: &Status,
-        view: View<'_, LeadershipProcess<Planted>>,
-    ) {
+    fn record_elected(&mut self, client: ProcessId, status: &Status, view: View<'_, Process>) {
         let service = ProcessId { part: SERVICE, ..client };
         let Some(LeadershipProcess::Service(service)) = view.machine(service) else { return };
         for &id in status.roles.keys() {
@@ -283,8 +244,8 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         for (&role, wish) in &status.roles {
             match wish.wants {
@@ -292,7 +253,7 @@ impl LeaderCheck {
                 None => self.declined.insert((role, client)),
             };
             if wish.left > Epoch(0) {
-                self.on_left((role, client), wish, view, report);
+                self.on_left((role, client), wish, view, judge);
             }
             let is_wanted = wish.wants.is_some() && wish.number > WishNumber::default();
             if is_wanted {
@@ -300,7 +261,7 @@ impl LeaderCheck {
             }
             if is_wanted && self.liveness.is_promised_a_leader(client) {
                 let has_willing_leader = self.has_willing_leader(role, view);
-                self.liveness.on_wanted((role, client), has_willing_leader, view.now(), report);
+                self.liveness.on_wanted((role, client), has_willing_leader, judge);
             } else if !is_wanted {
                 self.liveness.on_withdrawn(role, client);
             }
@@ -315,8 +276,8 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         wish: &Wish,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         self.last_left_epochs.insert((role, client), wish.left);
         let leader = self.leaders.get(&(role, client));
@@ -331,9 +292,9 @@ impl LeaderCheck {
         };
         let reason = self.end_term((role, client), reason, view).clause();
         self.leaders.remove(&(role, client));
-        let (name, epoch) = (crate::process_name(client), wish.left);
+        let (name, epoch) = (process_name(client), wish.left);
         let summary = format!("{name} no longer leads {role} in {epoch}: {reason}");
-        report.highlight(Some(client.node), HighlightKind::Fell, summary);
+        judge.highlight(Some(client.node), HighlightKind::Fell, summary);
     }
 
     /// Judges an action of a client in a role. A process that has just resumed is not judged: it may carry out an
@@ -342,26 +303,25 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         if self.resumed.contains(&client) {
             return;
         }
-        self.deadline_counts.exercised(view.now());
+        judge.exercised(&SI3);
         let leader = self.leaders.get(&(role, client)).filter(|leader| leader.epoch == epoch);
         let clock = view.local_time(client.node);
         if leader.is_none_or(|leader| leader.deadline.is_passed(clock)) {
-            self.deadline_counts.violated += 1;
             let why = match (leader, self.last_left_epochs.get(&(role, client))) {
                 (Some(_), _) => "its deadline has passed",
                 (None, Some(last_left)) if epoch <= *last_left => "it has left that epoch",
                 _ => "it has not heard that it leads",
             };
             let summary = format!("{client} acts in {role} in {epoch}, but {why}");
-            report.fail(Failure::new(&SI3, summary).because(view.now(), client.node, "it acts"));
+            judge.fail(Failure::new(&SI3, summary).because(view.now(), client.node, "it acts"));
         }
-        self.check_rivals((role, epoch), client, "acts in", view, report);
+        self.check_rivals((role, epoch), client, "acts in", view, judge);
     }
 
     /// Ends a client's term for reports. If its deadline has passed, the term ended at the deadline, and that is also
@@ -370,7 +330,7 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         reason: EndReason,
-        view: View<'_, LeadershipProcess<Planted>>,
+        view: View<'_, Process>,
     ) -> EndReason {
         let Some(leader) = self.leaders.get(&(role, client)) else { return reason };
         let passed_at = view.passed_at(leader.deadline, client.node);
@@ -389,7 +349,7 @@ impl LeaderCheck {
 
     /// Ends the terms of leaders after their deadline. Such leaders report nothing themselves: the process hangs, or no
     /// renewal has reached it.
-    fn end_overdue_terms(&mut self, view: View<'_, LeadershipProcess<Planted>>) {
+    fn end_overdue_terms(&mut self, view: View<'_, Process>) {
         self.terms_checked_at = view.now();
         let is_overdue = |client: ProcessId, leader: &KnownLeader| {
             leader.deadline.is_passed(view.local_time(client.node))
@@ -403,7 +363,7 @@ impl LeaderCheck {
     }
 
     /// Forgets the state of a process that has ended.
-    fn on_ended(&mut self, process: ProcessId, view: View<'_, LeadershipProcess<Planted>>) {
+    fn on_ended(&mut self, process: ProcessId, view: View<'_, Process>) {
         if process.part == SERVICE {
             self.service_ended_at.insert(process.node, view.now());
         }
@@ -420,13 +380,9 @@ impl LeaderCheck {
     }
 }
 
-impl CopyableCheck<LeadershipProcess<Planted>> for LeaderCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<LeadershipProcess<Planted>>> {
-        Box::new(self.clone())
-    }
-
+impl CopyableRule<Process> for LeaderCheck {
     /// Leaves out V2, because a search has no calm phase.
-    fn fold(&self, view: View<'_, LeadershipProcess<Planted>>, into: &mut FingerprintHasher) {
+    fn fold(&self, view: View<'_, Process>, into: &mut FingerprintHasher) {
         for ((role, client), leader) in &self.leaders {
             into.set_reference_time(view.local_time(client.node));
             (*role, *client, leader.epoch, leader.deadline).fold(into);
@@ -436,35 +392,29 @@ impl CopyableCheck<LeadershipProcess<Planted>> for LeaderCheck {
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for LeaderCheck {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<LeadershipProcess<Planted>>>> {
-        Some(self)
+impl CheckRule<Process> for LeaderCheck {
+    const PROPERTIES: &[Property] = &[SI1, SI2, SI3, V2];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Noticed,
+        EventKind::Notified,
+        EventKind::Sent,
+        EventKind::Written,
+        EventKind::Called,
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::Resumed,
+        EventKind::Calm,
+    ]);
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(V2, self.liveness.bound)]
     }
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Noticed,
-            EventKind::Notified,
-            EventKind::Sent,
-            EventKind::Written,
-            EventKind::Called,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::Resumed,
-            EventKind::Calm,
-        ])
-    }
-
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         if let Some(change @ (Change::Leave { .. } | Change::Expire { .. })) =
             proposed_change(event)
         {
-            self.check_proposal(change, view, report);
+            self.check_proposal(change, view, judge);
         }
         match *event {
             Event::Noticed {
@@ -472,22 +422,22 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
                 notice: Layers::Upper(Notice::Elected { life, role, epoch, until }),
                 ..
             } => {
-                self.on_elected(to, *life, (*role, *epoch, *until), view, report);
+                self.on_elected(to, *life, (*role, *epoch, *until), view, judge);
             }
             // A client that contains its service as a library hears of its election in the same step.
             Event::Notified {
                 from,
                 notice: Layers::Upper(Notice::Elected { life, role, epoch, until }),
                 ..
-            } if crate::is_library(from, view) => {
-                self.on_elected(from, *life, (*role, *epoch, *until), view, report);
+            } if is_library(from, view) => {
+                self.on_elected(from, *life, (*role, *epoch, *until), view, judge);
             }
             Event::Notified {
                 from,
                 to,
                 notice: Layers::Upper(Notice::Yield { role, epoch, .. }),
             } => {
-                let part = if crate::is_library(from, view) { from.part } else { to };
+                let part = if is_library(from, view) { from.part } else { to };
                 self.yield_epochs.insert((*role, ProcessId { part, ..from }), *epoch);
             }
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
@@ -495,12 +445,12 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
                     self.end_overdue_terms(view);
                 }
                 self.record_elected(from, status, view);
-                self.on_status(from, status, view, report);
+                self.on_status(from, status, view, judge);
             }
             Event::Sent {
                 from, message: Layers::Upper(Message::Act { role, epoch, .. }), ..
             } => {
-                self.on_act(from, (*role, *epoch), view, report);
+                self.on_act(from, (*role, *epoch), view, judge);
             }
             Event::Called { process, .. } => drop(self.resumed.remove(&process)),
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
@@ -512,19 +462,13 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, LeadershipProcess<Planted>>, report: &mut Report) {
+    fn finish(&mut self, view: View<'_, Process>, judge: &mut Judge) {
         self.end_overdue_terms(view);
-        self.liveness.finish(view.now(), report);
+        self.liveness.finish(judge);
     }
 
     fn settled(&self) -> bool {
         self.liveness.is_settled()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        [&self.one_leader_counts, &self.epoch_counts, &self.deadline_counts, &self.liveness.counts]
-            .map(PropertyCounts::clone)
-            .into()
     }
 
     fn lanes(&self) -> Vec<RoleLane> {
@@ -536,11 +480,8 @@ impl Check<LeadershipProcess<Planted>> for LeaderCheck {
     }
 }
 
-/// The properties that this check covers.
-pub(super) const PROPERTIES: [Property; 4] = [SI1, SI2, SI3, V2];
-
 /// Returns true if the node cannot reach a majority.
-fn is_cut_off(node: NodeId, view: View<'_, LeadershipProcess<Planted>>) -> bool {
+fn is_cut_off(node: NodeId, view: View<'_, Process>) -> bool {
     let nodes = view.nodes();
     let reaches = |other: &NodeId| {
         *other == node || view.is_connected(node, *other) && view.is_connected(*other, node)

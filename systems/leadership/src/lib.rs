@@ -60,6 +60,7 @@ mod leaders;
 mod periods;
 mod planted_bugs;
 mod priorities;
+mod process;
 pub mod properties;
 mod proposals;
 mod release;
@@ -79,14 +80,15 @@ pub use settings::LeadershipSettings;
 
 use healthy_nodes::HealthyNodes;
 use interregnum_core::leadership::{
-    self, Config, Fact, LeadershipProcess, MIN_RENEWALS, Message, Notice, ProcessLayout, Record,
-    Reply, Roles, SERVICE, STORE, Terms,
+    self, Config, Fact, MIN_RENEWALS, Message, Notice, Record, Reply, Roles, SERVICE, STORE, Terms,
 };
 use interregnum_core::paxos;
 use interregnum_core::{DiskPlace, Layers, Machine, NodeId, NodePart, ProcessId, Span};
 use interregnum_paxos::stack;
 use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{BugExemption, Check, ClientsServed, PlantedBug, Property, View};
+use interregnum_sim::check::{
+    BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, View,
+};
 use interregnum_sim::cluster::seen::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration};
@@ -95,6 +97,7 @@ use interregnum_sim::system::{
     Chunk, EndOfClaims, RandomSettings, Setup, SufficientSets, System, Tolerance, Workload,
     concat_names,
 };
+use process::{PART_NAMES, Process};
 use serde_json::Value;
 use service_restarts::ServiceRestarts;
 use unused_roles::UnusedRoles;
@@ -128,17 +131,6 @@ const TOLERATED_FAULTS: &[ChaosKind] = &[
     ChaosKind::SlowDisk,
 ];
 
-/// The names of a node's processes, by part.
-const PART_NAMES: &[&str] = &["service", "store", "client-1", "client-2"];
-
-/// Returns the name of a process in reports, such as `n1/client-2`.
-fn process_name(process: ProcessId) -> String {
-    match PART_NAMES.get(usize::from(process.part.0)) {
-        Some(name) => format!("{}/{name}", process.node),
-        None => format!("{}/client-{}", process.node, process.part.0 - STORE.0),
-    }
-}
-
 /// The message classes of the log and of the service.
 const MESSAGE_CLASSES: [&str; stack::MESSAGE_CLASSES.len() + 3] =
     concat_names(stack::MESSAGE_CLASSES, &["propose", "act", "acted"]);
@@ -147,7 +139,6 @@ const MESSAGE_CLASSES: [&str; stack::MESSAGE_CLASSES.len() + 3] =
 const RECORD_KINDS: [&str; stack::RECORD_KINDS.len() + 2] =
     concat_names(stack::RECORD_KINDS, &["starts", "epoch"]);
 
-type Process = LeadershipProcess<Planted>;
 type RoleTable = Roles<Planted>;
 
 impl System for LeadershipSystem {
@@ -166,10 +157,15 @@ impl System for LeadershipSystem {
     fn properties(&self) -> Vec<Property> {
         use self::properties::{F1, F5, SI4, SI5, SI7, SI9, SI14, V4, V14, V18};
         use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7};
-        let service = leaders::PROPERTIES.into_iter().chain([SI4, SI5, F1, SI7, V4, V14]);
-        let service = service.chain(role_table::PROPERTIES).chain([SI9, SI14, F5, V18]);
-        let service = service.chain(leader_notices::PROPERTIES);
-        service.chain([A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7]).collect()
+        [
+            leaders::LeaderCheck::PROPERTIES,
+            &[SI4, SI5, F1, SI7, V4, V14],
+            role_table::RoleTableCheck::PROPERTIES,
+            &[SI9, SI14, F5, V18],
+            leader_notices::LeaderNoticeCheck::PROPERTIES,
+            &[A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7],
+        ]
+        .concat()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
@@ -219,16 +215,16 @@ impl System for LeadershipSystem {
         let calm_bound = self.calm_bound(setup);
         let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
         let mut checks: Vec<Box<dyn Check<Process>>> = vec![
-            Box::new(leaders::LeaderCheck::new(leader_bound, calm_length)),
-            Box::new(release::ReleaseCheck::new()),
-            Box::new(stores::StoreCheck::new()),
+            leaders::LeaderCheck::new(leader_bound, calm_length).into_copyable_check(),
+            release::ReleaseCheck::default().into_copyable_check(),
+            stores::StoreCheck::default().into_copyable_check(),
         ];
         if setup.load.users > 0 {
             let clients_served = ClientsServed::new(&properties::V2, calm_bound);
             checks.push(Box::new(clients_served.counting(Self::is_answer)));
         }
         if setup.load.watchers > 0 {
-            checks.push(Box::new(watchers::WatcherCheck::new()));
+            checks.push(watchers::WatcherCheck::default().into_copyable_check());
         }
         // These checks measure real time, which a search does not have.
         if setup.scenario.explore.is_none() {
@@ -393,12 +389,6 @@ impl System for LeadershipSystem {
     }
 }
 
-/// Returns true if this client contains its service as a library. Then both are one process, and the client hears of its
-/// election in the step in which the service decides to tell it.
-fn is_library(process: ProcessId, view: View<'_, Process>) -> bool {
-    view.config(process).is_some_and(|config| config.form != ProcessLayout::Processes)
-}
-
 /// Returns the checks that a search omits.
 fn real_time_checks(
     setup: &Setup<'_, LeadershipSystem>,
@@ -408,36 +398,33 @@ fn real_time_checks(
     let longest_sync = setup.scenario.disks.sync.longest();
     let healthy = HealthyNodes::new(setup.scenario.network.loss);
     let mut checks: Vec<Box<dyn Check<Process>>> = vec![
-        Box::new(replies::ReplyCheck::new()),
-        Box::new(calls::CallCheck::new()),
-        Box::new(periods::PeriodCheck::new()),
-        Box::new(store_disks::StoreDiskCheck::new(healthy, leader_bound, longest_sync)),
+        replies::ReplyCheck::default().into_check(),
+        calls::CallCheck::default().into_check(),
+        periods::PeriodCheck::default().into_check(),
+        store_disks::StoreDiskCheck::new(healthy, leader_bound, longest_sync).into_check(),
     ];
     // With a library, client and service are one process, so there are no notices to judge.
     let has_notices = !setup.settings.library;
     if has_homes && has_notices {
-        checks.push(Box::new(home_moves::HomeMoveCheck::new()));
+        checks.push(home_moves::HomeMoveCheck::default().into_check());
     }
     // These two checks notice wrong tables and notices at once. The planted bugs of other properties must show that
     // those notice the consequences.
     let may_judge = |properties: &[Property]| {
         setup.mutant.is_none_or(|bug| properties.iter().any(|property| property.id == bug.expected))
     };
-    if has_notices && may_judge(&leader_notices::PROPERTIES) {
-        checks.push(Box::new(leader_notices::LeaderNoticeCheck::new()));
+    if has_notices && may_judge(leader_notices::LeaderNoticeCheck::PROPERTIES) {
+        checks.push(leader_notices::LeaderNoticeCheck::default().into_check());
     }
-    if may_judge(&role_table::PROPERTIES) {
-        checks.push(Box::new(role_table_check(setup, leader_bound)));
+    if may_judge(role_table::RoleTableCheck::PROPERTIES) {
+        checks.push(role_table_check(setup, leader_bound).into_check());
     }
     // A moved role goes to a client of the new node, whatever its priority.
     let may_roles_move = has_homes || setup.load.moves > Ratio::ppm(0);
     if setup.load.priorities > 1 && !may_roles_move && has_notices {
         let request_bound = setup.settings.request_bound(setup.load, setup.scenario);
-        checks.push(Box::new(priorities::PriorityCheck::new(
-            setup.scenario,
-            request_bound,
-            leader_bound,
-        )));
+        let check = priorities::PriorityCheck::new(setup.scenario, request_bound, leader_bound);
+        checks.push(check.into_check());
     }
     checks
 }

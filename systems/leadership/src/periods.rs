@@ -2,25 +2,22 @@
 //!
 //! The evidence is what users ask for, and when the client answers that it leads.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::SI14;
-use interregnum_core::leadership::{
-    Call, LeadershipProcess, Message, Notice, RoleId, Status, Wish,
-};
+use interregnum_core::leadership::{Call, Message, Notice, RoleId, Status, Wish};
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, RecentCalls, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, RecentCalls, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// The check of SI14.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct PeriodCheck {
     requests: LiteMap<(RoleId, ProcessId), Requests>,
     /// The processes that have resumed after a pause and have not handled a call since. What they send may be
     /// older than the pause.
     resumed: BTreeSet<ProcessId>,
-    counts: PropertyCounts,
 }
 
 /// The requests of users that a client lead a role.
@@ -47,14 +44,6 @@ impl Requests {
 }
 
 impl PeriodCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            requests: LiteMap::new(),
-            resumed: BTreeSet::new(),
-            counts: PropertyCounts::new(&SI14),
-        }
-    }
-
     fn on_call(&mut self, client: ProcessId, id: CallId, call: Call) {
         match call {
             Call::Want { role, .. } => {
@@ -80,25 +69,13 @@ impl PeriodCheck {
         }
     }
 
-    fn fail(
-        &mut self,
-        client: ProcessId,
-        summary: String,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
-        self.counts.violated += 1;
-        let why = "this does not agree with what its users have asked for";
-        report.fail(Failure::new(&SI14, summary).because(view.now(), client.node, why));
-    }
-
     /// Judges the status of a client: it must not want a role whose periods are all over.
     fn on_status(
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let now = view.local_time(client.node);
         let gives_up_early = |(role, wish): &(&RoleId, &Wish)| {
@@ -107,41 +84,40 @@ impl PeriodCheck {
         };
         if let Some((role, _)) = status.roles.iter().find(gives_up_early) {
             let summary = format!("{client} no longer wants {role}, although a user still does");
-            return self.fail(client, summary, view, report);
+            return fail(client, summary, judge);
         }
         let is_over = |role: &RoleId| {
             self.requests.get(&(*role, client)).is_some_and(|requests| requests.are_over(now))
         };
         let mut ended = status.roles.iter().filter(|(role, _)| is_over(role));
         let Some((&role, _)) = ended.clone().next() else { return };
-        self.counts.exercised(view.now());
+        judge.exercised(&SI14);
         if let Some((role, _)) = ended.find(|(_, wish)| wish.wants.is_some()) {
             let summary = format!("{client} still wants {role}");
-            return self.fail(client, summary, view, report);
+            return fail(client, summary, judge);
         }
         self.requests.remove(&(role, client));
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for PeriodCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Replied,
-            EventKind::Notified,
-            EventKind::Sent,
-            EventKind::Resumed,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+fn fail(client: ProcessId, summary: String, judge: &mut Judge) {
+    let why = "this does not agree with what its users have asked for";
+    judge.fail(Failure::new(&SI14, summary).because(judge.now(), client.node, why));
+}
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+impl CheckRule<Process> for PeriodCheck {
+    const PROPERTIES: &[Property] = &[SI14];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Replied,
+        EventKind::Notified,
+        EventKind::Sent,
+        EventKind::Resumed,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
+
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call: &Layers::Upper(call) } => {
                 self.resumed.remove(&process);
@@ -153,7 +129,7 @@ impl Check<LeadershipProcess<Planted>> for PeriodCheck {
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. }
                 if !self.resumed.contains(&from) =>
             {
-                self.on_status(from, status, view, report);
+                self.on_status(from, status, view, judge);
             }
             Event::Sent { from, message: Layers::Upper(Message::Act { role, .. }), .. }
                 if !self.resumed.contains(&from) =>
@@ -161,7 +137,7 @@ impl Check<LeadershipProcess<Planted>> for PeriodCheck {
                 let now = view.local_time(from.node);
                 let requests = self.requests.get(&(*role, from));
                 if requests.is_some_and(|requests| requests.are_over(now)) {
-                    self.fail(from, format!("{from} acts in {role}"), view, report);
+                    fail(from, format!("{from} acts in {role}"), judge);
                 }
             }
             Event::Resumed { process } => drop(self.resumed.insert(process)),
@@ -171,9 +147,5 @@ impl Check<LeadershipProcess<Planted>> for PeriodCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

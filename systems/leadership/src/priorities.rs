@@ -4,13 +4,11 @@
 //! election needs time to reach the client. So the check counts only requests that have not changed for a while, and
 //! judges only if no fault has been in effect for long enough.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::V14;
-use interregnum_core::leadership::{
-    Epoch, LeadershipProcess, Notice, Priority, RoleId, SERVICE, Status,
-};
+use interregnum_core::leadership::{Epoch, Notice, Priority, RoleId, SERVICE, Status};
 use interregnum_core::{Layers, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::{Ratio, Scenario};
@@ -55,7 +53,6 @@ pub(super) struct PriorityCheck {
     requests: LiteMap<(RoleId, ProcessId), LeadRequest>,
     /// The last epoch of each role in which any client heard that it leads.
     last_epochs: LiteMap<RoleId, Epoch>,
-    counts: PropertyCounts,
 }
 
 impl PriorityCheck {
@@ -73,7 +70,6 @@ impl PriorityCheck {
             stays_faulty: false,
             requests: LiteMap::new(),
             last_epochs: LiteMap::new(),
-            counts: PropertyCounts::new(&V14),
         }
     }
 
@@ -104,15 +100,15 @@ impl PriorityCheck {
         &mut self,
         client: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let last_epoch = self.last_epochs.entry(role).or_default();
         let is_election = epoch > *last_epoch;
         *last_epoch = epoch.max(*last_epoch);
         let has_recovered = now.since(self.quiet_since) > self.recovery_bound;
         if is_election && self.faults.is_empty() && has_recovered && !self.is_network_lossy {
-            self.judge_election(client, (role, epoch), now, report);
+            self.judge_election(client, (role, epoch), judge);
         }
         if let Some(request) = self.requests.get_mut(&(role, client)) {
             request.since = now;
@@ -128,9 +124,9 @@ impl PriorityCheck {
         &mut self,
         client: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let Some(LeadRequest { priority: Some(current_priority), since, highest_in_log }) =
             self.requests.get(&(role, client)).copied()
         else {
@@ -147,16 +143,15 @@ impl PriorityCheck {
             Some((request.priority.filter(|_| has_settled)?, *other, request.since))
         });
         let Some((priority, other, since)) = waiting.max_by_key(|(priority, ..)| *priority) else {
-            return self.counts.checked();
+            return judge.checked(&V14);
         };
         if priority == own_priority {
-            return self.counts.checked();
+            return judge.checked(&V14);
         }
-        self.counts.exercised(now);
+        judge.exercised(&V14);
         if priority < own_priority {
             return;
         }
-        self.counts.violated += 1;
         let summary = format!(
             "{client} is elected to {role} in {epoch} with priority {}, but {other} has waited with priority {} for {}",
             own_priority.0,
@@ -165,28 +160,22 @@ impl PriorityCheck {
         );
         let failure = Failure::new(&V14, summary);
         let failure = failure.because(since, other.node, format!("{other} wants {role}"));
-        report.fail(failure.because(now, client.node, format!("{client} is told that it leads")));
+        judge.fail(failure.because(now, client.node, format!("{client} is told that it leads")));
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for PriorityCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Notified,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::FaultBegan,
-            EventKind::FaultEnded,
-            EventKind::Calm,
-        ])
-    }
+impl CheckRule<Process> for PriorityCheck {
+    const PROPERTIES: &[Property] = &[V14];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Notified,
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::FaultBegan,
+        EventKind::FaultEnded,
+        EventKind::Calm,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         self.prolongs_calm &=
             self.is_network_lossy || now.since(self.quiet_since) < self.recovery_bound.times(2);
@@ -199,12 +188,7 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
                 to,
                 notice: Layers::Upper(Notice::Elected { role, epoch, .. }),
             } if from.part == SERVICE && !self.stays_faulty => {
-                self.on_election_notice(
-                    ProcessId { part: to, ..from },
-                    (*role, *epoch),
-                    now,
-                    report,
-                );
+                self.on_election_notice(ProcessId { part: to, ..from }, (*role, *epoch), judge);
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 self.requests.retain(|(_, client), _| *client != process);
@@ -227,9 +211,5 @@ impl Check<LeadershipProcess<Planted>> for PriorityCheck {
 
     fn settled(&self) -> bool {
         !self.prolongs_calm || self.stays_faulty || !self.faults.is_empty()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

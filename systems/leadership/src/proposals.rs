@@ -1,6 +1,6 @@
 //! The changes that services propose, as evidence for checks.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use interregnum_core::consensus::{Consensus, LogEntry};
 use interregnum_core::leadership::{Change, LeadershipProcess, Message, SessionId};
 use interregnum_core::{Layers, NodeId, ProcessId, paxos};
@@ -9,9 +9,7 @@ use interregnum_sim::cluster::seen::Event;
 
 /// Returns the change that is sent to a service or written to the log in this event. The service that leads the log sends
 /// no proposals of its own.
-pub(super) const fn proposed_change(
-    event: &Event<'_, LeadershipProcess<Planted>>,
-) -> Option<Change> {
+pub(super) const fn proposed_change(event: &Event<'_, Process>) -> Option<Change> {
     match event {
         Event::Sent { message: Layers::Upper(Message::Propose { command, .. }), .. }
         | Event::Written {
@@ -27,7 +25,7 @@ pub(super) const fn proposed_change(
 pub(super) fn is_latest_renewal(
     node: NodeId,
     (id, renewal): (SessionId, u64),
-    view: View<'_, LeadershipProcess<Planted>>,
+    view: View<'_, Process>,
 ) -> bool {
     let service = match view.machine(ProcessId::main(node)) {
         Some(LeadershipProcess::Service(service)) => service,

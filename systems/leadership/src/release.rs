@@ -3,17 +3,17 @@
 //! Other clients depend on this. Only the client itself can report that it does not want the role, and only its service
 //! can report that the client has ended.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::SI4;
-use interregnum_core::leadership::{Epoch, LeadershipProcess, Notice, RoleId, SERVICE, Status};
-use interregnum_core::{FingerprintHasher, Layers, Life, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_core::leadership::{Epoch, Notice, RoleId, SERVICE, Status};
+use interregnum_core::{Layers, Life, ProcessId, StableHash};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// The check of SI4.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default, StableHash)]
 pub(super) struct ReleaseCheck {
     /// The last life of each client that has ended, as its service was told.
     ended: LiteMap<ProcessId, Life>,
@@ -21,60 +21,30 @@ pub(super) struct ReleaseCheck {
     declined: BTreeSet<(RoleId, ProcessId)>,
     /// The clients that have since heard that they lead such a role, and the epoch.
     unwanted_epochs: LiteMap<(RoleId, ProcessId), Epoch>,
-    counts: PropertyCounts,
 }
 
-type SystemView<'a> = View<'a, LeadershipProcess<Planted>>;
-
 impl ReleaseCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            ended: LiteMap::new(),
-            declined: BTreeSet::new(),
-            unwanted_epochs: LiteMap::new(),
-            counts: PropertyCounts::new(&SI4),
-        }
-    }
-
-    fn report_failure(
-        &mut self,
-        client: ProcessId,
-        summary: String,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
-        self.counts.violated += 1;
-        report.fail(Failure::new(&SI4, summary.clone()).because(view.now(), client.node, summary));
-    }
-
     /// Handles a service's notice to a client that it leads.
     fn on_election_notice(
         &mut self,
         (client, life): (ProcessId, Life),
         (role, epoch): (RoleId, Epoch),
-        view: SystemView<'_>,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
-        let Some(ended) = self.ended.get(&client).copied() else { return self.counts.checked() };
-        self.counts.exercised(view.now());
+        let Some(ended) = self.ended.get(&client).copied() else { return judge.checked(&SI4) };
+        judge.exercised(&SI4);
         if life <= ended {
             let summary = format!(
                 "the service extends the time of {client} in {role} in {epoch}, but knows that its life {} has ended",
                 life.0
             );
-            self.report_failure(client, summary, view, report);
+            fail(client, summary, judge);
         }
     }
 
     /// Handles the status that a client sends to its service. If the client has heard that it leads a role that it does
     /// not want, this status must report that it has left.
-    fn on_status(
-        &mut self,
-        client: ProcessId,
-        status: &Status,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
+    fn on_status(&mut self, client: ProcessId, status: &Status, judge: &mut Judge) {
         for (&role, wish) in &status.roles {
             let key = (role, client);
             let unwanted_epoch = self.unwanted_epochs.remove(&key);
@@ -84,12 +54,12 @@ impl ReleaseCheck {
             }
             self.declined.insert(key);
             let Some(epoch) = unwanted_epoch else { continue };
-            self.counts.exercised(view.now());
+            judge.exercised(&SI4);
             if wish.left < epoch {
                 let summary = format!(
                     "{client} leads {role} in {epoch} without wanting it, and does not report that it has left"
                 );
-                self.report_failure(client, summary, view, report);
+                fail(client, summary, judge);
             }
         }
     }
@@ -105,37 +75,21 @@ impl ReleaseCheck {
     }
 }
 
-impl CopyableCheck<LeadershipProcess<Planted>> for ReleaseCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<LeadershipProcess<Planted>>> {
-        Box::new(self.clone())
-    }
-
-    fn fold(&self, _: SystemView<'_>, into: &mut FingerprintHasher) {
-        (&self.ended, &self.declined, &self.unwanted_epochs).fold(into);
-    }
+fn fail(client: ProcessId, summary: String, judge: &mut Judge) {
+    judge.fail(Failure::new(&SI4, summary.clone()).because(judge.now(), client.node, summary));
 }
 
-impl Check<LeadershipProcess<Planted>> for ReleaseCheck {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<LeadershipProcess<Planted>>>> {
-        Some(self)
-    }
+impl CheckRule<Process> for ReleaseCheck {
+    const PROPERTIES: &[Property] = &[SI4];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Notified,
+        EventKind::Noticed,
+        EventKind::ToldExit,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Notified,
-            EventKind::Noticed,
-            EventKind::ToldExit,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
-
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::ToldExit { process, exited, life } if process.part == SERVICE => {
                 let client = ProcessId { part: exited, ..process };
@@ -148,7 +102,7 @@ impl Check<LeadershipProcess<Planted>> for ReleaseCheck {
                 notice: Layers::Upper(Notice::Elected { life, role, epoch, .. }),
             } => {
                 let client = ProcessId { part: to, ..from };
-                self.on_election_notice((client, *life), (*role, *epoch), view, report);
+                self.on_election_notice((client, *life), (*role, *epoch), judge);
             }
             Event::Noticed {
                 to,
@@ -159,16 +113,12 @@ impl Check<LeadershipProcess<Planted>> for ReleaseCheck {
                 *latest = (*epoch).max(*latest);
             }
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
-                self.on_status(from, status, view, report);
+                self.on_status(from, status, judge);
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 self.on_ended(process)
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

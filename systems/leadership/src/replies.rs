@@ -2,19 +2,17 @@
 //!
 //! The evidence is what the client processes have heard: elections from their service, and results from stores.
 
-use crate::planted_bugs::Planted;
+use crate::process::{Process, is_library};
 use crate::properties::SI5;
-use interregnum_core::leadership::{
-    Call, Epoch, LeadershipProcess, Message, Notice, Reply, RoleId,
-};
+use interregnum_core::leadership::{Call, Epoch, Message, Notice, Reply, RoleId};
 use interregnum_core::{CallId, Deadline, Layers, ProcessId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, RecentCalls, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, RecentCalls, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// The check of SI5.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ReplyCheck {
     /// The open requests to lead: the client process and the role.
     open_calls: RecentCalls<(ProcessId, RoleId)>,
@@ -25,26 +23,10 @@ pub(super) struct ReplyCheck {
     /// Processes that have resumed after a pause and have had no input since. Their replies may have been decided
     /// before the pause.
     resumed: BTreeSet<ProcessId>,
-    counts: PropertyCounts,
 }
 
 impl ReplyCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            open_calls: RecentCalls::new(),
-            heard_elections: LiteMap::new(),
-            store_answers: LiteMap::new(),
-            resumed: BTreeSet::new(),
-            counts: PropertyCounts::new(&SI5),
-        }
-    }
-
-    fn on_notice(
-        &mut self,
-        client: ProcessId,
-        notice: &Notice,
-        view: View<'_, LeadershipProcess<Planted>>,
-    ) {
+    fn on_notice(&mut self, client: ProcessId, notice: &Notice, view: View<'_, Process>) {
         if let Notice::Elected { life, role, epoch, until } = *notice
             && view.start_count(client) == life.0
         {
@@ -60,7 +42,8 @@ impl ReplyCheck {
         client: ProcessId,
         id: CallId,
         reply: Reply,
-        view: View<'_, LeadershipProcess<Planted>>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<String> {
         let open_call = self.open_calls.remove(id);
         if self.resumed.contains(&client) {
@@ -69,7 +52,7 @@ impl ReplyCheck {
         match reply {
             Reply::Elected { epoch } => {
                 let (_, role) = open_call?;
-                self.counts.exercised(view.now());
+                judge.exercised(&SI5);
                 let heard = self
                     .heard_elections
                     .get(&(role, client))
@@ -80,7 +63,7 @@ impl ReplyCheck {
                 })
             }
             Reply::Acted { accepted, .. } => {
-                self.counts.exercised(view.now());
+                judge.exercised(&SI5);
                 (self.store_answers.get(&client) != Some(&(id, accepted))).then(|| {
                     let result = if accepted { "done" } else { "refused" };
                     format!("{client} says that an act was {result}, but no store has said so")
@@ -91,26 +74,20 @@ impl ReplyCheck {
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for ReplyCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Called,
-            EventKind::Noticed,
-            EventKind::Notified,
-            EventKind::Delivered,
-            EventKind::Replied,
-            EventKind::Resumed,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
+impl CheckRule<Process> for ReplyCheck {
+    const PROPERTIES: &[Property] = &[SI5];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Called,
+        EventKind::Noticed,
+        EventKind::Notified,
+        EventKind::Delivered,
+        EventKind::Replied,
+        EventKind::Resumed,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call } => {
                 self.resumed.remove(&process);
@@ -123,7 +100,7 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
                 self.on_notice(to, notice, view);
             }
             Event::Notified { from, notice: Layers::Upper(notice), .. }
-                if crate::is_library(from, view) =>
+                if is_library(from, view) =>
             {
                 self.on_notice(from, notice, view);
             }
@@ -136,14 +113,10 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
                 self.store_answers.insert(to, (*call, *accepted));
             }
             Event::Replied { process, id, reply: &Layers::Upper(reply) } => {
-                if let Some(summary) = self.judge_reply(process, id, reply, view) {
-                    self.counts.violated += 1;
+                if let Some(summary) = self.judge_reply(process, id, reply, view, judge) {
                     let failure = Failure::new(&SI5, summary);
-                    report.fail(failure.because(
-                        view.now(),
-                        process.node,
-                        "the client answers its user",
-                    ));
+                    let why = "the client answers its user";
+                    judge.fail(failure.because(view.now(), process.node, why));
                 }
             }
             Event::Resumed { process } => drop(self.resumed.insert(process)),
@@ -155,9 +128,5 @@ impl Check<LeadershipProcess<Planted>> for ReplyCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -3,16 +3,15 @@
 use crate::properties::V2;
 use interregnum_core::leadership::RoleId;
 use interregnum_core::{NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Failure, PropertyCounts, Report};
+use interregnum_sim::check::{Failure, Judge};
 use interregnum_sim::cluster::clock::TrueTime;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// The state of the liveness check V2.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct RoleLiveness {
-    pub(super) counts: PropertyCounts,
-    bound: Span,
+    pub(super) bound: Span,
     /// The longest duration of the calm phase.
     calm_length: Span,
     healed: NodeSet,
@@ -26,17 +25,8 @@ pub(super) struct RoleLiveness {
 }
 
 impl RoleLiveness {
-    pub(super) const fn new(bound: Span, calm_length: Span) -> Self {
-        Self {
-            counts: PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V2) },
-            bound,
-            calm_length,
-            healed: NodeSet::EMPTY,
-            calm_since: None,
-            leaderless: LiteMap::new(),
-            wanted_by: BTreeSet::new(),
-            was_wanted: false,
-        }
+    pub(super) fn new(bound: Span, calm_length: Span) -> Self {
+        Self { bound, calm_length, ..Self::default() }
     }
 
     pub(super) const fn on_calm(&mut self, healed: NodeSet, now: TrueTime) {
@@ -54,17 +44,17 @@ impl RoleLiveness {
         &mut self,
         (role, client): (RoleId, ProcessId),
         has_willing_leader: bool,
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         self.was_wanted = true;
         self.wanted_by.insert((role, client));
         if has_willing_leader {
-            return self.on_led(role, now);
+            return self.on_led(role, judge);
         }
         let since = *self.leaderless.entry(role).or_insert(now);
         if now.since(since) > self.bound {
-            self.report_late(role, now, since, report);
+            self.report_late(role, since, judge);
         }
     }
 
@@ -78,18 +68,15 @@ impl RoleLiveness {
     }
 
     /// Records that a role has a leader that wants it. This ends the role's time without a leader.
-    pub(super) fn on_led(&mut self, role: RoleId, now: TrueTime) {
+    pub(super) fn on_led(&mut self, role: RoleId, judge: &mut Judge) {
+        let now = judge.now();
         let Some(calm_since) = self.calm_since else { return };
         let is_wanted = || self.wanted_by.iter().any(|(wanted_role, _)| *wanted_role == role);
-        let first_status = || (self.counts.took.is_none() && is_wanted()).then_some(now);
+        let first_status = || (judge.counts(&V2).took.is_none() && is_wanted()).then_some(now);
         let Some(since) = self.leaderless.remove(&role).or_else(first_status) else { return };
         // A wait that begins late in the calm phase would not have reached the bound.
-        if since.after(self.bound) <= calm_since.after(self.calm_length) {
-            self.counts.exercised(now);
-        } else {
-            self.counts.checked();
-        }
-        self.counts.took = self.counts.took.max(Some(now.since(calm_since)));
+        judge.exercised_if(&V2, since.after(self.bound) <= calm_since.after(self.calm_length));
+        judge.took(&V2, now.since(calm_since));
     }
 
     /// Withdraws the wishes of a process that has ended.
@@ -100,10 +87,11 @@ impl RoleLiveness {
     }
 
     /// Judges the roles that have no leader at the end of the run.
-    pub(super) fn finish(&mut self, now: TrueTime, report: &mut Report) {
-        let overdue = self.leaderless.iter().find(|(_, since)| now.since(**since) >= self.bound);
+    pub(super) fn finish(&mut self, judge: &mut Judge) {
+        let overdue =
+            self.leaderless.iter().find(|(_, since)| judge.now().since(**since) >= self.bound);
         if let Some((&role, &since)) = overdue {
-            self.report_late(role, now, since, report);
+            self.report_late(role, since, judge);
         }
     }
 
@@ -112,14 +100,13 @@ impl RoleLiveness {
         self.was_wanted && self.leaderless.is_empty()
     }
 
-    fn report_late(&mut self, role: RoleId, now: TrueTime, since: TrueTime, report: &mut Report) {
-        let took = now.since(since);
-        self.counts.exercised(now);
-        self.counts.violated += 1;
+    fn report_late(&self, role: RoleId, since: TrueTime, judge: &mut Judge) {
+        let took = judge.now().since(since);
+        judge.exercised(&V2);
         let summary = format!(
             "{role} is wanted and has had no leader for {took}; the bound is {}",
             self.bound
         );
-        report.fail(Failure::new(&V2, summary));
+        judge.fail(Failure::new(&V2, summary));
     }
 }

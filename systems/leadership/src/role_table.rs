@@ -8,17 +8,18 @@ use crate::ended_waits::EndedWaits;
 use crate::expected_roles::{Ended, ExpectedRole, ExpectedRoles};
 use crate::healthy_nodes::{CHANGES, HealthyNodes};
 use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::{SI8, V15, V16, V17, V22, V23};
 use crate::service_restarts::ServiceRestarts;
 use crate::unused_roles::UnusedRoles;
 use interregnum_core::consensus::{Consensus, LogEntry, LogSlot};
 use interregnum_core::leadership::{
-    Call, Change, Epoch, LastKnownChange, LeadershipProcess, News, Notice, RoleId, Roles, SERVICE,
-    STORE, Status, Timer, Wish, WishNumber,
+    Call, Change, Epoch, LastKnownChange, News, Notice, RoleId, Roles, SERVICE, STORE, Status,
+    Timer, Wish, WishNumber,
 };
 use interregnum_core::paxos::{self, Ballot};
 use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -26,8 +27,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of the first client process of a node.
 const FIRST_CLIENT: NodePart = NodePart(STORE.0 + 1);
-
-type SystemView<'a> = View<'a, LeadershipProcess<Planted>>;
 
 /// The check of SI8, V15, V16, V17, V22 and V23.
 #[derive(Debug)]
@@ -65,15 +64,10 @@ pub(super) struct RoleTableCheck {
     renewed_nodes: NodeSet,
     /// The clients on healthy nodes none of whose requests was found in the table in the calm phase. `None` before it.
     unheard_clients: Option<BTreeSet<ProcessId>>,
-    table_counts: PropertyCounts,
     request_waits: EndedWaits,
-    term_counts: PropertyCounts,
     home_waits: EndedWaits,
     move_waits: EndedWaits,
 }
-
-/// The properties that this check covers.
-pub(super) const PROPERTIES: [Property; 6] = [SI8, V15, V16, V17, V22, V23];
 
 impl RoleTableCheck {
     /// `recovery_bound` is the bound of V2, and `request_bound` the longest time until a request is in the log.
@@ -105,14 +99,9 @@ impl RoleTableCheck {
             open_moves: LiteMap::new(),
             renewed_nodes: NodeSet::EMPTY,
             unheard_clients: None,
-            table_counts: PropertyCounts::new(&SI8),
-            request_waits: EndedWaits::new(&V15, Some(request_bound)),
-            term_counts: PropertyCounts {
-                bound: Some(recovery_bound),
-                ..PropertyCounts::new(&V16)
-            },
-            home_waits: EndedWaits::new(&V17, None),
-            move_waits: EndedWaits::new(&V22, Some(request_bound)),
+            request_waits: EndedWaits::new(&V15),
+            home_waits: EndedWaits::new(&V17),
+            move_waits: EndedWaits::new(&V22),
         }
     }
 
@@ -122,7 +111,7 @@ impl RoleTableCheck {
     }
 
     /// Returns true if a client runs and is not paused.
-    fn runs(&self, client: ProcessId, view: SystemView<'_>) -> bool {
+    fn runs(&self, client: ProcessId, view: View<'_, Process>) -> bool {
         let part = if self.has_library { SERVICE } else { client.part };
         let process = ProcessId { part, ..client };
         view.is_up(process) && !view.is_stopped(process)
@@ -130,18 +119,18 @@ impl RoleTableCheck {
 
     /// Returns the time from which faults are no excuse on this node, if nothing changes. Returns `None` if the node is
     /// not healthy.
-    fn judged_from(&mut self, node: NodeId, view: SystemView<'_>) -> Option<TrueTime> {
+    fn judged_from(&mut self, node: NodeId, view: View<'_, Process>) -> Option<TrueTime> {
         let recovers_at = self.healthy.recovers_at(self.recovery_bound)?;
         self.healthy.nodes(view).contains(node).then_some(recovers_at)
     }
 
     /// Judges the table of a node, if the node has applied new entries.
-    fn judge_table(&mut self, node: NodeId, view: SystemView<'_>, report: &mut Report) {
-        if self.compare_table(node, view, report) {
-            self.check_homes(view, report);
-            self.check_moves(view, report);
+    fn judge_table(&mut self, node: NodeId, view: View<'_, Process>, judge: &mut Judge) {
+        if self.compare_table(node, view, judge) {
+            self.check_homes(view, judge);
+            self.check_moves(view, judge);
             let recovers_at = self.healthy.recovers_at(self.recovery_bound);
-            self.unused_roles.check(&self.expected.roles, recovers_at, node, view.now(), report);
+            self.unused_roles.check(&self.expected.roles, recovers_at, node, judge);
         }
     }
 
@@ -168,7 +157,7 @@ impl RoleTableCheck {
 
     /// Compares the table of a node with the expected one, if the node has applied new entries. Returns true if it has,
     /// and if both agree.
-    fn compare_table(&mut self, node: NodeId, view: SystemView<'_>, report: &mut Report) -> bool {
+    fn compare_table(&mut self, node: NodeId, view: View<'_, Process>, judge: &mut Judge) -> bool {
         let process = ProcessId { node, part: SERVICE };
         let Some(log) = view.machine(process).and_then(Layered::layer) else { return false };
         if log.applied() <= self.applied {
@@ -178,14 +167,14 @@ impl RoleTableCheck {
             self.applied = self.applied.next();
             let Some((_, change)) = self.entries.remove(&self.applied) else { continue };
             if let Some(change) = change {
-                self.apply(&change, view, report);
+                self.apply(&change, view, judge);
             }
         }
-        self.table_counts.exercised(view.now());
+        judge.exercised(&SI8);
         let expected_roles = &self.expected.roles;
         if let Some((id, _)) = log.app().roles().find(|(id, _)| !expected_roles.contains_key(id)) {
             let summary = format!("{id} on {node} after {}: the role was deleted", self.applied);
-            self.fail_table(node, summary, view, report);
+            fail_table(node, summary, judge);
             return false;
         }
         for (id, expected) in &self.expected.roles {
@@ -208,27 +197,15 @@ impl RoleTableCheck {
             };
             if let Some(difference) = difference {
                 let summary = format!("{id} on {node} after {}: {difference}", self.applied);
-                self.fail_table(node, summary, view, report);
+                fail_table(node, summary, judge);
                 return false;
             }
         }
         true
     }
 
-    fn fail_table(
-        &mut self,
-        node: NodeId,
-        summary: String,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
-        self.table_counts.violated += 1;
-        let why = "the node has applied the agreed changes".to_owned();
-        report.fail(Failure::new(&SI8, summary).because(view.now(), node, why));
-    }
-
     /// Applies an agreed change to the expected table, and judges the end of sessions and terms on healthy nodes.
-    fn apply(&mut self, change: &Change, view: SystemView<'_>, report: &mut Report) {
+    fn apply(&mut self, change: &Change, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         let has_recovered = self.healthy.recovered_at(self.recovery_bound, now).is_some();
         if let Change::Renew { node, .. } = change {
@@ -237,7 +214,7 @@ impl RoleTableCheck {
             } else if (has_recovered || self.service_restarts.is_only_change(*node))
                 && self.healthy.nodes(view).contains(*node)
             {
-                self.term_counts.exercised(now);
+                judge.exercised(&V16);
             }
         }
         if let Change::Move { role, goes_home: false, .. } = change {
@@ -254,23 +231,22 @@ impl RoleTableCheck {
                     .is_some_and(|left_at| now.since(*left_at) <= self.request_bound.times(2));
                 let has_period = self.wanted_for_period.contains(&(role, client));
                 if is_move || has_left || has_period || !self.runs(client, view) {
-                    return self.term_counts.checked();
+                    return judge.checked(&V16);
                 }
                 (client.node, format!("{client} loses {role} in {epoch}"))
             }
         };
         let is_judged = has_recovered || self.service_restarts.is_only_change(node);
         if !is_judged || !healthy.contains(node) {
-            return self.term_counts.checked();
+            return judge.checked(&V16);
         }
-        self.term_counts.violated += 1;
         let summary = if has_recovered {
             format!("{summary}, although nothing has changed for {}", self.recovery_bound)
         } else {
             format!("{summary}, although only the service of {node} has restarted")
         };
-        let why = "the change is agreed".to_owned();
-        report.fail(Failure::new(&V16, summary).because(now, node, why));
+        let why = "the change is agreed";
+        judge.fail(Failure::new(&V16, summary).because(now, node, why));
     }
 
     /// Compares the requests of a client with the table. A request that has differed for too long is lost.
@@ -278,8 +254,8 @@ impl RoleTableCheck {
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: SystemView<'_>,
-        report: &mut Report,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) {
         let now = view.now();
         let healthy = self.healthy.nodes(view);
@@ -293,7 +269,7 @@ impl RoleTableCheck {
             self.unheard_clients =
                 Some(healthy_clients.map(|client| self.client_of(client)).collect());
         }
-        self.request_waits.on_judged(now);
+        self.request_waits.on_judged(judge);
         let deadline =
             |since: TrueTime| judged_from.map(|at| at.max(since.after(self.request_bound)));
         for (id, role) in &self.expected.roles {
@@ -309,7 +285,7 @@ impl RoleTableCheck {
                     && self.unheard_clients.as_mut().is_some_and(|clients| clients.remove(&client));
                 // Without this request, the calm phase would have lasted beyond the bound.
                 if is_heard && self.awaits_requests {
-                    self.request_waits.counts.exercised(now);
+                    judge.exercised(&V15);
                 }
                 continue;
             }
@@ -319,19 +295,19 @@ impl RoleTableCheck {
                 *open = (request, now);
             }
             if deadline(open.1).is_some_and(|deadline| now > deadline) {
-                self.request_waits.on_late(now);
+                judge.exercised(&V15);
                 let wants = if wish.wants.is_some() { "wants" } else { "does not want" };
                 let took = now.since(open.1);
                 let summary = format!(
                     "{client} {wants} {id}, and the table does not say so after {took}; the bound is {}",
                     self.request_bound
                 );
-                let why = "the client makes this request".to_owned();
-                report.fail(Failure::new(&V15, summary).because(open.1, client.node, why));
+                let why = "the client makes this request";
+                judge.fail(Failure::new(&V15, summary).because(open.1, client.node, why));
                 return;
             }
         }
-        self.on_watches(client, status, judged_from, now, report);
+        self.on_watches(client, status, judged_from, judge);
     }
 
     /// Finds watchers of a client that have not been told of a newer change for too long. `judged_from` is `None`
@@ -341,9 +317,9 @@ impl RoleTableCheck {
         client: ProcessId,
         status: &Status,
         judged_from: Option<TrueTime>,
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let deadline =
             |since: TrueTime| judged_from.map(|at| since.max(at).after(self.request_bound));
         self.open_watches.retain(|(role, watcher, after), since| {
@@ -360,23 +336,23 @@ impl RoleTableCheck {
             }
             let open_since = *self.open_watches.entry((id, client, after)).or_insert(now);
             if deadline(open_since).is_some_and(|deadline| now > deadline) {
-                self.request_waits.on_late(now);
+                judge.exercised(&V15);
                 let took = now.since(open_since);
                 let summary = format!(
                     "a watcher of {id} at {client} is not told of change {latest} for {took}; the bound is {}",
                     self.request_bound
                 );
-                let why = "the client waits for a change that is agreed".to_owned();
-                report.fail(Failure::new(&V15, summary).because(open_since, client.node, why));
+                let why = "the client waits for a change that is agreed";
+                judge.fail(Failure::new(&V15, summary).because(open_since, client.node, why));
                 return;
             }
         }
     }
 
     /// Finds agreed moves whose role has not been given up for too long.
-    fn check_moves(&mut self, view: SystemView<'_>, report: &mut Report) {
+    fn check_moves(&mut self, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
-        self.move_waits.on_judged(now);
+        self.move_waits.on_judged(judge);
         for (&id, role) in &self.expected.roles {
             if let Some(leader) = role.leader.filter(|_| role.planned_move.is_some()) {
                 self.open_moves.entry(id).or_insert((role.epoch, leader, now));
@@ -391,24 +367,24 @@ impl RoleTableCheck {
                 self.open_moves.remove(&id);
                 deadline.into_iter().for_each(|deadline| self.move_waits.on_event(deadline));
             } else if deadline.is_some_and(|deadline| now > deadline) {
-                self.move_waits.on_late(now);
+                judge.exercised(&V22);
                 let summary = format!(
                     "{leader} has not given up {id} for {}, although the role is to move; the bound is {}",
                     now.since(since),
                     self.request_bound
                 );
-                let why = "the move is agreed".to_owned();
-                return report.fail(Failure::new(&V22, summary).because(since, leader.node, why));
+                let why = "the move is agreed";
+                return judge.fail(Failure::new(&V22, summary).because(since, leader.node, why));
             }
         }
     }
 
     /// Finds roles that have not returned to their home node for too long, although a client there waits for them.
-    fn check_homes(&mut self, view: SystemView<'_>, report: &mut Report) {
+    fn check_homes(&mut self, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         let recovers_at = self.healthy.recovers_at(self.recovery_bound);
         let healthy = recovers_at.map_or(NodeSet::EMPTY, |_| self.healthy.nodes(view));
-        self.home_waits.on_judged(now);
+        self.home_waits.on_judged(judge);
         for (id, role) in &self.expected.roles {
             let any_node = ProcessId { node: NodeId(0), part: SERVICE };
             let Some(home) = view.config(any_node).map(|config| config.home_of(*id)) else {
@@ -422,7 +398,7 @@ impl RoleTableCheck {
             };
             // The time of the slowest clock, and a request each to plan the move and to give up the role.
             let bound = rate.longest_real_time(settling_time) + self.request_bound.times(2);
-            self.home_waits.counts.bound = Some(bound);
+            judge.counts(&V17).bound = Some(bound);
             let judged_from = recovers_at.filter(|_| healthy.contains(home));
             let deadline = |since: TrueTime| judged_from.map(|at| since.max(at).after(bound));
             let is_away = role.leader.is_some_and(|leader| leader.node != home);
@@ -436,16 +412,21 @@ impl RoleTableCheck {
             }
             let since = *self.away_from_home.entry(*id).or_insert(now);
             if deadline(since).is_some_and(|deadline| now > deadline) {
-                self.home_waits.on_late(now);
+                judge.exercised(&V17);
                 let summary = format!(
                     "{id} has not returned to {home} for {}, although a client there waits for it; the bound is {bound}",
                     now.since(since)
                 );
-                let why = "the role is led elsewhere".to_owned();
-                return report.fail(Failure::new(&V17, summary).because(since, home, why));
+                let why = "the role is led elsewhere";
+                return judge.fail(Failure::new(&V17, summary).because(since, home, why));
             }
         }
     }
+}
+
+fn fail_table(node: NodeId, summary: String, judge: &mut Judge) {
+    let why = "the node has applied the agreed changes";
+    judge.fail(Failure::new(&SI8, summary).because(judge.now(), node, why));
 }
 
 /// Returns true if the table agrees with a client's request. What an earlier life of the client asked for does not
@@ -467,34 +448,43 @@ fn is_in_table(role: &ExpectedRole, client: ProcessId, wish: Wish) -> bool {
 /// gave the role up between two of its status messages asks again under the same number.
 type Request = (WishNumber, Option<Epoch>);
 
-impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
-    fn interest(&self) -> EventKinds {
-        let kinds = EventKinds::of(&[EventKind::Written, EventKind::Notified, EventKind::Called]);
-        let timers = EventKinds::of(if self.has_library { &[EventKind::Fired] } else { &[] });
-        CHANGES.union(kinds).union(timers)
+impl CheckRule<Process> for RoleTableCheck {
+    const PROPERTIES: &[Property] = &[SI8, V15, V16, V17, V22, V23];
+    const EVENTS: EventKinds = CHANGES.union(EventKinds::of(&[
+        EventKind::Written,
+        EventKind::Notified,
+        EventKind::Called,
+    ]));
+
+    fn further_events(&self) -> EventKinds {
+        EventKinds::of(if self.has_library { &[EventKind::Fired] } else { &[] })
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: SystemView<'_>,
-        report: &mut Report,
-    ) {
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![
+            (V15, self.request_bound),
+            (V16, self.recovery_bound),
+            (V22, self.request_bound),
+            (V23, self.unused_roles.bound),
+        ]
+    }
+
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         // A program that contains the service sends its status in the middle of a step, when its table cannot be read.
         // So the table is read before each input that may cause a status.
         if let Event::Called { process, .. }
         | Event::Fired { process, timer: Layers::Upper(Timer::Beat) } = *event
             && self.has_library
         {
-            self.judge_table(process.node, view, report);
+            self.judge_table(process.node, view, judge);
         }
         match *event {
             Event::Written { record: Layers::Lower(record), .. } => self.on_record(record),
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
                 if !self.has_library {
-                    self.judge_table(from.node, view, report);
+                    self.judge_table(from.node, view, judge);
                 }
-                self.on_status(self.client_of(from), status, view, report);
+                self.on_status(self.client_of(from), status, view, judge);
             }
             Event::Called { process, call: Layers::Upper(Call::Leave { role }), .. } => {
                 self.left_at.insert((*role, self.client_of(process)), view.now());
@@ -519,7 +509,7 @@ impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
                     &mut self.move_waits,
                     &mut self.unused_roles.waits,
                 ] {
-                    waits.on_change();
+                    waits.on_change(judge);
                 }
                 self.healthy.on_change(event, view.now());
                 self.service_restarts.on_change(event, self.healthy.is_steady(), view);
@@ -537,18 +527,5 @@ impl Check<LeadershipProcess<Planted>> for RoleTableCheck {
         !self.awaits_requests
             || self.healthy.healed.is_some_and(NodeSet::is_empty)
             || self.unheard_clients.as_ref().is_some_and(BTreeSet::is_empty)
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        [
-            &self.table_counts,
-            &self.request_waits.counts,
-            &self.term_counts,
-            &self.home_waits.counts,
-            &self.move_waits.counts,
-            &self.unused_roles.waits.counts,
-        ]
-        .map(PropertyCounts::clone)
-        .into()
     }
 }

@@ -1,8 +1,8 @@
 //! Finds services that restart while nothing else is disturbed. The sessions of their nodes must continue.
 
 use crate::healthy_nodes::find_healthy;
-use crate::planted_bugs::Planted;
-use interregnum_core::leadership::{LeadershipProcess, SERVICE};
+use crate::process::Process;
+use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, Span};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
@@ -32,9 +32,9 @@ impl ServiceRestarts {
     /// varying effects is active.
     pub(super) fn on_change(
         &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
+        event: &Event<'_, Process>,
         is_steady: bool,
-        view: View<'_, LeadershipProcess<Planted>>,
+        view: View<'_, Process>,
     ) {
         let now = view.now();
         match event {

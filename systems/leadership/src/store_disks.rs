@@ -4,11 +4,11 @@
 //! The evidence for F5 is the durable content of each slot on the disk of the store's node.
 
 use crate::healthy_nodes::{CHANGES, HealthyNodes};
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::{F1, F5, V18};
-use interregnum_core::leadership::{Epoch, LeadershipProcess, Message, Record, RoleId, STORE};
+use interregnum_core::leadership::{Epoch, Message, Record, RoleId, STORE};
 use interregnum_core::{DiskPlace, Layers, NodeId, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -33,9 +33,6 @@ pub(super) struct StoreDiskCheck {
     recovery_bound: Span,
     /// The longest time until a store answers.
     answer_bound: Span,
-    durable_counts: PropertyCounts,
-    refusal_counts: PropertyCounts,
-    answer_counts: PropertyCounts,
 }
 
 impl StoreDiskCheck {
@@ -43,8 +40,6 @@ impl StoreDiskCheck {
     pub(super) fn new(healthy: HealthyNodes, recovery_bound: Span, longest_sync: Span) -> Self {
         // A store answers after one sync. If it has just started, it first syncs what it has found.
         let answer_bound = longest_sync.times(4).max(Span::millis(1));
-        let answer_counts =
-            PropertyCounts { bound: Some(answer_bound), ..PropertyCounts::new(&V18) };
         Self {
             slots: BTreeMap::new(),
             received_epochs: LiteMap::new(),
@@ -55,21 +50,13 @@ impl StoreDiskCheck {
             healthy,
             recovery_bound,
             answer_bound,
-            durable_counts: PropertyCounts::new(&F5),
-            refusal_counts: PropertyCounts::new(&F1),
-            answer_counts,
         }
     }
 
     /// Handles an action that reaches a store. The store must have answered an earlier one by now.
     ///
     /// A store ignores actions until it has synced what it found at its start. So only actions that arrive later count.
-    fn on_action(
-        &mut self,
-        store: ProcessId,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn on_action(&mut self, store: ProcessId, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         let is_calm = self.healthy.healed.is_some_and(|healed| healed.contains(store.node));
         let recovery_bound = if is_calm { Span::ZERO } else { self.recovery_bound };
@@ -81,21 +68,20 @@ impl StoreDiskCheck {
         }
         if self.met_deadlines.get(&store).is_some_and(|deadline| now > *deadline) {
             self.met_deadlines.remove(&store);
-            self.answer_counts.exercised(now);
+            judge.exercised(&V18);
         }
         let since = *self.silent_stores.entry(store).or_insert(now);
         let took = now.since(since);
         if took <= self.answer_bound {
-            return self.answer_counts.checked();
+            return judge.checked(&V18);
         }
-        self.answer_counts.exercised(now);
-        self.answer_counts.violated += 1;
+        judge.exercised(&V18);
         let summary = format!(
             "the store {store} has not answered any action for {took}; the bound is {}",
             self.answer_bound
         );
-        let why = "an action reaches the store".to_owned();
-        report.fail(Failure::new(&V18, summary).because(since, store.node, why));
+        let why = "an action reaches the store";
+        judge.fail(Failure::new(&V18, summary).because(since, store.node, why));
     }
 
     /// Judges the answer of a node's store to an action.
@@ -104,32 +90,25 @@ impl StoreDiskCheck {
         (node, role): (NodeId, RoleId),
         epoch: Epoch,
         is_accepted: bool,
-        now: TrueTime,
-        report: &mut Report,
+        judge: &mut Judge,
     ) {
         if is_accepted {
-            self.durable_counts.exercised(now);
+            judge.exercised(&F5);
             if self.accepted_epochs.get(&(node, role)) < Some(&epoch) {
                 self.accepted_epochs.insert((node, role), epoch);
-                self.judge_disk((node, role), now, report);
+                self.judge_disk((node, role), judge);
             }
         } else if self.received_epochs.get(&(node, role)) <= Some(&epoch) {
-            self.refusal_counts.exercised(now);
-            self.refusal_counts.violated += 1;
+            judge.exercised(&F1);
             let summary = format!(
                 "the store of {node} refuses an action in {role} in {epoch}, the latest epoch"
             );
-            report.fail(Failure::new(&F1, summary).because(now, node, "the store answers"));
+            judge.fail(Failure::new(&F1, summary).because(judge.now(), node, "the store answers"));
         }
     }
 
     /// Follows the slots of stores, and judges each record that is overwritten or erased.
-    fn on_disk_change(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        now: TrueTime,
-        report: &mut Report,
-    ) {
+    fn on_disk_change(&mut self, event: &Event<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Durable {
                 node,
@@ -138,7 +117,7 @@ impl StoreDiskCheck {
                 ..
             } => {
                 if let Some((old_role, _)) = self.slots.insert((node, at), (role, epoch)) {
-                    self.judge_disk((node, old_role), now, report);
+                    self.judge_disk((node, old_role), judge);
                 }
             }
             Event::Erased { node, volume, slots, .. } => {
@@ -146,7 +125,7 @@ impl StoreDiskCheck {
                     [slots.start, slots.end].map(|slot| (node, DiskPlace { volume, slot }));
                 let erased: Vec<_> = self.slots.extract_if(start..end, |_, _| true).collect();
                 for (_, (role, _)) in erased {
-                    self.judge_disk((node, role), now, report);
+                    self.judge_disk((node, role), judge);
                 }
             }
             _ => {}
@@ -154,32 +133,34 @@ impl StoreDiskCheck {
     }
 
     /// Judges the disk of a node after its store has accepted a new epoch of a role, or lost a record of the role.
-    fn judge_disk(&mut self, (node, role): (NodeId, RoleId), now: TrueTime, report: &mut Report) {
+    fn judge_disk(&mut self, (node, role): (NodeId, RoleId), judge: &mut Judge) {
         let Some(&epoch) = self.accepted_epochs.get(&(node, role)) else { return };
         let mut newest_first = self.slots.iter().rev().filter(|((on, _), _)| *on == node);
         if newest_first.any(|(_, held)| held.0 == role && held.1 >= epoch) {
             return;
         }
-        self.durable_counts.violated += 1;
         let summary = format!(
             "the store of {node} has accepted an action in {role} in {epoch}, but its disk holds no such epoch"
         );
-        report.fail(Failure::new(&F5, summary).because(now, node, "the epoch is not durable"));
+        let why = "the epoch is not durable";
+        judge.fail(Failure::new(&F5, summary).because(judge.now(), node, why));
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
-    fn interest(&self) -> EventKinds {
-        use EventKind::{Delivered, Durable, Erased, Sent};
-        CHANGES.union(EventKinds::of(&[Delivered, Durable, Erased, Sent]))
+impl CheckRule<Process> for StoreDiskCheck {
+    const PROPERTIES: &[Property] = &[F5, F1, V18];
+    const EVENTS: EventKinds = CHANGES.union(EventKinds::of(&[
+        EventKind::Delivered,
+        EventKind::Durable,
+        EventKind::Erased,
+        EventKind::Sent,
+    ]));
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(V18, self.answer_bound)]
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Delivered {
                 to,
@@ -188,7 +169,7 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
             } => {
                 let highest = self.received_epochs.entry((to.node, role)).or_default();
                 *highest = epoch.max(*highest);
-                self.on_action(to, view, report);
+                self.on_action(to, view, judge);
             }
             Event::Sent {
                 from,
@@ -198,11 +179,9 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
                 if let Some(since) = self.silent_stores.remove(&from) {
                     self.met_deadlines.entry(from).or_insert(since.after(self.answer_bound));
                 }
-                self.on_answer((from.node, role), epoch, accepted, view.now(), report);
+                self.on_answer((from.node, role), epoch, accepted, judge);
             }
-            Event::Durable { .. } | Event::Erased { .. } => {
-                self.on_disk_change(event, view.now(), report)
-            }
+            Event::Durable { .. } | Event::Erased { .. } => self.on_disk_change(event, judge),
             Event::Sent { .. } | Event::Delivered { .. } => {}
             _ => {
                 self.healthy.on_change(event, view.now());
@@ -219,9 +198,5 @@ impl Check<LeadershipProcess<Planted>> for StoreDiskCheck {
                 }
             }
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.durable_counts.clone(), self.refusal_counts.clone(), self.answer_counts.clone()]
     }
 }

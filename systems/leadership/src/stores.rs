@@ -1,60 +1,34 @@
 //! Checks F1: stores refuse the late actions of a former leader.
 
-use crate::planted_bugs::Planted;
+use crate::process::Process;
 use crate::properties::F1;
-use interregnum_core::leadership::{Epoch, LeadershipProcess, Message, RoleId};
+use interregnum_core::leadership::{Epoch, Message, RoleId};
 use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, CopyableRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of F1.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct StoreCheck {
     /// The highest epoch of each role in which a store accepted an action, with the time and the client.
     highest_accepted: LiteMap<RoleId, (Epoch, TrueTime, ProcessId)>,
-    counts: PropertyCounts,
     accepted_count: u64,
     refused_count: u64,
 }
 
-impl StoreCheck {
-    pub(super) const fn new() -> Self {
-        Self {
-            highest_accepted: LiteMap::new(),
-            counts: PropertyCounts::new(&F1),
-            accepted_count: 0,
-            refused_count: 0,
-        }
-    }
-}
-
-impl CopyableCheck<LeadershipProcess<Planted>> for StoreCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<LeadershipProcess<Planted>>> {
-        Box::new(self.clone())
-    }
-
-    fn fold(&self, _: View<'_, LeadershipProcess<Planted>>, into: &mut FingerprintHasher) {
+impl CopyableRule<Process> for StoreCheck {
+    fn fold(&self, _: View<'_, Process>, into: &mut FingerprintHasher) {
         self.highest_accepted.iter().for_each(|(role, (epoch, ..))| (*role, *epoch).fold(into));
     }
 }
 
-impl Check<LeadershipProcess<Planted>> for StoreCheck {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<LeadershipProcess<Planted>>>> {
-        Some(self)
-    }
+impl CheckRule<Process> for StoreCheck {
+    const PROPERTIES: &[Property] = &[F1];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Sent]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent])
-    }
-
-    fn observe(
-        &mut self,
-        event: &Event<'_, LeadershipProcess<Planted>>,
-        view: View<'_, LeadershipProcess<Planted>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let Event::Sent {
             from,
             to,
@@ -73,14 +47,13 @@ impl Check<LeadershipProcess<Planted>> for StoreCheck {
         let (highest, accepted_at, earlier_client) =
             *self.highest_accepted.entry(*role).or_insert((*epoch, now, to));
         if *epoch == highest {
-            return self.counts.checked();
+            return judge.checked(&F1);
         }
-        self.counts.exercised(now);
+        judge.exercised(&F1);
         if *epoch > highest {
             self.highest_accepted.insert(*role, (*epoch, now, to));
             return;
         }
-        self.counts.violated += 1;
         let summary = format!(
             "the store {from} accepts an action of {to} in {role} in {epoch}, after one in {highest}"
         );
@@ -91,11 +64,7 @@ impl Check<LeadershipProcess<Planted>> for StoreCheck {
                 format!("{earlier_client} acted in {highest}"),
             )
             .because(now, to.node, format!("{to} acts in {epoch}"));
-        report.fail(failure);
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
+        judge.fail(failure);
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {

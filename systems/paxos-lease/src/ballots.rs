@@ -56,7 +56,7 @@ impl LatestRequest {
 }
 
 /// Judges the ballots in which nodes ask for the lease.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, StableHash)]
 pub struct BallotCheck {
     counts: PropertyCounts,
     latest_requests: Vec<LatestRequest>,
@@ -82,23 +82,17 @@ impl BallotCheck {
         let latest = self.latest_requests.get_mut(from.index())?;
         let previous = *latest;
         latest.record(now, to, ballot);
-        match previous
-            .last_ballot
-            .is_some_and(|last_ballot| previous.has_crashed || last_ballot != ballot)
-        {
-            true => self.counts.exercised(now),
-            false => self.counts.checked(),
-        }
+        let is_new = |last_ballot| previous.has_crashed || last_ballot != ballot;
+        self.counts.exercised_if(previous.last_ballot.is_some_and(is_new), now);
         if previous.allows(from, to, ballot) {
             return None;
         }
-        self.counts.violated += 1;
         let reason = match ballot.node == from {
             true => "which it may have used before",
             false => "which belongs to another node",
         };
         let summary = format!("{from} asks in {ballot}, {reason}");
-        let mut failure = Failure::new(&L5, summary);
+        let mut failure = self.counts.violation(summary);
         if let Some(last_ballot) = previous.last_ballot {
             failure =
                 failure.because(previous.first_asked_at, from, format!("asks in {last_ballot}"));
@@ -135,15 +129,5 @@ impl<M: Machine<Message = Message>> Check<M> for BallotCheck {
 
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.counts.clone()]
-    }
-}
-
-impl<M: Machine<Message = Message>> CopyableCheck<M> for BallotCheck {
-    fn branch(&self) -> Box<dyn CopyableCheck<M>> {
-        Box::new(self.clone())
-    }
-
-    fn fold(&self, _: View<'_, M>, into: &mut FingerprintHasher) {
-        self.latest_requests.iter().for_each(|latest| latest.fold(into));
     }
 }

@@ -2,7 +2,7 @@
 
 use interregnum_core::paxos_lease::{Fact, LossReason, Message, Reply};
 use interregnum_core::{FingerprintHasher, Machine, NodeSet, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The counters of a run that belong to no property.
@@ -28,25 +28,20 @@ impl StableHash for LeaseCounts {
     fn fold(&self, _: &mut FingerprintHasher) {}
 }
 
-impl<M> Check<M> for LeaseCounts
+impl<M> CheckRule<M> for LeaseCounts
 where
     M: Machine<Message = Message, Reply = Reply, Fact = Fact>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Replied,
+        EventKind::Fact,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Replied,
-            EventKind::Fact,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, _: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, _: &mut Judge) {
         match *event {
             Event::Sent { message: Message::Refused { .. }, .. } => self.refused_count += 1,
             Event::Replied { reply: Reply::Acted { .. }, .. } => self.acted_count += 1,
@@ -69,29 +64,15 @@ where
         }
     }
 
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        Vec::new()
-    }
-
     fn counts(&self) -> Vec<(&'static str, u64)> {
-        let Self {
-            acquired_count,
-            renewed_count,
-            expired_count,
-            released_count,
-            refused_count,
-            acted_count,
-            amnesiac_count,
-            ..
-        } = *self;
         let counts = [
-            acquired_count,
-            renewed_count,
-            expired_count,
-            released_count,
-            refused_count,
-            acted_count,
-            amnesiac_count,
+            self.acquired_count,
+            self.renewed_count,
+            self.expired_count,
+            self.released_count,
+            self.refused_count,
+            self.acted_count,
+            self.amnesiac_count,
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

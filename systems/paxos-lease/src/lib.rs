@@ -41,7 +41,7 @@ use interregnum_core::paxos_lease::{Config, Fact, Message, PaxosLease, Record, R
 use interregnum_core::{DiskPlace, DiskSlot, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{BugExemption, PlantedBug};
-use interregnum_sim::check::{Check, ClientsServed, View};
+use interregnum_sim::check::{Check, CheckRule, ClientsServed, View};
 use interregnum_sim::check::{Property, PropertyKind};
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::AnySystem;
@@ -142,13 +142,12 @@ impl System for PaxosLeaseSystem {
         } else {
             |reply| matches!(reply, Reply::Acted { .. })
         });
-        let counts = counts::LeaseCounts::default();
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
             Box::new(leases),
             Box::new(ballots),
             Box::new(messages::MessageCheck::new(members)),
             Box::new(clients_served),
-            Box::new(counts),
+            counts::LeaseCounts::default().into_copyable_check(),
         ];
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());

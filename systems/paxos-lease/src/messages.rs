@@ -118,13 +118,9 @@ impl MessageCheck {
     fn on_sent(&mut self, (now, local_now): (TrueTime, LocalTime), node: NodeId, message: Message) {
         self.counts.exercised(now);
         if let Some(mistake) = self.find_mistake(node, local_now, message) {
-            self.counts.violated += 1;
-            let failure = Failure::new(&L8, format!("{node} {mistake}"));
-            self.first_failure.get_or_insert(failure.because(
-                now,
-                node,
-                format!("sends {message:?}"),
-            ));
+            let failure = self.counts.violation(format!("{node} {mistake}"));
+            let fact = format!("sends {message:?}");
+            self.first_failure.get_or_insert(failure.because(now, node, fact));
         }
     }
 }

@@ -203,11 +203,10 @@ impl<A: App> AnswerJudge<A> {
             AnswerCheck::Wrong(difference) => {
                 let (client, request) = (call.client, call.request);
                 self.reply_counts.exercised(now);
-                self.reply_counts.violated += 1;
                 let summary =
                     format!("{node}'s answer to {request:?} of {client:?} differs from the replay");
                 let fact = format!("answers {reply:?} to {id}: {difference}");
-                return Some(Failure::new(&A8, summary).because(now, node, fact));
+                return Some(self.reply_counts.violation(summary).because(now, node, fact));
             }
         }
         None
@@ -241,11 +240,7 @@ impl<A: App> AnswerJudge<A> {
             (_, Some(false)) => self.reads_by_lease += 1,
             _ => self.reads_by_log += 1,
         }
-        if any_slot_is_allowed {
-            self.order_counts.checked();
-        } else {
-            self.order_counts.exercised(now);
-        }
+        self.order_counts.exercised_if(!any_slot_is_allowed, now);
         if slot >= lowest_allowed {
             if slot > self.answered_upto {
                 self.answered_upto = slot;

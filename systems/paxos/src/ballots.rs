@@ -118,11 +118,7 @@ impl BallotJudge {
             let failure = two_entries_failure(slot, proposals);
             return Some(self.fail(failure));
         }
-        if is_repeated {
-            self.counts.exercised(now);
-        } else {
-            self.counts.checked();
-        }
+        self.counts.exercised_if(is_repeated, now);
         None
     }
 

@@ -194,10 +194,9 @@ impl CatchUpJudge {
         node: NodeId,
         log_start: LogSlot,
     ) -> Failure {
-        self.counts.violated += 1;
         let lowest_slot = self.lowest_slots[node.index()];
         let summary = format!("{node} keeps records from below its log start");
-        let failure = Failure::new(&V7, summary);
+        let failure = self.counts.violation(summary);
         failure.because(
             now,
             node,
@@ -208,13 +207,12 @@ impl CatchUpJudge {
     /// Counts a violation, and returns the failure for the nodes that have not caught up in time.
     fn fail_late(&mut self, now: TrueTime) -> Failure {
         self.counts.exercised(now);
-        self.counts.violated += 1;
         let took = now.since(self.calm_since.unwrap_or(now));
         let (target_slot, within, lagging) = (self.target_slot, self.bounds.within, self.lagging);
         let summary = format!(
             "{took} after the faults, {lagging} have not caught up with {target_slot}; the bound is {within}"
         );
-        lagging.iter().fold(Failure::new(&V7, summary), |failure, node| {
+        lagging.iter().fold(self.counts.violation(summary), |failure, node| {
             let index = node.index();
             let fact = format!(
                 "has applied {}; its log starts {} slots below {target_slot}, of at most {}",

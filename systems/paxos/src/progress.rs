@@ -326,7 +326,6 @@ impl RecoveryJudge {
 
     /// Counts a violation, and returns the failure for the first step that took too long or never happened.
     fn fail_late(&mut self, now: TrueTime) -> Failure {
-        self.counts.violated += 1;
         let calm_since = self.calm_since.unwrap_or(now);
         let steps = self.steps();
         let first_missed = steps.iter().find(|(reached_at, bound, _)| {
@@ -345,7 +344,7 @@ impl RecoveryJudge {
                 now.since(calm_since)
             ),
         };
-        let mut failure = Failure::new(&V1, summary);
+        let mut failure = self.counts.violation(summary);
         for (reached_at, _, step) in steps {
             if let Some(reached_at) = reached_at {
                 let what = format!("{step}, {} after the faults", reached_at.since(calm_since));

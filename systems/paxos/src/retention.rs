@@ -157,13 +157,12 @@ impl RetentionJudge {
         }
         self.truncation_counts.exercised(now);
         if disk.log_start.previous() > covered_upto {
-            self.truncation_counts.violated += 1;
             let summary = format!("{node}'s log starts at {}, above its snapshot", disk.log_start);
             let fact = format!(
                 "durable: the log starts at {}, and the snapshot it builds on covers slots up to {covered_upto}",
                 disk.log_start
             );
-            return Some(Failure::new(&A6, summary).because(now, node, fact));
+            return Some(self.truncation_counts.violation(summary).because(now, node, fact));
         }
         self.judge_dropped(
             now,
@@ -220,10 +219,9 @@ impl RetentionJudge {
         {
             return None;
         }
-        self.retention_counts.violated += 1;
         let summary = format!("{slot} was chosen, but only {holders} still hold its entry");
         let chosen_fact = format!("{slot} {:?} was chosen in {}", chosen.entry, chosen.ballot);
-        let failure = Failure::new(&A3, summary).because(
+        let failure = self.retention_counts.violation(summary).because(
             chosen.first_seen_at,
             chosen.first_node,
             chosen_fact,

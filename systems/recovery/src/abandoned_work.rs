@@ -6,19 +6,19 @@
 //!
 //! The evidence is the contributions in the latest epoch, and the totals that proxies pass to their programs.
 
-use super::evidence::{KEPT_STATES, forget_earliest, sent_message, sent_notice};
+use super::evidence::{
+    KEPT_STATES, Process, forget_earliest, node_failure, sent_message, sent_notice,
+};
 use super::properties::FS21;
-use interregnum_core::recovery::{Epoch, Message, Notice, RankData, Recovery, Rules};
+use interregnum_core::recovery::{Epoch, Message, Notice, RankData};
 use interregnum_core::{Fingerprint, NodeId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of FS21.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct AbandonedWorkCheck {
-    counts: PropertyCounts,
     /// The number of steps from one checkpoint to the next.
     checkpoint_interval: u64,
     /// The latest epoch in which any node contributed.
@@ -32,14 +32,7 @@ pub(super) struct AbandonedWorkCheck {
 
 impl AbandonedWorkCheck {
     pub(super) fn new(checkpoint_interval: u64) -> Self {
-        let (latest_epoch, valid_states) = (Epoch::default(), LiteMap::new());
-        Self {
-            counts: PropertyCounts::new(&FS21),
-            checkpoint_interval,
-            latest_epoch,
-            valid_states,
-            last_unjudged_step: 0,
-        }
+        Self { checkpoint_interval, ..Self::default() }
     }
 
     /// Handles a contribution. The first one of an epoch abandons all later steps of earlier epochs.
@@ -61,42 +54,29 @@ impl AbandonedWorkCheck {
     }
 
     /// Judges the state to which a proxy restores its program: it must be one of the valid states.
-    fn on_restore(
-        &mut self,
-        (now, node): (TrueTime, NodeId),
-        epoch: Epoch,
-        work: &RankData,
-    ) -> Option<Failure> {
+    fn on_restore(&mut self, node: NodeId, epoch: Epoch, work: &RankData, judge: &mut Judge) {
         // Only restores before an epoch's first contribution are judged. FS5 compares the epoch's other restores with
         // them. An outdated epoch may restore a state that was valid when it selected it.
         if epoch <= self.latest_epoch || work.step <= self.last_unjudged_step {
-            self.counts.checked();
-            return None;
+            return judge.checked(&FS21);
         }
-        self.counts.exercised(now);
+        judge.exercised(&FS21);
         if self.valid_states.get(&work.step) == Some(&work.history) {
-            return None;
+            return;
         }
-        self.counts.violated += 1;
         let (step, last) = (work.step, self.latest_epoch);
         let summary = format!(
             "goes back to a state after {step} steps that is not part of the history of {last}"
         );
-        Some(Failure::new(&FS21, format!("{node} {summary}")).because(now, node, summary))
+        judge.fail(node_failure(&FS21, judge.now(), node, summary));
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for AbandonedWorkCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Notified])
-    }
+impl CheckRule<Process> for AbandonedWorkCheck {
+    const PROPERTIES: &[Property] = &[FS21];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Sent, EventKind::Notified]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         if let Some((_, Message::Contribute { epoch, step, .. })) = sent_message(event) {
             self.on_contribution(*epoch, *step);
         }
@@ -105,14 +85,9 @@ impl<R: Rules> Check<Recovery<R>> for AbandonedWorkCheck {
                 self.on_total(*epoch, step + 1, total.history);
             }
             Some((from, Notice::Restore { epoch, work })) => {
-                let failure = self.on_restore((view.now(), from.node), *epoch, work);
-                failure.into_iter().for_each(|failure| report.fail(failure));
+                self.on_restore(from.node, *epoch, work, judge);
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -6,20 +6,20 @@
 //! An accusation or a request for an epoch is judged when it is first made. An accusation may first appear in a report
 //! of a proxy, whose service may pause and pass it on much later.
 
-use super::RecoverySettings;
 use super::agreed_epochs::AgreedEpochs;
-use super::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
+use super::evidence::{KEPT_EPOCHS, Process, forget_earliest, sent_message, sent_notice};
 use super::lost_messages::LostMessages;
-use super::properties::{FS16, FS28};
+use super::properties::{FS16, FS27, FS28};
 use super::recent_faults::RecentFaults;
+use super::settings::RecoverySettings;
 use interregnum_core::consensus::LogEntry;
 use interregnum_core::paxos::{Body::Accept, Record::Accepted};
 use interregnum_core::recovery::{
-    Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Rules, Timer,
+    Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Timer,
 };
 use interregnum_core::starts::StartNumber;
 use interregnum_core::{Layers, NodeId, NodeSet, Span, paxos};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::Scenario;
@@ -28,8 +28,6 @@ use litemap::LiteMap;
 /// The check of FS16 and FS28. It also runs that of FS27, whose table it needs.
 #[derive(Clone, Debug)]
 pub(super) struct AccusationCheck {
-    accusation_counts: PropertyCounts,
-    replacement_counts: PropertyCounts,
     keepers: NodeSet,
     checkpoint_interval: u64,
     /// The longest time from a fault to the accusation that it causes.
@@ -69,12 +67,10 @@ struct CurrentEpoch {
 impl AccusationCheck {
     pub(super) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
         Self {
-            accusation_counts: PropertyCounts::new(&FS16),
-            replacement_counts: PropertyCounts::new(&FS28),
             keepers: NodeSet::first(settings.keeper_count(scenario)),
             checkpoint_interval: settings.checkpoint_every.max(1),
             window: settings.longest_until_accused(scenario),
-            agreed: AgreedEpochs::new(),
+            agreed: AgreedEpochs::default(),
             faults: RecentFaults::default(),
             lost_messages: LostMessages::new(settings, scenario),
             current: CurrentEpoch::default(),
@@ -96,11 +92,7 @@ impl AccusationCheck {
     }
 
     /// Returns true if a fault or lost messages explain that the service of `listener` does not hear `node`.
-    fn explain_silence<R: Rules>(
-        &self,
-        (node, listener): (NodeId, NodeId),
-        view: View<'_, Recovery<R>>,
-    ) -> bool {
+    fn explain_silence(&self, (node, listener): (NodeId, NodeId), view: View<'_, Process>) -> bool {
         let at = self.checked_at.get(&listener).copied().unwrap_or_default();
         self.faults.explain_silence((node, listener), self.window_before(at), view)
             || self.lost_messages.explain_silence(node, listener, at)
@@ -108,7 +100,7 @@ impl AccusationCheck {
 
     /// Returns true if a fault explains that the current epoch is slow to begin. It depends on all its members, and on
     /// the keepers of the log. The log can do without a minority that was already away when it formed the epoch.
-    fn explain_slow_start<R: Rules>(&self, view: View<'_, Recovery<R>>) -> bool {
+    fn explain_slow_start(&self, view: View<'_, Process>) -> bool {
         let since = self.current.formed_at;
         let keepers = self.keepers.iter().filter(|node| {
             !self.faults.is_away(*node, view) || self.faults.has_service_changed(*node, since)
@@ -119,11 +111,11 @@ impl AccusationCheck {
     }
 
     /// Returns true if the accusation of node `by` has a cause.
-    fn has_cause<R: Rules>(
+    fn has_cause(
         &self,
         (epoch, by): (Epoch, NodeId),
         Accusation { progress, on: accused }: Accusation,
-        view: View<'_, Recovery<R>>,
+        view: View<'_, Process>,
     ) -> bool {
         let (now, roster, current) = (view.now(), &self.agreed.table.roster, &self.current);
         let (working, is_current) = (roster.working_nodes(), epoch == current.epoch);
@@ -152,19 +144,19 @@ impl AccusationCheck {
     }
 
     /// Judges the first accusation of node `by` in an epoch.
-    fn on_accusation<R: Rules>(
+    fn on_accusation(
         &mut self,
         (epoch, by): (Epoch, NodeId),
         blame: Accusation,
-        view: View<'_, Recovery<R>>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         if !self.accusers.entry(epoch).or_default().insert(by) {
             return None;
         }
         forget_earliest(&mut self.accusers, KEPT_EPOCHS);
-        self.accusation_counts.exercised(view.now());
+        judge.exercised(&FS16);
         (!self.has_cause((epoch, by), blame, view)).then(|| {
-            self.accusation_counts.violated += 1;
             let accused = if blame.on.is_empty() { "itself".into() } else { blame.on.to_string() };
             let summary = format!(
                 "{by} accuses {accused} in {epoch}, although neither a recent fault nor lost messages explain it"
@@ -174,14 +166,17 @@ impl AccusationCheck {
     }
 
     /// Judges a request of `director` to the log, if it is the first to replace the current epoch.
-    fn on_request<R: Rules>(
+    fn on_request(
         &mut self,
         director: NodeId,
         command: &Command,
-        view: View<'_, Recovery<R>>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let epoch = match command {
-            Command::Direct { command, .. } => return self.on_request(director, command, view),
+            Command::Direct { command, .. } => {
+                return self.on_request(director, command, view, judge);
+            }
             Command::Form { after, .. } if *after == self.current.epoch => *after,
             _ => return None,
         };
@@ -206,9 +201,8 @@ impl AccusationCheck {
             || is_slowed && !knows_run
             || table.runs && working.iter().count() < roster.ranks.len()
             || self.faults.has_service_changed(director, self.window_before(now));
-        self.replacement_counts.exercised(now);
+        judge.exercised(&FS28);
         (!has_cause).then(|| {
-            self.replacement_counts.violated += 1;
             let summary = format!(
                 "{director} replaces {epoch}, although no accusation and no fault explains it"
             );
@@ -217,7 +211,7 @@ impl AccusationCheck {
     }
 
     /// Records the course of the current epoch, and the starts and regular checks of services.
-    fn record<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>, view: View<'_, Recovery<R>>) {
+    fn record(&mut self, event: &Event<'_, Process>, view: View<'_, Process>) {
         let (now, epoch, current) = (view.now(), self.agreed.table.current(), &mut self.current);
         if epoch != current.epoch {
             let empty = CurrentEpoch::default();
@@ -263,13 +257,14 @@ impl AccusationCheck {
     }
 
     /// Judges the accusation or the request for an epoch in this event, if there is one.
-    fn judge<R: Rules>(
+    fn judge_event(
         &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
+        event: &Event<'_, Process>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         if let Some((from, Notice::Report(progress))) = sent_notice(event) {
-            return self.on_accusation((progress.epoch, from.node), progress.blame?, view);
+            return self.on_accusation((progress.epoch, from.node), progress.blame?, view, judge);
         }
         // The request of a director that leads the log first appears as an entry.
         if let Event::Written { record: Layers::Lower(Accepted { entry, ballot, .. }), .. }
@@ -279,50 +274,39 @@ impl AccusationCheck {
         } = event
             && let LogEntry::Order(command) = entry
         {
-            return self.on_request(ballot.node, command, view);
+            return self.on_request(ballot.node, command, view, judge);
         }
         let (from, Message::Order { command, .. }) = sent_message(event)? else { return None };
         match *command {
             Command::Accuse { epoch, by, blame } if by == from.node => {
-                self.on_accusation((epoch, by), blame, view)
+                self.on_accusation((epoch, by), blame, view, judge)
             }
-            _ => self.on_request(from.node, command, view),
+            _ => self.on_request(from.node, command, view, judge),
         }
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for AccusationCheck {
-    fn interest(&self) -> EventKinds {
-        use EventKind::{Booted, Calm, Crashed, FaultBegan, FaultEnded, Halted, Paused, Resumed};
-        use EventKind::{Delivered, Dropped, Fact, Fired, Notified, Sent, ToldExit, Written};
-        EventKinds::of(&[Booted, Calm, Crashed, FaultBegan, FaultEnded, Halted, Paused, Resumed])
-            .union(EventKinds::of(&[
-                Delivered, Dropped, Fact, Fired, Notified, Sent, ToldExit, Written,
-            ]))
-    }
+impl CheckRule<Process> for AccusationCheck {
+    const PROPERTIES: &[Property] = &[FS16, FS27, FS28];
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[
+            Booted, Calm, Crashed, FaultBegan, FaultEnded, Halted, Paused, Resumed, Delivered,
+            Dropped, Fact, Fired, Notified, Sent, ToldExit, Written,
+        ])
+    };
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
-        if let Some(failure) = self.agreed.on_event(event, view) {
-            return report.fail(failure);
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+        if let Some(failure) = self.agreed.on_event(event, view, judge) {
+            return judge.fail(failure);
         }
         self.faults.on_event(event, view.now());
         self.lost_messages.on_event(event, view.now());
         self.record(event, view);
         if !self.is_calm_phase
-            && let Some(failure) = self.judge(event, view)
+            && let Some(failure) = self.judge_event(event, view, judge)
         {
-            report.fail(failure);
+            judge.fail(failure);
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        [&self.accusation_counts, &self.agreed.counts, &self.replacement_counts]
-            .map(PropertyCounts::clone)
-            .into()
     }
 }

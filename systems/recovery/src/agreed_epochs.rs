@@ -3,23 +3,23 @@
 //! The other checks take rosters and stable states from the services. So this one applies the chosen commands with a
 //! second implementation, which shares only the data types with the first.
 
+use super::evidence::Process;
 use super::properties::FS27;
 use interregnum_core::consensus::{LogEntry, LogSlot};
 use interregnum_core::paxos::{Ballot, Record};
 use interregnum_core::recovery::{
-    Command, Epoch, Epochs, JobState, MANAGER, NodeLife, Rank, Recovery, RequiredOverlap, Roster,
-    Rules, StableStates,
+    Command, Epoch, Epochs, JobState, MANAGER, NodeLife, Rank, RequiredOverlap, Roster,
+    StableStates,
 };
 use interregnum_core::{Layered, Layers, NodeSet};
-use interregnum_sim::check::{Failure, PropertyCounts, View};
+use interregnum_sim::check::{Failure, Judge, View};
 use interregnum_sim::cluster::seen::Event;
 use std::collections::BTreeMap;
 
 /// The table that follows from the chosen entries, and the check of FS27.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct AgreedEpochs {
     pub(super) table: Epochs,
-    pub(super) counts: PropertyCounts,
     /// The last slot that any node has applied.
     applied: LogSlot,
     /// The entry of the highest ballot in each later slot. Once a node applies the slot, this is the chosen entry.
@@ -29,22 +29,12 @@ pub(super) struct AgreedEpochs {
 }
 
 impl AgreedEpochs {
-    pub(super) fn new() -> Self {
-        let (table, counts) = (Epochs::default(), PropertyCounts::new(&FS27));
-        Self {
-            table,
-            counts,
-            applied: LogSlot::ZERO,
-            entries: BTreeMap::new(),
-            starting: NodeSet::EMPTY,
-        }
-    }
-
     /// Follows the log. The table of a service is visible only between its steps, so it is judged before each input.
-    pub(super) fn on_event<R: Rules>(
+    pub(super) fn on_event(
         &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
+        event: &Event<'_, Process>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let service = match *event {
             Event::Written {
@@ -87,16 +77,12 @@ impl AgreedEpochs {
         if is_starting || !(is_first || is_due && table.changes >= self.table.changes) {
             return None;
         }
-        self.counts.exercised(view.now());
+        judge.exercised(&FS27);
         (*table != self.table).then(|| {
-            self.counts.violated += 1;
             let (now, node) = (view.now(), service.node);
             let summary = format!("the table of epochs on {node} does not follow from the log");
-            Failure::new(&FS27, summary).because(now, node, format!("has {table:?}")).because(
-                now,
-                node,
-                format!("should have {:?}", self.table),
-            )
+            let failure = Failure::new(&FS27, summary).because(now, node, format!("has {table:?}"));
+            failure.because(now, node, format!("should have {:?}", self.table))
         })
     }
 }

@@ -2,17 +2,17 @@
 //!
 //! The evidence is the members of each epoch according to durable records.
 
+use super::evidence::Process;
 use super::properties::FS26;
 use super::settings::OnLoss;
-use interregnum_core::recovery::{Epoch, Record, Recovery, Roster, Rules};
+use interregnum_core::recovery::{Epoch, Record, Roster};
 use interregnum_core::{Layers, NodeId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The check of FS26.
 #[derive(Clone, Debug)]
 pub(super) struct AssignmentCheck {
-    counts: PropertyCounts,
     on_loss: OnLoss,
     /// The members of the latest epoch.
     latest: Roster,
@@ -20,7 +20,7 @@ pub(super) struct AssignmentCheck {
 
 impl AssignmentCheck {
     pub(super) fn new(on_loss: OnLoss) -> Self {
-        Self { counts: PropertyCounts::new(&FS26), on_loss, latest: Roster::default() }
+        Self { on_loss, latest: Roster::default() }
     }
 
     /// Returns the mistake in the ranks of the next epoch, if there is one.
@@ -51,17 +51,11 @@ impl AssignmentCheck {
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for AssignmentCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Durable])
-    }
+impl CheckRule<Process> for AssignmentCheck {
+    const PROPERTIES: &[Property] = &[FS26];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Durable]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let Event::Durable { node, record: Layers::Upper(Record::Roster(next)), .. } = event else {
             return;
         };
@@ -69,18 +63,13 @@ impl<R: Rules> Check<Recovery<R>> for AssignmentCheck {
             return;
         }
         if !self.latest.ranks.is_empty() {
-            self.counts.exercised(view.now());
+            judge.exercised(&FS26);
             if let Some(mistake) = self.mistake(next) {
-                self.counts.violated += 1;
                 let summary = format!("{} begins, and {mistake}", next.epoch);
                 let why = format!("records the members of {}", next.epoch);
-                report.fail(Failure::new(&FS26, summary).because(view.now(), *node, why));
+                judge.fail(Failure::new(&FS26, summary).because(view.now(), *node, why));
             }
         }
         self.latest = next.clone();
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -2,17 +2,16 @@
 //!
 //! The evidence is the table of each service whose proxy reports.
 
-use super::evidence::sent_notice;
+use super::evidence::{Process, sent_notice};
 use super::properties::FS25;
 use interregnum_core::ProcessId;
-use interregnum_core::recovery::{Epoch, Notice, Recovery, Rules};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_core::recovery::{Epoch, Notice};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The check of FS25.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct DirectorCheck {
-    counts: PropertyCounts,
     /// The latest epoch that any service knows.
     epoch: Epoch,
     /// The latest term in which an epoch was formed.
@@ -20,22 +19,19 @@ pub(super) struct DirectorCheck {
 }
 
 impl DirectorCheck {
-    pub(super) const fn new() -> Self {
-        Self { counts: PropertyCounts::new(&FS25), epoch: Epoch(0), term: 0 }
-    }
-
     /// Judges the table of this service if it contains a new epoch.
-    fn judge<R: Rules>(
+    fn find_mistake(
         &mut self,
         service: ProcessId,
-        view: View<'_, Recovery<R>>,
+        view: View<'_, Process>,
+        judge: &mut Judge,
     ) -> Option<String> {
         let table = view.machine(service)?.table()?;
         if table.current() <= self.epoch {
             return None;
         }
         self.epoch = table.current();
-        self.counts.exercised(view.now());
+        judge.exercised(&FS25);
         let (term, last_term) = (table.formed_in_term, self.term);
         self.term = term.max(last_term);
         if term == 0 {
@@ -50,27 +46,16 @@ impl DirectorCheck {
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for DirectorCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Notified])
-    }
+impl CheckRule<Process> for DirectorCheck {
+    const PROPERTIES: &[Property] = &[FS25];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Notified]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         if let Some((from, Notice::Report(_))) = sent_notice(event)
-            && let Some(summary) = self.judge(ProcessId::main(from.node), view)
+            && let Some(summary) = self.find_mistake(ProcessId::main(from.node), view, judge)
         {
-            self.counts.violated += 1;
             let why = format!("the service of {} knows this epoch", from.node);
-            report.fail(Failure::new(&FS25, summary).because(view.now(), from.node, why));
+            judge.fail(Failure::new(&FS25, summary).because(view.now(), from.node, why));
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

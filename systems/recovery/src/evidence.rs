@@ -1,10 +1,15 @@
 //! The evidence that several checks share: the members of each epoch according to durable records, and the messages and
 //! notices of nodes.
 
-use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roster, Rules};
-use interregnum_core::{Layers, ProcessId};
+use super::planted_bugs::Planted;
+use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roster};
+use interregnum_core::{Layers, NodeId, ProcessId};
+use interregnum_sim::check::{Failure, Property};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::Event;
 use litemap::LiteMap;
+
+pub(super) type Process = Recovery<Planted>;
 
 /// The number of epochs that checks keep. They do not judge earlier ones.
 pub(super) const KEPT_EPOCHS: usize = 256;
@@ -27,8 +32,7 @@ pub(super) struct RostersByEpoch(LiteMap<Epoch, Roster>);
 
 impl RostersByEpoch {
     /// Records the roster that becomes durable in this event, if any. The first one of an epoch stays.
-    #[inline(always)]
-    pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    pub(super) fn on_event(&mut self, event: &Event<'_, Process>) {
         if let Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. } = event {
             self.0.entry(roster.epoch).or_insert_with(|| roster.clone());
             forget_earliest(&mut self.0, KEPT_EPOCHS);
@@ -41,8 +45,8 @@ impl RostersByEpoch {
 }
 
 /// Returns the sender and the message, if a process sends a message to another node in this event.
-pub(super) const fn sent_message<'a, R: Rules>(
-    event: &Event<'a, Recovery<R>>,
+pub(super) const fn sent_message<'a>(
+    event: &Event<'a, Process>,
 ) -> Option<(ProcessId, &'a Message)> {
     match event {
         Event::Sent { from, message: Layers::Upper(message), .. } => Some((*from, message)),
@@ -51,11 +55,19 @@ pub(super) const fn sent_message<'a, R: Rules>(
 }
 
 /// Returns the sender and the notice, if a process sends a notice to another process of its node in this event.
-pub(super) const fn sent_notice<'a, R: Rules>(
-    event: &Event<'a, Recovery<R>>,
-) -> Option<(ProcessId, &'a Notice)> {
+pub(super) const fn sent_notice<'a>(event: &Event<'a, Process>) -> Option<(ProcessId, &'a Notice)> {
     match event {
         Event::Notified { from, notice: Layers::Upper(notice), .. } => Some((*from, notice)),
         _ => None,
     }
+}
+
+/// Returns a failure whose description and evidence are one clause about a node.
+pub(super) fn node_failure(
+    property: &'static Property,
+    now: TrueTime,
+    node: NodeId,
+    clause: String,
+) -> Failure {
+    Failure::new(property, format!("{node} {clause}")).because(now, node, clause)
 }

@@ -1,9 +1,8 @@
 //! The classes of messages and records to which a fault can be limited, and the points of a recovery at which a fault
 //! can begin.
 
-use interregnum_core::recovery::{
-    Command, Epochs, Message, Notice, Record, Recovery, Report, Rules,
-};
+use super::evidence::Process;
+use interregnum_core::recovery::{Command, Epochs, Message, Notice, Record, Report};
 use interregnum_core::{Layers, paxos};
 use interregnum_paxos::stack;
 use interregnum_sim::cluster::seen::Event;
@@ -73,7 +72,7 @@ pub(super) const SEAMS: &[&str] = &[
 ];
 
 /// Returns the point that this event marks, if any.
-pub(super) const fn seam<R: Rules>(event: &Event<'_, Recovery<R>>) -> Option<&'static str> {
+pub(super) const fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
     match event {
         Event::Sent { message: Layers::Upper(message), .. } => match message {
             Message::Order { command: Command::Accuse { .. }, .. } => Some("accused"),

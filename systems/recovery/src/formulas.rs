@@ -1,7 +1,7 @@
 //! The measured costs of faults and checkpoints, beside the values of formulas.
 
-use super::RecoverySettings;
 use super::checkpoint_interval::{daly, young};
+use super::settings::RecoverySettings;
 use interregnum_core::Span;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::{Recommendation, RunTotals, TimingFigure};

@@ -3,11 +3,11 @@
 //! A node that is not healed but runs may disturb each attempt to grow. So a run is judged only if all such nodes are
 //! down.
 
-use super::evidence::sent_message;
+use super::evidence::{Process, sent_message};
 use super::properties::FL2;
-use interregnum_core::recovery::{Epoch, Message, Record, Recovery, Roster, Rules};
+use interregnum_core::recovery::{Epoch, Message, Record, Roster};
 use interregnum_core::{Layers, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
@@ -15,9 +15,8 @@ use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 const MAX_DOUBLINGS: u64 = 10;
 
 /// The check of FL2.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GrowthCheck {
-    counts: PropertyCounts,
     /// The longest first pause before the job grows.
     pause: Span,
     /// The longest time to find a director and to form an epoch.
@@ -46,22 +45,7 @@ pub(super) struct GrowthCheck {
 
 impl GrowthCheck {
     pub(super) fn new(pause: Span, forming_time: Span, calm_length: Span) -> Self {
-        Self {
-            counts: PropertyCounts::new(&FL2),
-            pause,
-            forming_time,
-            calm_length,
-            ends_at: TrueTime::ZERO,
-            latest_epoch: Epoch::default(),
-            rank_count: 0,
-            working_count: 0,
-            began_at: TrueTime::ZERO,
-            has_grown: false,
-            is_attempt: false,
-            failure_count: 0,
-            healed: NodeSet::EMPTY,
-            shrunk_since: None,
-        }
+        Self { pause, forming_time, calm_length, ..Self::default() }
     }
 
     /// Returns true if more healed nodes could work than do.
@@ -69,7 +53,8 @@ impl GrowthCheck {
         self.working_count < self.rank_count.min(self.healed.len() as usize)
     }
 
-    fn on_roster(&mut self, roster: &Roster, now: TrueTime) {
+    fn on_roster(&mut self, roster: &Roster, judge: &mut Judge) {
+        let now = judge.now();
         let has_saved = roster.stable.state.epoch == self.latest_epoch;
         let is_shrunk = self.working_count < self.rank_count;
         if has_saved && (self.has_grown || !is_shrunk) {
@@ -90,45 +75,38 @@ impl GrowthCheck {
         self.working_count = working_count;
         if let Some(since) = self.shrunk_since.take().filter(|_| !self.must_grow()) {
             // If the bound is longer than the rest of the run, a job that never grows would have passed, too.
-            if self.counts.bound.is_some_and(|bound| since.after(bound) < self.ends_at) {
-                self.counts.exercised(now);
-            } else {
-                self.counts.checked();
-            }
-            self.counts.took = Some(now.since(since));
+            let bound = judge.counts(&FL2).bound;
+            judge.exercised_if(&FL2, bound.is_some_and(|bound| since.after(bound) < self.ends_at));
+            judge.counts(&FL2).took = Some(now.since(since));
         }
     }
 
     /// Judges a step of the latest epoch.
-    fn on_step(&mut self, now: TrueTime) -> Option<Failure> {
+    fn on_step(&mut self, judge: &mut Judge) {
+        let now = judge.now();
         let waited = now.since(*self.shrunk_since.get_or_insert(now));
         let bound =
             self.pause.times(1 << self.failure_count.min(MAX_DOUBLINGS)) + self.forming_time;
-        self.counts.bound = Some(bound);
-        (waited > bound).then(|| {
-            self.counts.exercised(now);
-            self.counts.violated += 1;
-            let (epoch, healed, working_count) = (self.latest_epoch, self.healed, self.working_count);
+        judge.counts(&FL2).bound = Some(bound);
+        if waited > bound {
+            judge.exercised(&FL2);
+            let (epoch, healed, working_count) =
+                (self.latest_epoch, self.healed, self.working_count);
             let summary = format!(
                 "{healed} are healed, but for {waited} only {working_count} nodes have shared the ranks in {epoch}; \
                  the bound is {bound}"
             );
-            Failure::new(&FL2, summary)
-        })
+            judge.fail(Failure::new(&FL2, summary));
+        }
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Durable, EventKind::Booted, EventKind::Calm])
-    }
+impl CheckRule<Process> for GrowthCheck {
+    const PROPERTIES: &[Property] = &[FL2];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Sent, EventKind::Durable, EventKind::Booted, EventKind::Calm]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match event {
             Event::Calm { core } => {
                 self.ends_at = view.now().after(self.calm_length);
@@ -143,14 +121,13 @@ impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
             Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. }
                 if roster.epoch > self.latest_epoch =>
             {
-                self.on_roster(roster, view.now());
+                self.on_roster(roster, judge);
             }
             event if self.must_grow() => {
                 if let Some((_, Message::Contribute { epoch, .. })) = sent_message(event)
                     && *epoch == self.latest_epoch
-                    && let Some(failure) = self.on_step(view.now())
                 {
-                    report.fail(failure);
+                    self.on_step(judge);
                 }
             }
             _ => {}
@@ -159,9 +136,5 @@ impl<R: Rules> Check<Recovery<R>> for GrowthCheck {
 
     fn settled(&self) -> bool {
         !self.must_grow()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -2,18 +2,16 @@
 //!
 //! The evidence is what the program tells its proxy.
 
-use super::evidence::sent_notice;
+use super::evidence::{Process, node_failure, sent_notice};
 use super::properties::FS14;
-use interregnum_core::recovery::{Epoch, Notice, PROGRAM, Recovery, Rules};
+use interregnum_core::recovery::{Epoch, Notice, PROGRAM};
 use interregnum_core::{Layers, NodeId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The check of FS14.
 #[derive(Clone, Debug)]
 pub(super) struct IdleProgramCheck {
-    counts: PropertyCounts,
     programs: Vec<ProgramState>,
 }
 
@@ -27,51 +25,33 @@ struct ProgramState {
 
 impl IdleProgramCheck {
     pub(super) fn new(nodes: u8) -> Self {
-        Self {
-            counts: PropertyCounts::new(&FS14),
-            programs: vec![ProgramState::default(); usize::from(nodes)],
-        }
-    }
-
-    /// Counts a violation, and returns its failure.
-    fn fail(&mut self, (now, node): (TrueTime, NodeId), summary: String) -> Failure {
-        self.counts.violated += 1;
-        Failure::new(&FS14, format!("{node} {summary}")).because(now, node, summary)
+        Self { programs: vec![ProgramState::default(); usize::from(nodes)] }
     }
 
     /// Judges a notice that a program sends to its proxy. A contribution in an epoch that the program was told is over
     /// is a violation.
-    fn on_notice(&mut self, now: TrueTime, node: NodeId, notice: &Notice) -> Option<Failure> {
-        let program = self.programs.get_mut(node.index())?;
+    fn on_notice(&mut self, node: NodeId, notice: &Notice, judge: &mut Judge) {
+        let Some(program) = self.programs.get_mut(node.index()) else { return };
         if let Notice::Step { epoch, step, .. } = notice {
             program.last_working_epoch = *epoch;
             if *epoch <= program.ended_epoch {
                 let summary = format!(
                     "works on step {step} of {epoch}, although it was told that this epoch is over"
                 );
-                return Some(self.fail((now, node), summary));
+                judge.fail(node_failure(&FS14, judge.now(), node, summary));
             }
         }
-        None
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for IdleProgramCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Notified, EventKind::Noticed, EventKind::Booted])
-    }
+impl CheckRule<Process> for IdleProgramCheck {
+    const PROPERTIES: &[Property] = &[FS14];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Notified, EventKind::Noticed, EventKind::Booted]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
-        let now = view.now();
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         if let Some((from, notice)) = sent_notice(event) {
-            self.on_notice(now, from.node, notice)
-                .into_iter()
-                .for_each(|failure| report.fail(failure));
+            self.on_notice(from.node, notice, judge);
         }
         match event {
             Event::Noticed { to, notice: Layers::Upper(Notice::Idle(epoch)), .. } => {
@@ -79,7 +59,7 @@ impl<R: Rules> Check<Recovery<R>> for IdleProgramCheck {
                     if program.last_working_epoch > program.ended_epoch
                         && program.last_working_epoch <= *epoch
                     {
-                        self.counts.exercised(now);
+                        judge.exercised(&FS14);
                     }
                     program.ended_epoch = program.ended_epoch.max(*epoch);
                 }
@@ -92,9 +72,5 @@ impl<R: Rules> Check<Recovery<R>> for IdleProgramCheck {
             }
             _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

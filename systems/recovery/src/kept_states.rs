@@ -4,21 +4,17 @@
 //! of epochs or in a proxy's list of checkpoints therefore shows as soon as it destroys a checkpoint. No later fault
 //! has to make the job need it.
 
-use super::evidence::sent_notice;
+use super::evidence::{Process, node_failure, sent_notice};
 use super::properties::FS24;
-use interregnum_core::recovery::{
-    CHECKPOINTS, JobState, Notice, PROXY, Rank, Record, Recovery, Rules,
-};
+use interregnum_core::recovery::{CHECKPOINTS, JobState, Notice, PROXY, Rank, Record};
 use interregnum_core::{DiskSlot, Layers, NodeId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use std::collections::BTreeMap;
 
 /// The check of FS24.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct KeptStateCheck {
-    counts: PropertyCounts,
     /// The checkpoint in each disk slot: its rank and its step.
     checkpoints: BTreeMap<(NodeId, DiskSlot), (Rank, u64)>,
     /// The last two steps whose states are stable. They stay after a rollback, because a node that has not heard of the
@@ -28,15 +24,6 @@ pub(super) struct KeptStateCheck {
 }
 
 impl KeptStateCheck {
-    pub(super) fn new() -> Self {
-        Self {
-            counts: PropertyCounts::new(&FS24),
-            checkpoints: BTreeMap::new(),
-            newest_stable_step: 0,
-            previous_stable_step: 0,
-        }
-    }
-
     fn record_stable(&mut self, state: JobState) {
         if state.step > self.newest_stable_step {
             self.previous_stable_step = self.newest_stable_step;
@@ -47,43 +34,30 @@ impl KeptStateCheck {
     }
 
     /// Judges a node that destroys a checkpoint: `does` is "deletes" or "overwrites".
-    fn on_loss(
-        &mut self,
-        (now, node): (TrueTime, NodeId),
-        (rank, step): (Rank, u64),
-        does: &str,
-    ) -> Option<Failure> {
-        self.counts.exercised(now);
+    fn on_loss(&mut self, node: NodeId, (rank, step): (Rank, u64), does: &str, judge: &mut Judge) {
+        judge.exercised(&FS24);
         if step < self.previous_stable_step {
-            return None;
+            return;
         }
-        self.counts.violated += 1;
         let summary = format!(
             "{does} its checkpoint of {rank:?} after step {step}, although the job may have to return to it"
         );
-        Some(Failure::new(&FS24, format!("{node} {summary}")).because(now, node, summary))
+        judge.fail(node_failure(&FS24, judge.now(), node, summary));
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for KeptStateCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Notified,
-            EventKind::Durable,
-            EventKind::Erased,
-            EventKind::Damaged,
-            EventKind::Misread,
-            EventKind::Replaced,
-        ])
-    }
+impl CheckRule<Process> for KeptStateCheck {
+    const PROPERTIES: &[Property] = &[FS24];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Notified,
+        EventKind::Durable,
+        EventKind::Erased,
+        EventKind::Damaged,
+        EventKind::Misread,
+        EventKind::Replaced,
+    ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
-        let now = view.now();
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         match event {
             Event::Durable {
                 node,
@@ -93,19 +67,15 @@ impl<R: Rules> Check<Recovery<R>> for KeptStateCheck {
             } => {
                 let checkpoint = (*rank, work.step);
                 let earlier = self.checkpoints.insert((*node, at.slot), checkpoint);
-                let failure = earlier
-                    .filter(|earlier| *earlier != checkpoint)
-                    .and_then(|earlier| self.on_loss((now, *node), earlier, "overwrites"));
-                failure.into_iter().for_each(|failure| report.fail(failure));
+                if let Some(earlier) = earlier.filter(|earlier| *earlier != checkpoint) {
+                    self.on_loss(*node, earlier, "overwrites", judge);
+                }
             }
             Event::Erased { node, volume, slots, .. } if *volume == CHECKPOINTS => {
                 let range = (*node, slots.start)..(*node, slots.end);
-                let erased: Vec<_> = self.checkpoints.range(range).map(|(key, _)| *key).collect();
-                for key in erased {
-                    let checkpoint = self.checkpoints.remove(&key);
-                    let failure = checkpoint
-                        .and_then(|checkpoint| self.on_loss((now, *node), checkpoint, "deletes"));
-                    failure.into_iter().for_each(|failure| report.fail(failure));
+                let erased: Vec<_> = self.checkpoints.extract_if(range, |_, _| true).collect();
+                for (_, checkpoint) in erased {
+                    self.on_loss(*node, checkpoint, "deletes", judge);
                 }
             }
             Event::Damaged { node, at, .. } if at.volume == CHECKPOINTS => {
@@ -125,9 +95,5 @@ impl<R: Rules> Check<Recovery<R>> for KeptStateCheck {
             let states = progress.stable.into_iter().chain(progress.ready);
             states.for_each(|state| self.record_stable(state));
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

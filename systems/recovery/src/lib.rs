@@ -81,17 +81,19 @@ pub use clients::ResultLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{OnLoss, RecoverySettings};
 
+use evidence::Process;
 use interregnum_core::paxos::{self, CorrectRules, record};
 use interregnum_core::recovery::{
-    self, CHECKPOINTS, Config, Epochs, LIBRARY, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES,
-    Recovery, Reply,
+    self, CHECKPOINTS, Config, Epochs, LIBRARY, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES, Reply,
 };
 use interregnum_core::{
     DiskPlace, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span, Volume,
 };
 use interregnum_paxos::stack;
 use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
+use interregnum_sim::check::{
+    BugExemption, Check, CheckRule, PlantedBug, Property, PropertyKind, View,
+};
 use interregnum_sim::cluster::seen::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::AnySystem;
@@ -111,8 +113,6 @@ pub struct RecoverySystem;
 pub fn register() -> Box<dyn AnySystem> {
     interregnum_sim::registry::register(RecoverySystem)
 }
-
-type Process = Recovery<Planted>;
 
 /// The faults that any number of nodes may have at once.
 const TOLERATED_FAULTS: &[ChaosKind] = &[
@@ -204,22 +204,22 @@ impl System for RecoverySystem {
         let nodes = scenario.cluster.nodes;
         let task = settings.task;
         let mut checks: Vec<Box<dyn Check<Process>>> = vec![
-            Box::new(lockstep::LockstepCheck::new()),
-            Box::new(rollback::RollbackCheck::new(settings.checkpoint_every, task)),
-            Box::new(reports::ReportCheck::new(nodes, task)),
-            Box::new(abandoned_work::AbandonedWorkCheck::new(settings.checkpoint_every)),
-            Box::new(saved_states::SavedStateCheck::new()),
-            Box::new(kept_states::KeptStateCheck::new()),
-            Box::new(results::ResultCheck::new(settings.rank_count(scenario), task)),
-            Box::new(idle_programs::IdleProgramCheck::new(nodes)),
-            Box::new(accusations::AccusationCheck::new(settings, scenario)),
-            Box::new(assignments::AssignmentCheck::new(settings.on_loss)),
+            lockstep::LockstepCheck::default().into_check(),
+            rollback::RollbackCheck::new(settings.checkpoint_every, task).into_check(),
+            reports::ReportCheck::new(nodes, task).into_check(),
+            abandoned_work::AbandonedWorkCheck::new(settings.checkpoint_every).into_check(),
+            saved_states::SavedStateCheck::default().into_check(),
+            kept_states::KeptStateCheck::default().into_check(),
+            results::ResultCheck::new(settings.rank_count(scenario), task).into_check(),
+            idle_programs::IdleProgramCheck::new(nodes).into_check(),
+            accusations::AccusationCheck::new(settings, scenario).into_check(),
+            assignments::AssignmentCheck::new(settings.on_loss).into_check(),
             Box::new(recovery_counts::RecoveryCounts::new(settings, scenario)),
             Box::new(training::TrainingCurve::new()),
         ];
         let calm_bound = self.calm_bound(setup);
         if setup.load.clients > 0 {
-            checks.push(Box::new(progress::ProgressCheck::new(task, calm_bound)));
+            checks.push(progress::ProgressCheck::new(task, calm_bound).into_check());
         }
         checks.extend(stack::checks::<_, Epochs, CorrectRules>(
             &settings.log,
@@ -228,10 +228,10 @@ impl System for RecoverySystem {
         if settings.on_loss == OnLoss::Shrink {
             let (pause, forming_time) = settings.growth_times(scenario);
             let calm_length = scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
-            checks.push(Box::new(growth::GrowthCheck::new(pause, forming_time, calm_length)));
+            checks.push(growth::GrowthCheck::new(pause, forming_time, calm_length).into_check());
         }
         if settings.elects_director {
-            checks.push(Box::new(directors::DirectorCheck::new()));
+            checks.push(directors::DirectorCheck::default().into_check());
         }
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());

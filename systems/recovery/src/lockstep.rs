@@ -5,13 +5,15 @@
 //! contributes to a step has completed the step before, and needed all other ranks for that. So
 //! if an epoch reaches another step, all its ranks still work in it.
 
-use super::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
+use super::evidence::{
+    KEPT_EPOCHS, Process, forget_earliest, node_failure, sent_message, sent_notice,
+};
 use super::properties::{FS4, FS5, FS20};
 use interregnum_core::recovery::{
-    Contribution, Epoch, LIBRARY, LibraryNotice, Message, Notice, PROXY, Recovery, Rules,
+    Contribution, Epoch, LIBRARY, LibraryNotice, Message, Notice, PROXY,
 };
 use interregnum_core::{Fingerprint, NodeId, ProcessId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -21,11 +23,8 @@ use litemap::LiteMap;
 const MAX_RECENT_STEPS: usize = 4;
 
 /// The check of FS4, FS5 and FS20.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LockstepCheck {
-    one_epoch_counts: PropertyCounts,
-    same_history_counts: PropertyCounts,
-    one_life_counts: PropertyCounts,
     epochs: LiteMap<Epoch, EpochProgress>,
     /// The current life of each proxy and each library.
     current_lives: LiteMap<ProcessId, u32>,
@@ -45,16 +44,6 @@ struct EpochProgress {
 }
 
 impl LockstepCheck {
-    pub(super) fn new() -> Self {
-        Self {
-            one_epoch_counts: PropertyCounts::new(&FS4),
-            same_history_counts: PropertyCounts::new(&FS5),
-            one_life_counts: PropertyCounts::new(&FS20),
-            epochs: LiteMap::new(),
-            current_lives: LiteMap::new(),
-        }
-    }
-
     /// Handles the first contribution in an epoch. It limits all earlier epochs: their ranks may complete the step that
     /// they work on, but a later step would need all of them, and one has left. If a later epoch is already known, the
     /// new one may not go beyond this first step of its own.
@@ -62,13 +51,13 @@ impl LockstepCheck {
     /// Example: the ranks of epoch 1 have contributed to step 30 when one of them begins to work in epoch 2. The others
     /// may know the total of step 30 and contribute to step 31. They never get its total, because the rank that left
     /// does not contribute. So a contribution to step 32 in epoch 1 is a violation.
-    fn on_epoch_begin(&mut self, now: TrueTime, epoch: Epoch, step: u64) {
+    fn on_epoch_begin(&mut self, epoch: Epoch, step: u64, judge: &mut Judge) {
         if self.epochs.contains_key(&epoch) {
             return;
         }
         for (_, earlier) in self.epochs.iter_mut().filter(|(known, _)| **known < epoch) {
             earlier.limit.get_or_insert((earlier.last_step + 1, epoch));
-            self.one_epoch_counts.exercised(now);
+            judge.exercised(&FS4);
         }
         let limit =
             self.epochs.iter().find(|(known, _)| **known >= epoch).map(|(later, _)| (step, *later));
@@ -79,24 +68,22 @@ impl LockstepCheck {
     /// Judges the life of a process that contributes (FS20).
     fn on_life(
         &mut self,
-        (now, process): (TrueTime, ProcessId),
+        process: ProcessId,
         (epoch, step): (Epoch, u64),
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let life = self.current_lives.get(&process).copied().unwrap_or_default();
         let progress = self.epochs.get_mut(&epoch)?;
         match progress.contributing_lives.insert(process, life) {
             Some(earlier_life) if earlier_life != life => {
-                self.one_life_counts.violated += 1;
                 let part = if process.part == PROXY { "proxy" } else { "library" };
                 let summary =
                     format!("contributes to step {step} of {epoch} in another life of its {part}");
-                let node = process.node;
-                let failure = Failure::new(&FS20, format!("{node} {summary}"));
-                return Some(failure.because(now, node, summary));
+                return Some(node_failure(&FS20, judge.now(), process.node, summary));
             }
             // The property is exercised only if the process had an earlier life.
-            None if life > 1 => self.one_life_counts.exercised(now),
-            _ => self.one_life_counts.checked(),
+            None if life > 1 => judge.exercised(&FS20),
+            _ => judge.checked(&FS20),
         }
         None
     }
@@ -104,15 +91,16 @@ impl LockstepCheck {
     /// Judges a contribution: by the limit of its epoch (FS4), and by the history on which the other ranks build (FS5).
     fn on_contribution(
         &mut self,
-        (now, node): (TrueTime, NodeId),
+        node: NodeId,
         (epoch, step): (Epoch, u64),
         contribution: Contribution,
+        judge: &mut Judge,
     ) -> Option<Failure> {
-        self.on_epoch_begin(now, epoch, step);
+        let now = judge.now();
+        self.on_epoch_begin(epoch, step, judge);
         let progress = self.epochs.get_mut(&epoch)?;
         progress.last_step = progress.last_step.max(step);
         if let Some((_, later)) = progress.limit.filter(|(limit, _)| step > *limit) {
-            self.one_epoch_counts.violated += 1;
             let summary = format!("{epoch} goes on after {later} has begun to work");
             let why = format!("contributes to step {step} in {epoch}");
             return Some(Failure::new(&FS4, summary).because(now, node, why));
@@ -125,12 +113,11 @@ impl LockstepCheck {
             progress.histories.remove(&oldest);
         }
         if first_node != node {
-            self.same_history_counts.exercised(now);
+            judge.exercised(&FS5);
         }
         if first_history == contribution.history {
             return None;
         }
-        self.same_history_counts.violated += 1;
         let summary = format!("the ranks of {epoch} reach step {step} with different histories");
         let describe = |history: Fingerprint| format!("builds on the history {history}");
         let failure =
@@ -139,42 +126,28 @@ impl LockstepCheck {
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for LockstepCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Notified, EventKind::Booted])
-    }
+impl CheckRule<Process> for LockstepCheck {
+    const PROPERTIES: &[Property] = &[FS4, FS5, FS20];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Sent, EventKind::Notified, EventKind::Booted]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         if let Event::Booted { process, incarnation } = event
             && [PROXY, LIBRARY].contains(&process.part)
         {
             self.current_lives.insert(*process, *incarnation);
         }
-        let now = view.now();
         if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event) {
             let failure = self
-                .on_contribution((now, from.node), (*epoch, *step), *own)
-                .or_else(|| self.on_life((now, from), (*epoch, *step)));
-            failure.into_iter().for_each(|failure| report.fail(failure));
+                .on_contribution(from.node, (*epoch, *step), *own, judge)
+                .or_else(|| self.on_life(from, (*epoch, *step), judge));
+            judge.fail_on(failure);
         }
         if let Some((from, Notice::Library(LibraryNotice::Reduce { epoch, step, .. }))) =
             sent_notice(event)
         {
-            let failure = self.on_life((now, from), (*epoch, *step));
-            failure.into_iter().for_each(|failure| report.fail(failure));
+            let failure = self.on_life(from, (*epoch, *step), judge);
+            judge.fail_on(failure);
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![
-            self.one_epoch_counts.clone(),
-            self.same_history_counts.clone(),
-            self.one_life_counts.clone(),
-        ]
     }
 }

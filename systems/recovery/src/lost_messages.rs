@@ -3,9 +3,9 @@
 //! Nodes repeat their messages in each beat, and wait for more than four beats. So one lost message is no cause for an
 //! accusation. Several are, if the accusing node or the accused one had to wait for them.
 
-use super::RecoverySettings;
-use super::evidence::sent_message;
-use interregnum_core::recovery::{Epoch, LIBRARY, Message, Recovery, Rules, Settings};
+use super::evidence::{Process, sent_message};
+use super::settings::RecoverySettings;
+use interregnum_core::recovery::{Epoch, LIBRARY, Message, Settings};
 use interregnum_core::{Layers, NodeId, Span};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{DropCause, Event};
@@ -60,7 +60,7 @@ impl LostMessages {
         }
     }
 
-    pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>, now: TrueTime) {
+    pub(super) fn on_event(&mut self, event: &Event<'_, Process>, now: TrueTime) {
         if let Some((from, Message::Contribute { epoch, .. })) = sent_message(event) {
             self.working_epochs.insert(from.node, *epoch);
         }

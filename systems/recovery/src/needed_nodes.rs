@@ -11,8 +11,9 @@
 //! For example, five nodes have three ranks on n0, n1 and n2, and all five keep the log. The job can go on without n1
 //! and n3. It cannot go on without n1 and n2, because only they have the checkpoints of rank 1.
 
+use crate::evidence::Process;
 use crate::settings::OnLoss;
-use crate::{Process, RecoverySettings};
+use crate::settings::RecoverySettings;
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates, holders};
 use interregnum_core::starts::CountsStarts;

@@ -1,18 +1,18 @@
 //! Checks FL1: the job goes on after the faults.
 
-use super::evidence::sent_message;
+use super::evidence::{Process, sent_message};
 use super::properties::FL1;
-use interregnum_core::recovery::{JobResult, Message, Recovery, Reply, Rules};
+use interregnum_core::recovery::{JobResult, Message, Reply};
 use interregnum_core::{Layers, Span};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The check of FL1. The calm phase follows the faults. There, the check waits for a client to get a result that was
 /// not computed before.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ProgressCheck {
-    counts: PropertyCounts,
+    bound: Span,
     steps_per_task: u64,
     calm_since: Option<TrueTime>,
     /// True if no result is due any more: one has come, it is overdue, or too few nodes are healed for the job to go on.
@@ -23,14 +23,7 @@ pub(super) struct ProgressCheck {
 
 impl ProgressCheck {
     pub(super) fn new(steps_per_task: u64, bound: Span) -> Self {
-        let counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&FL1) };
-        Self {
-            counts,
-            steps_per_task,
-            calm_since: None,
-            is_settled: false,
-            last_step_before_calm: 0,
-        }
+        Self { bound, steps_per_task, ..Self::default() }
     }
 
     /// Returns the time since the calm phase began, if clients still wait for a new result.
@@ -38,34 +31,30 @@ impl ProgressCheck {
         self.calm_since.filter(|_| !self.is_settled).map(|since| now.since(since))
     }
 
-    /// Counts a violation, and returns its failure.
-    fn fail(&mut self, now: TrueTime, waited: Span) -> Failure {
-        self.counts.exercised(now);
-        self.counts.violated += 1;
+    fn fail(&mut self, waited: Span, judge: &mut Judge) {
+        judge.exercised(&FL1);
         self.is_settled = true;
-        let bound = self.counts.bound.unwrap_or(Span::ZERO);
-        let last_step = self.last_step_before_calm;
+        let (bound, last_step) = (self.bound, self.last_step_before_calm);
         let summary = format!(
             "for {waited} after the faults no client got a result from after step {last_step}; the bound is {bound}"
         );
-        Failure::new(&FL1, summary)
+        judge.fail(Failure::new(&FL1, summary));
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for ProgressCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Answered, EventKind::Calm])
+impl CheckRule<Process> for ProgressCheck {
+    const PROPERTIES: &[Property] = &[FL1];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Sent, EventKind::Answered, EventKind::Calm]);
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(FL1, self.bound)]
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
-        if let Some(waited) = self.waited(now).filter(|waited| Some(*waited) > self.counts.bound) {
-            return report.fail(self.fail(now, waited));
+        if let Some(waited) = self.waited(now).filter(|waited| *waited > self.bound) {
+            return self.fail(waited, judge);
         }
         match event {
             Event::Calm { core } => {
@@ -76,8 +65,9 @@ impl<R: Rules> Check<Recovery<R>> for ProgressCheck {
             } => {
                 let is_new = task * self.steps_per_task > self.last_step_before_calm;
                 if let Some(took) = self.waited(now).filter(|_| is_new) {
-                    self.counts.exercised(now);
-                    (self.counts.took, self.is_settled) = (Some(took), true);
+                    judge.exercised(&FL1);
+                    judge.took(&FL1, took);
+                    self.is_settled = true;
                 }
             }
             _ if self.calm_since.is_some() => {}
@@ -89,18 +79,14 @@ impl<R: Rules> Check<Recovery<R>> for ProgressCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, Recovery<R>>, report: &mut Report) {
+    fn finish(&mut self, view: View<'_, Process>, judge: &mut Judge) {
         // A run that ends before the calm phase is not judged.
         if let Some(waited) = self.waited(view.now()) {
-            report.fail(self.fail(view.now(), waited));
+            self.fail(waited, judge);
         }
     }
 
     fn settled(&self) -> bool {
         self.is_settled
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

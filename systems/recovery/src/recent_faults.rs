@@ -1,6 +1,7 @@
 //! The faults of each node and each link, and the times at which they last had an effect.
 
-use interregnum_core::recovery::{LIBRARY, MANAGER, Notice, PROXY, Recovery, Rules};
+use super::evidence::Process;
+use interregnum_core::recovery::{LIBRARY, MANAGER, Notice, PROXY};
 use interregnum_core::{Layers, NodeId, NodeSet, ProcessId};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
@@ -37,7 +38,7 @@ pub(super) struct RecentFaults {
 }
 
 impl RecentFaults {
-    pub(super) fn on_event<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>, now: TrueTime) {
+    pub(super) fn on_event(&mut self, event: &Event<'_, Process>, now: TrueTime) {
         match *event {
             Event::Sent { id, .. } => self.last_sent = Some(id),
             Event::Delivered { id, from, to, .. } if Some(id) <= self.last_delayed => {
@@ -106,17 +107,17 @@ impl RecentFaults {
     }
 
     /// Returns true if the service of `node` is down or paused after a fault.
-    pub(super) fn is_away<R: Rules>(&self, node: NodeId, view: View<'_, Recovery<R>>) -> bool {
+    pub(super) fn is_away(&self, node: NodeId, view: View<'_, Process>) -> bool {
         let service = ProcessId::main(node);
         self.hit_nodes.contains(node) && (!view.is_up(service) || view.is_paused(service))
     }
 
     /// Returns true if a fault since this time may have kept the heartbeats of `node` from `listener`.
-    pub(super) fn explain_silence<R: Rules>(
+    pub(super) fn explain_silence(
         &self,
         (node, listener): (NodeId, NodeId),
         since: TrueTime,
-        view: View<'_, Recovery<R>>,
+        view: View<'_, Process>,
     ) -> bool {
         self.is_away(node, view)
             || self.has_service_changed(node, since)

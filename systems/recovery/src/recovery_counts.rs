@@ -1,9 +1,9 @@
 //! Collects the counters of a run, and the data for its timelines.
 
-use super::RecoverySettings;
-use super::evidence::{RostersByEpoch, sent_message};
+use super::evidence::{Process, RostersByEpoch, sent_message};
 use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes};
-use interregnum_core::recovery::{Command, Epoch, Message, Record, Recovery, Reply, Rules};
+use super::settings::RecoverySettings;
+use interregnum_core::recovery::{Command, Epoch, Message, Record, Reply};
 use interregnum_core::{Layers, NodeSet, Span};
 use interregnum_sim::check::{
     Check, HighlightKind, PropertyCounts, Report, ReportTable, RoleLane, View,
@@ -166,7 +166,7 @@ impl RecoveryCounts {
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
+impl Check<Process> for RecoveryCounts {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[
             EventKind::Sent,
@@ -179,8 +179,8 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
 
     fn observe(
         &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
+        event: &Event<'_, Process>,
+        view: View<'_, Process>,
         report: &mut Report,
     ) {
         let now = view.now();
@@ -223,7 +223,7 @@ impl<R: Rules> Check<Recovery<R>> for RecoveryCounts {
         }
     }
 
-    fn finish(&mut self, view: View<'_, Recovery<R>>, _: &mut Report) {
+    fn finish(&mut self, view: View<'_, Process>, _: &mut Report) {
         self.now = view.now();
     }
 

@@ -4,20 +4,19 @@
 //! service asks the log to record it. Each of them may be restarted or delayed, so an outdated report must not count in
 //! a later epoch. For example, if the log believes too early that a rank is ready, it forgets the newest stable state.
 
-use super::evidence::{sent_message, sent_notice};
+use super::evidence::{Process, node_failure, sent_message, sent_notice};
 use super::properties::FS23;
 use interregnum_core::NodeId;
 use interregnum_core::recovery::{
-    Command, Epoch, JobResult, JobState, Message, Notice, Recovery, Report as Progress, Rules,
+    Command, Epoch, JobResult, JobState, Message, Notice, Report as Progress,
 };
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The check of FS23.
 #[derive(Clone, Debug)]
 pub(super) struct ReportCheck {
-    counts: PropertyCounts,
     steps_per_task: u64,
     nodes: Vec<NodeReports>,
 }
@@ -38,13 +37,7 @@ struct NodeReports {
 impl ReportCheck {
     pub(super) fn new(nodes: u8, steps_per_task: u64) -> Self {
         let nodes = vec![NodeReports::default(); usize::from(nodes)];
-        Self { counts: PropertyCounts::new(&FS23), steps_per_task, nodes }
-    }
-
-    /// Counts a violation, and returns its failure.
-    fn fail(&mut self, (now, node): (TrueTime, NodeId), summary: String) -> Failure {
-        self.counts.violated += 1;
-        Failure::new(&FS23, format!("{node} {summary}")).because(now, node, summary)
+        Self { steps_per_task, nodes }
     }
 
     /// Handles a report of a proxy. Its result must be from a task before the last step of the node's program.
@@ -72,11 +65,16 @@ impl ReportCheck {
             "reports task {task} in {}, but its program has not reached it",
             progress.epoch
         );
-        Some(self.fail((now, node), summary))
+        Some(node_failure(&FS23, now, node, summary))
     }
 
     /// Judges a service's request to the log. The proxy's newest report of this kind must be as new.
-    fn on_request(&mut self, now: TrueTime, node: NodeId, command: &Command) -> Option<Failure> {
+    fn on_request(
+        &mut self,
+        node: NodeId,
+        command: &Command,
+        judge: &mut Judge,
+    ) -> Option<Failure> {
         let known = *self.nodes.get(node.index())?;
         let (epoch, is_reported, what) = match command {
             Command::Ready { epoch, state, .. } => {
@@ -98,27 +96,21 @@ impl ReportCheck {
         if epoch < known.reported_epoch {
             return None;
         }
-        self.counts.exercised(now);
+        judge.exercised(&FS23);
         if epoch == known.reported_epoch && is_reported {
             return None;
         }
         let summary =
             format!("tells the log that {what} in {epoch}, but its proxy has not reported it");
-        Some(self.fail((now, node), summary))
+        Some(node_failure(&FS23, judge.now(), node, summary))
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for ReportCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Notified])
-    }
+impl CheckRule<Process> for ReportCheck {
+    const PROPERTIES: &[Property] = &[FS23];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Sent, EventKind::Notified]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         let failure = match sent_notice(event) {
             Some((from, Notice::Step { epoch, step, .. })) => {
@@ -131,15 +123,11 @@ impl<R: Rules> Check<Recovery<R>> for ReportCheck {
             // A request that is passed on comes from another node.
             _ => match sent_message(event) {
                 Some((from, Message::Order { command, passed_on: false })) => {
-                    self.on_request(now, from.node, command)
+                    self.on_request(from.node, command, judge)
                 }
                 _ => None,
             },
         };
-        failure.into_iter().for_each(|failure| report.fail(failure));
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
+        judge.fail_on(failure);
     }
 }

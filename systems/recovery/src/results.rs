@@ -1,15 +1,13 @@
 //! Checks FS11: the job has the same results as a plain loop, whatever fails.
 
-use super::evidence::sent_message;
+use super::evidence::{Process, node_failure, sent_message};
 use super::plain_training::train;
 use super::properties::FS11;
 use interregnum_core::recovery::{
-    Call, Epoch, Gradient, JobResult, Message, Rank, RankData, Recovery, Reply, Rules, Total,
-    Weights,
+    Call, Epoch, Gradient, JobResult, Message, Rank, RankData, Reply, Total, Weights,
 };
 use interregnum_core::{CallId, Layers, NodeId};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::VecDeque;
@@ -109,7 +107,6 @@ impl PlainLoop {
 /// The check of FS11.
 #[derive(Clone, Debug)]
 pub(super) struct ResultCheck {
-    counts: PropertyCounts,
     plain_loop: PlainLoop,
     steps_per_task: u64,
     /// The calls without an answer: each asks for a result later than this task.
@@ -121,48 +118,31 @@ pub(super) struct ResultCheck {
 impl ResultCheck {
     pub(super) fn new(rank_count: u8, steps_per_task: u64) -> Self {
         let plain_loop = PlainLoop::new(usize::from(rank_count));
-        Self {
-            counts: PropertyCounts::new(&FS11),
-            plain_loop,
-            steps_per_task,
-            open_calls: LiteMap::new(),
-            first_epoch: None,
-        }
-    }
-
-    /// Counts a violation, and returns its failure.
-    fn fail(&mut self, (now, node): (TrueTime, NodeId), summary: String) -> Failure {
-        self.counts.violated += 1;
-        let differs = "which differs from the plain loop";
-        Failure::new(&FS11, format!("{node} {summary}, {differs}")).because(now, node, summary)
+        Self { plain_loop, steps_per_task, open_calls: LiteMap::new(), first_epoch: None }
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for ResultCheck {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Called, EventKind::Replied])
-    }
+fn fail_difference(node: NodeId, summary: String, judge: &mut Judge) {
+    let description = format!("{node} {summary}, which differs from the plain loop");
+    judge.fail(Failure::new(&FS11, description).because(judge.now(), node, summary));
+}
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+impl CheckRule<Process> for ResultCheck {
+    const PROPERTIES: &[Property] = &[FS11];
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Sent, EventKind::Called, EventKind::Replied]);
+
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
         if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event) {
-            if *self.first_epoch.get_or_insert(*epoch) == *epoch {
-                self.counts.checked();
-            } else {
-                self.counts.exercised(now);
-            }
+            judge.exercised_if(&FS11, *self.first_epoch.get_or_insert(*epoch) != *epoch);
             let (rank, gradient) = (own.rank, own.gradient);
             if self.plain_loop.contribution(*step, rank) != Some((own.value, gradient)) {
                 let summary = format!(
                     "contributes {:x} and the gradient {:?} to step {step} as {rank:?}",
                     own.value, gradient.sums
                 );
-                report.fail(self.fail((now, from.node), summary));
+                fail_difference(from.node, summary, judge);
             }
         }
         if let Event::Called { id, call: Layers::Upper(Call::Digest { after }), .. } = event {
@@ -174,27 +154,21 @@ impl<R: Rules> Check<Recovery<R>> for ResultCheck {
                 (after, reply)
                 && *task <= after
             {
-                self.counts.violated += 1;
                 let summary = format!(
                     "sends the result of task {task} to a client that asks for one later than task {after}"
                 );
-                let failure = Failure::new(&FS11, format!("{} {summary}", process.node));
-                report.fail(failure.because(now, process.node, summary));
+                judge.fail(node_failure(&FS11, now, process.node, summary));
             }
         }
         if let Event::Replied { process, reply: Layers::Upper(Reply::Digest(digest)), .. } = event {
             let JobResult { task, value, weights } = *digest;
-            self.counts.exercised(now);
+            judge.exercised(&FS11);
             if self.plain_loop.shared(task * self.steps_per_task) != (value, weights) {
                 let summary = format!(
                     "tells a client that the result of task {task} is {value:x} with the weights {weights:?}"
                 );
-                report.fail(self.fail((now, process.node), summary));
+                fail_difference(process.node, summary, judge);
             }
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

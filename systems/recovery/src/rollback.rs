@@ -5,27 +5,24 @@
 //! of which every part exists. The check judges each restore of a program by the same inventories: it selects the state
 //! once more by itself.
 
-use super::evidence::{KEPT_EPOCHS, RostersByEpoch, forget_earliest, sent_message, sent_notice};
+use super::evidence::{
+    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, node_failure, sent_message, sent_notice,
+};
 use super::properties::{FS5, FS6, FS12, FS19, FS22};
 use interregnum_core::recovery::{
     self, Epoch, Epochs, Inventory, JobState, LibraryNotice, Message, Notice, PROXY, Rank,
-    RankData, Record, Recovery, Reply, Roster, Rules, Ticket, holders,
+    RankData, Record, Reply, Roster, Ticket, holders,
 };
 use interregnum_core::{DiskPlace, Layers, NodeId, NodeSet};
-use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The check of FS5, FS6, FS12, FS19 and FS22.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct RollbackCheck {
-    same_state_counts: PropertyCounts,
-    newest_state_counts: PropertyCounts,
-    lost_steps_counts: PropertyCounts,
-    stable_state_counts: PropertyCounts,
-    result_counts: PropertyCounts,
     checkpoint_interval: u64,
     steps_per_task: u64,
     /// The last step whose result a node sent to a client.
@@ -77,29 +74,7 @@ fn latest_complete_step(rank_count: usize, inventories: &Inventories) -> u64 {
 
 impl RollbackCheck {
     pub(super) fn new(checkpoint_interval: u64, steps_per_task: u64) -> Self {
-        Self {
-            same_state_counts: PropertyCounts::new(&FS5),
-            newest_state_counts: PropertyCounts::new(&FS6),
-            lost_steps_counts: PropertyCounts::new(&FS12),
-            stable_state_counts: PropertyCounts::new(&FS19),
-            result_counts: PropertyCounts::new(&FS22),
-            checkpoint_interval,
-            steps_per_task,
-            last_published_step: 0,
-            nodes_with_losses: NodeSet::EMPTY,
-            checkpoints_by_slot: BTreeMap::new(),
-            saved_checkpoints: BTreeSet::new(),
-            newest_stable: (Epoch::default(), JobState::START),
-            rosters: RostersByEpoch::default(),
-            inventories: LiteMap::new(),
-            misread_nodes: NodeSet::EMPTY,
-            incomplete_inventories: BTreeSet::new(),
-            inventory_senders: LiteMap::new(),
-            restored_states: LiteMap::new(),
-            last_steps: LiteMap::new(),
-            last_save_failure: Epoch::default(),
-            last_checkpoint_loss: LiteMap::new(),
-        }
+        Self { checkpoint_interval, steps_per_task, ..Self::default() }
     }
 
     /// Judges the state to which the proxy of `node` restores its program at the start of an epoch.
@@ -108,10 +83,12 @@ impl RollbackCheck {
     /// and no later state may be complete in them (FS6). Only then do the limits of FS19 and FS12 make sense.
     fn on_restore(
         &mut self,
-        (now, node): (TrueTime, NodeId),
+        node: NodeId,
         epoch: Epoch,
         work: &RankData,
+        judge: &mut Judge,
     ) -> Option<Failure> {
+        let now = judge.now();
         // A proxy that was paused for long may restore its program in an epoch whose inventories are forgotten.
         if epoch < oldest_kept(self.latest_epoch()) {
             return None;
@@ -126,20 +103,16 @@ impl RollbackCheck {
         let (Some(roster), Some(inventories)) =
             (self.rosters.get(epoch), self.inventories.get(&epoch))
         else {
-            return fail(
-                &mut self.newest_state_counts,
-                &FS6,
-                (now, node),
-                "restores its program before any node has sent an inventory".into(),
-            );
+            let summary = "restores its program before any node has sent an inventory".to_owned();
+            return Some(node_failure(&FS6, now, node, summary));
         };
         if let Some((other, first_state, restored_at)) = first {
-            self.same_state_counts.exercised(now);
+            judge.exercised(&FS5);
             if first_state != state {
                 let summary = format!("goes on from {state:?} in {epoch}");
-                let failure = fail(&mut self.same_state_counts, &FS5, (now, node), summary);
+                let failure = node_failure(&FS5, now, node, summary);
                 let why = format!("goes on from {first_state:?}");
-                return failure.map(|failure| failure.because(restored_at, other, why));
+                return Some(failure.because(restored_at, other, why));
             }
         }
         let other_nodes = roster.nodes().difference([node].into_iter().collect());
@@ -149,28 +122,29 @@ impl RollbackCheck {
             let summary = format!(
                 "selects {state:?} in {epoch} without the inventories of {missing_senders}"
             );
-            return fail(&mut self.newest_state_counts, &FS6, (now, node), summary);
+            return Some(node_failure(&FS6, now, node, summary));
         }
         let latest_complete_step = latest_complete_step(roster.ranks.len(), inventories);
-        record_check(&mut self.newest_state_counts, now, latest_complete_step > 0);
+        judge.exercised_if(&FS6, latest_complete_step > 0);
         if latest_complete_step != state.step {
             let summary =
                 format!("goes back to {state:?}, although step {latest_complete_step} is complete");
-            return fail(&mut self.newest_state_counts, &FS6, (now, node), summary);
+            return Some(node_failure(&FS6, now, node, summary));
         }
-        self.check_lost_steps((now, node), epoch, state)
-            .or_else(|| self.check_stable_kept((now, node), epoch, state))
+        self.check_lost_steps(node, epoch, state, judge)
+            .or_else(|| self.check_stable_kept(node, epoch, state, judge))
             .or_else(|| self.check_intact_state_kept((now, node), epoch, state))
-            .or_else(|| self.check_results_kept((now, node), epoch, state))
+            .or_else(|| self.check_results_kept(node, epoch, state, judge))
     }
 
     /// Checks FS22: the job keeps the results that clients have received. An epoch that other nodes have already left
     /// is not judged, because it cannot go on.
     fn check_results_kept(
         &mut self,
-        (now, node): (TrueTime, NodeId),
+        node: NodeId,
         epoch: Epoch,
         state: JobState,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let last_working = self.last_steps.keys().next_back().copied().unwrap_or_default();
         let may_lose_results =
@@ -178,14 +152,14 @@ impl RollbackCheck {
         if epoch <= last_working || may_lose_results {
             return None;
         }
-        record_check(&mut self.result_counts, now, self.last_published_step > 0);
+        judge.exercised_if(&FS22, self.last_published_step > 0);
         let published = self.last_published_step;
         if state.step >= published {
             return None;
         }
         let summary =
             format!("goes back to {state:?}, although a client has the result of step {published}");
-        fail(&mut self.result_counts, &FS22, (now, node), summary)
+        Some(node_failure(&FS22, judge.now(), node, summary))
     }
 
     /// Checks FS19: the job gives up a stable state only if both copies of one of its parts are gone.
@@ -195,9 +169,10 @@ impl RollbackCheck {
     /// good. A node that has saved a checkpoint and never lost it by a fault must still have it.
     fn check_stable_kept(
         &mut self,
-        (now, node): (TrueTime, NodeId),
+        node: NodeId,
         epoch: Epoch,
         state: JobState,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let (roster, inventories) = (self.rosters.get(epoch)?, self.inventories.get(&epoch)?);
         let last_working = self.last_working_epoch(epoch).map_or(0, |(last, _)| last.0);
@@ -208,14 +183,13 @@ impl RollbackCheck {
                 || is_incomplete && !has_retried_enough
                 || !is_incomplete && self.saved_checkpoints.contains(&(node, rank, state))
         };
-        record_check(&mut self.stable_state_counts, now, roster.stable.state.step > 0);
-        let abandoned = abandoned_stable_state(roster, inventories, state, may_have_checkpoint);
-        abandoned.and_then(|(stable, nodes)| {
-            let summary = format!(
-                "goes back to {state:?}, before the stable {stable:?}, but {nodes} may have the missing parts"
-            );
-            fail(&mut self.stable_state_counts, &FS19, (now, node), summary)
-        })
+        judge.exercised_if(&FS19, roster.stable.state.step > 0);
+        let (stable, nodes) =
+            abandoned_stable_state(roster, inventories, state, may_have_checkpoint)?;
+        let summary = format!(
+            "goes back to {state:?}, before the stable {stable:?}, but {nodes} may have the missing parts"
+        );
+        Some(node_failure(&FS19, judge.now(), node, summary))
     }
 
     /// Checks FS19 without the table of epochs, which may have missed the newest stable state: if the disks of the
@@ -245,16 +219,11 @@ impl RollbackCheck {
         let summary = format!(
             "goes back to {state:?}, although the disks of the members have each part of the stable {stable:?}"
         );
-        fail(&mut self.stable_state_counts, &FS19, (now, node), summary)
+        Some(node_failure(&FS19, now, node, summary))
     }
 
     /// Records the stable state that a proxy reports, if no later epoch has selected a state.
-    fn record_stable<R: Rules>(
-        &mut self,
-        epoch: Epoch,
-        state: JobState,
-        view: View<'_, Recovery<R>>,
-    ) {
+    fn record_stable(&mut self, epoch: Epoch, state: JobState, view: View<'_, Process>) {
         let (stable_in, stable) = self.newest_stable;
         if epoch >= stable_in && state.step > stable.step {
             self.newest_stable = (epoch, state);
@@ -278,9 +247,10 @@ impl RollbackCheck {
     /// The limit applies only if no save has failed, and if one copy of each rank's checkpoints is left in the epoch.
     fn check_lost_steps(
         &mut self,
-        (now, node): (TrueTime, NodeId),
+        node: NodeId,
         epoch: Epoch,
         state: JobState,
+        judge: &mut Judge,
     ) -> Option<Failure> {
         let (last_epoch, last_step) = self.last_working_epoch(epoch)?;
         let last_roster = self.rosters.get(last_epoch)?;
@@ -295,7 +265,7 @@ impl RollbackCheck {
         if !are_all_parts_left || self.last_save_failure >= last_epoch {
             return None;
         }
-        record_check(&mut self.lost_steps_counts, now, last_step > 0);
+        judge.exercised_if(&FS12, last_step > 0);
         let lost_steps = last_step.saturating_sub(state.step);
         let limit = self.checkpoint_interval.saturating_mul(2);
         if lost_steps <= limit {
@@ -303,11 +273,11 @@ impl RollbackCheck {
         }
         let summary =
             format!("goes back to {state:?} and loses {lost_steps} steps; the limit is {limit}");
-        fail(&mut self.lost_steps_counts, &FS12, (now, node), summary)
+        Some(node_failure(&FS12, judge.now(), node, summary))
     }
 
     /// Records the checkpoints that nodes save, and those that faults destroy.
-    fn record_checkpoints<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    fn record_checkpoints(&mut self, event: &Event<'_, Process>) {
         match event {
             Event::Durable {
                 node,
@@ -330,7 +300,7 @@ impl RollbackCheck {
     }
 
     /// Records failed saves, and the nodes whose disks lost checkpoints or could not read them.
-    fn record_disk_faults<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    fn record_disk_faults(&mut self, event: &Event<'_, Process>) {
         if let Event::DiskDone { ticket, end: DiskResult::Failed(_), .. } = event
             && matches!(ticket, Layers::Upper(Ticket::Checkpoint { .. }))
         {
@@ -356,7 +326,7 @@ impl RollbackCheck {
     }
 
     /// Records the inventories that nodes send, and the senders of those that arrive.
-    fn record_inventories<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    fn record_inventories(&mut self, event: &Event<'_, Process>) {
         if let Event::Delivered { from, to, message: Layers::Upper(message), .. } = event
             && let Message::Inventory { epoch, .. } = message
         {
@@ -380,7 +350,7 @@ impl RollbackCheck {
     }
 
     /// Records the last step of each epoch, and the last step whose result a node sent to a client.
-    fn record_progress<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    fn record_progress(&mut self, event: &Event<'_, Process>) {
         if let Some((_, Message::Contribute { epoch, step, .. })) = sent_message(event) {
             let last_step = self.last_steps.entry(*epoch).or_default();
             *last_step = (*last_step).max(*step);
@@ -421,13 +391,13 @@ const fn state_of(work: &RankData) -> JobState {
 
 /// Returns the first step whose checkpoints the last two stable states need, according to the newest table of epochs.
 /// The table may lag behind the reports of proxies, and the next epoch is judged by the table.
-fn first_needed_step<R: Rules>(view: View<'_, Recovery<R>>) -> u64 {
+fn first_needed_step(view: View<'_, Process>) -> u64 {
     let tables = view.processes().filter_map(|process| view.machine(process)?.table());
     tables.max_by_key(|table| table.changes).map_or(0, Epochs::needed_from)
 }
 
 /// Returns the node if this event shows that its disk lost a checkpoint, or could not read one for the proxy.
-fn damaged_node<R: Rules>(event: &Event<'_, Recovery<R>>) -> Option<NodeId> {
+fn damaged_node(event: &Event<'_, Process>) -> Option<NodeId> {
     let (node, at) = match event {
         Event::Replaced { node } => return Some(*node),
         Event::Damaged { node, at, .. } => (*node, at),
@@ -470,50 +440,22 @@ fn abandoned_stable_state(
     })
 }
 
-/// Adds a check to the counts of a property. It is exercised if the property could have been violated.
-fn record_check(counts: &mut PropertyCounts, now: TrueTime, is_exercised: bool) {
-    if is_exercised {
-        counts.exercised(now);
-    } else {
-        counts.checked();
-    }
-}
+impl CheckRule<Process> for RollbackCheck {
+    const PROPERTIES: &[Property] = &[FS5, FS6, FS12, FS19, FS22];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Durable,
+        EventKind::DiskDone,
+        EventKind::Damaged,
+        EventKind::Misread,
+        EventKind::Replaced,
+        EventKind::Booted,
+        EventKind::Sent,
+        EventKind::Delivered,
+        EventKind::Notified,
+        EventKind::Replied,
+    ]);
 
-/// Counts a violation, and returns a failure with `summary`, a clause about the node.
-fn fail(
-    counts: &mut PropertyCounts,
-    property: &'static Property,
-    (now, node): (TrueTime, NodeId),
-    summary: String,
-) -> Option<Failure> {
-    counts.violated += 1;
-    Some(Failure::new(property, format!("{node} {summary}")).because(now, node, summary))
-}
-
-impl<R: Rules> Check<Recovery<R>> for RollbackCheck {
-    fn interest(&self) -> EventKinds {
-        let disks = EventKinds::of(&[
-            EventKind::Durable,
-            EventKind::DiskDone,
-            EventKind::Damaged,
-            EventKind::Misread,
-            EventKind::Replaced,
-            EventKind::Booted,
-        ]);
-        disks.union(EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Delivered,
-            EventKind::Notified,
-            EventKind::Replied,
-        ]))
-    }
-
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         self.rosters.on_event(event);
         self.record_checkpoints(event);
         self.record_disk_faults(event);
@@ -525,21 +467,9 @@ impl<R: Rules> Check<Recovery<R>> for RollbackCheck {
             self.record_stable(progress.epoch, state, view);
         }
         if let Some((from, Notice::Restore { epoch, work })) = sent_notice(event)
-            && let Some(failure) = self.on_restore((view.now(), from.node), *epoch, work)
+            && let Some(failure) = self.on_restore(from.node, *epoch, work, judge)
         {
-            report.fail(failure);
+            judge.fail(failure);
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        [
-            &self.same_state_counts,
-            &self.newest_state_counts,
-            &self.lost_steps_counts,
-            &self.stable_state_counts,
-            &self.result_counts,
-        ]
-        .map(PropertyCounts::clone)
-        .into()
     }
 }

@@ -2,22 +2,22 @@
 //!
 //! The check judges each notice in which a proxy calls a checkpoint saved by the content of the disks at that moment.
 
-use super::evidence::{KEPT_EPOCHS, RostersByEpoch, forget_earliest, sent_notice};
+use super::evidence::{
+    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, node_failure, sent_notice,
+};
 use super::properties::FS13;
 use interregnum_core::recovery::{
-    CHECKPOINTS, Epoch, JobState, LibraryNotice, Message, Notice, Rank, Record, Recovery,
-    Report as Progress, Roster, Rules,
+    CHECKPOINTS, Epoch, JobState, LibraryNotice, Message, Notice, Rank, Record, Report as Progress,
+    Roster,
 };
 use interregnum_core::{DiskSlot, Layers, NodeId, NodeSet};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of FS13.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SavedStateCheck {
-    counts: PropertyCounts,
     rosters: RostersByEpoch,
     /// The latest epoch with a roster. Earlier ones are not judged, because later ones delete their checkpoints.
     latest_epoch: Epoch,
@@ -42,21 +42,8 @@ struct Checkpoint {
 }
 
 impl SavedStateCheck {
-    pub(super) fn new() -> Self {
-        Self {
-            counts: PropertyCounts::new(&FS13),
-            rosters: RostersByEpoch::default(),
-            latest_epoch: Epoch::default(),
-            running_epoch: Epoch::default(),
-            checkpoints: LiteMap::new(),
-            last_reports: LiteMap::new(),
-            last_barriers: LiteMap::new(),
-            ready_nodes: LiteMap::new(),
-        }
-    }
-
     /// Follows the checkpoints on all disks.
-    fn record_disks<R: Rules>(&mut self, event: &Event<'_, Recovery<R>>) {
+    fn record_disks(&mut self, event: &Event<'_, Process>) {
         match *event {
             Event::Durable {
                 node,
@@ -107,9 +94,9 @@ impl SavedStateCheck {
     /// Judges a proxy that relies on two copies of the parts of a state: those of node `of`, or else all.
     fn judge_saved(
         &mut self,
-        now: TrueTime,
         (epoch, state): (Epoch, JobState),
         of: Option<NodeId>,
+        judge: &mut Judge,
     ) -> Option<String> {
         let roster = self.roster(epoch).filter(|_| state.step > 0)?;
         let mut ranks = Rank::all(roster.ranks.len())
@@ -117,7 +104,7 @@ impl SavedStateCheck {
         // A copy on a node that takes no part in the epoch does not count, because the node may never return.
         let unsaved =
             ranks.find(|rank| self.holders(*rank, state).intersection(roster.nodes()).len() < 2);
-        self.counts.exercised(now);
+        judge.exercised(&FS13);
         Some(format!(
             "relies on {state:?}, but the part of {:?} is not durable on two nodes",
             unsaved?
@@ -125,7 +112,12 @@ impl SavedStateCheck {
     }
 
     /// Judges a report of a proxy if it names a new state.
-    fn on_report(&mut self, now: TrueTime, node: NodeId, progress: &Progress) -> Option<String> {
+    fn on_report(
+        &mut self,
+        node: NodeId,
+        progress: &Progress,
+        judge: &mut Judge,
+    ) -> Option<String> {
         let (last, epoch) = (self.last_reports.insert(node, *progress), progress.epoch);
         let last = last.unwrap_or_default();
         if progress.ready.is_some() {
@@ -134,12 +126,18 @@ impl SavedStateCheck {
         }
         let ready = progress.ready.filter(|_| last.ready != progress.ready);
         let stable = progress.stable.filter(|_| last.stable != progress.stable);
-        let mistake = ready.and_then(|state| self.judge_saved(now, (epoch, state), Some(node)));
-        mistake.or_else(|| self.judge_saved(now, (epoch, stable?), None))
+        let mistake = ready.and_then(|state| self.judge_saved((epoch, state), Some(node), judge));
+        mistake.or_else(|| self.judge_saved((epoch, stable?), None, judge))
     }
 
     /// Judges a message in which `node` tells another node of checkpoints on its disk.
-    fn on_message(&mut self, node: NodeId, to: NodeId, message: &Message) -> Option<String> {
+    fn on_message(
+        &mut self,
+        node: NodeId,
+        to: NodeId,
+        message: &Message,
+        judge: &mut Judge,
+    ) -> Option<String> {
         let parts: Vec<_> = match *message {
             // An inventory never changes, so it is outdated once the epoch runs.
             Message::Inventory { epoch, ref held, .. } if epoch > self.running_epoch => {
@@ -153,7 +151,7 @@ impl SavedStateCheck {
             }
             _ => return None,
         };
-        self.counts.checked();
+        judge.checked(&FS13);
         let (rank, state) =
             parts.into_iter().find(|(rank, state)| !self.holders(*rank, *state).contains(node))?;
         Some(format!(
@@ -162,57 +160,47 @@ impl SavedStateCheck {
     }
 
     /// Judges that a service lets an epoch run. A node that is not ready may still lack the second copy of its part.
-    fn on_run(&mut self, epoch: Epoch) -> Option<String> {
+    fn on_run(&mut self, epoch: Epoch, judge: &mut Judge) -> Option<String> {
         self.running_epoch = self.running_epoch.max(epoch);
         let ready = self.ready_nodes.get(&epoch).copied().unwrap_or_default();
         let missing = self.rosters.get(epoch)?.working_nodes().difference(ready);
-        self.counts.checked();
+        judge.checked(&FS13);
         (!missing.is_empty())
             .then(|| format!("lets {epoch} run before {missing} has saved its part twice"))
     }
 
     /// Returns the mistake in a notice, as a clause about its node.
-    fn on_notice(&mut self, now: TrueTime, node: NodeId, notice: &Notice) -> Option<String> {
+    fn on_notice(&mut self, node: NodeId, notice: &Notice, judge: &mut Judge) -> Option<String> {
         match *notice {
-            Notice::Report(ref progress) => self.on_report(now, node, progress),
-            Notice::Run { epoch, .. } => self.on_run(epoch),
+            Notice::Report(ref progress) => self.on_report(node, progress, judge),
+            Notice::Run { epoch, .. } => self.on_run(epoch, judge),
             Notice::Library(LibraryNotice::Send { to, ref message }) => {
-                self.on_message(node, to, message)
+                self.on_message(node, to, message, judge)
             }
             Notice::Library(LibraryNotice::Reduce { epoch, saved, .. }) => {
                 let is_new =
                     self.last_barriers.insert(node, (epoch, saved)) != Some((epoch, saved));
-                is_new.then(|| self.judge_saved(now, (epoch, saved), Some(node)))?
+                is_new.then(|| self.judge_saved((epoch, saved), Some(node), judge))?
             }
             _ => None,
         }
     }
 }
 
-impl<R: Rules> Check<Recovery<R>> for SavedStateCheck {
-    fn interest(&self) -> EventKinds {
+impl CheckRule<Process> for SavedStateCheck {
+    const PROPERTIES: &[Property] = &[FS13];
+    const EVENTS: EventKinds = {
         use EventKind::{Damaged, Durable, Erased, Notified, Replaced};
         EventKinds::of(&[Damaged, Durable, Erased, Notified, Replaced])
-    }
+    };
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        report: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         self.rosters.on_event(event);
         self.record_disks(event);
         if let Some((from, notice)) = sent_notice(event)
-            && let Some(summary) = self.on_notice(view.now(), from.node, notice)
+            && let Some(summary) = self.on_notice(from.node, notice, judge)
         {
-            self.counts.violated += 1;
-            let failure = Failure::new(&FS13, format!("{} {summary}", from.node));
-            report.fail(failure.because(view.now(), from.node, summary));
+            judge.fail(node_failure(&FS13, view.now(), from.node, summary));
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

@@ -1,10 +1,8 @@
 //! Shows the training of the model: a curve of its error, and the weights after some tasks. This check judges nothing;
 //! FS11 compares each step with training that never fails.
 
-use super::evidence::sent_notice;
-use interregnum_core::recovery::{
-    Epoch, Gradient, JobResult, Notice, PROXY, Rank, Recovery, Rules, Shard,
-};
+use super::evidence::{Process, sent_notice};
+use interregnum_core::recovery::{Epoch, Gradient, JobResult, Notice, PROXY, Rank, Shard};
 use interregnum_sim::check::{Check, Curve, PropertyCounts, Report, ReportTable, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -80,17 +78,12 @@ fn table_row(JobResult { task, value, weights }: &JobResult) -> Vec<String> {
     ]
 }
 
-impl<R: Rules> Check<Recovery<R>> for TrainingCurve {
+impl Check<Process> for TrainingCurve {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[EventKind::Notified])
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Recovery<R>>,
-        view: View<'_, Recovery<R>>,
-        _: &mut Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, _: &mut Report) {
         match sent_notice(event) {
             Some((from, Notice::Total { epoch, step, total })) if from.part == PROXY => {
                 self.on_step(view.now().0, *epoch, *step, total.gradient);

@@ -7,12 +7,12 @@
 
 use super::bricks::{DurableBlock, HighestTimestamps};
 use super::good_copies::{CopyId, GoodCopies};
-use super::properties::{RI7, RI8};
+use super::properties::{RI7, RI8, RI9};
 use interregnum_core::register::{
     BlockId, BlockState, Message, Record, Reply, Round, Timestamp, record,
 };
 use interregnum_core::{DiskPlace, Machine, NodeId, OpaqueValue};
-use interregnum_sim::check::{Check, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use std::collections::btree_map::Entry;
@@ -61,10 +61,8 @@ struct FirstWrite {
 }
 
 /// Judges the answers of bricks.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct BrickAnswerCheck {
-    counts: PropertyCounts,
-    read_counts: PropertyCounts,
     bricks: u8,
     /// The first write of each value. Clients write no value twice.
     first_writes: BTreeMap<u64, FirstWrite>,
@@ -77,24 +75,11 @@ pub(super) struct BrickAnswerCheck {
     good_copies: GoodCopies,
     /// The latest requests, and those before them.
     requests: [BTreeMap<(NodeId, Round), Request>; 2],
-    first_failure: Option<Failure>,
 }
 
 impl BrickAnswerCheck {
-    pub(super) const fn new(bricks: u8) -> Self {
-        Self {
-            counts: PropertyCounts::new(&RI7),
-            read_counts: PropertyCounts::new(&RI8),
-            bricks,
-            first_writes: BTreeMap::new(),
-            value_count: 0,
-            stored_values: BTreeMap::new(),
-            durable_blocks: BTreeMap::new(),
-            answered: BTreeMap::new(),
-            good_copies: GoodCopies::new(),
-            requests: [BTreeMap::new(), BTreeMap::new()],
-            first_failure: None,
-        }
+    pub(super) fn new(bricks: u8) -> Self {
+        Self { bricks, ..Self::default() }
     }
 
     fn on_request(&mut self, coordinator: NodeId, round: Round, request: Request) {
@@ -105,24 +90,13 @@ impl BrickAnswerCheck {
         latest.insert((coordinator, round), request);
     }
 
-    fn fail(&mut self, failure: Failure) {
-        self.counts.violated += 1;
-        self.first_failure.get_or_insert(failure);
-    }
-
-    fn hold_back(&mut self, failure: Option<Failure>) {
-        if self.first_failure.is_none() {
-            self.first_failure = failure;
-        }
-    }
-
     /// Judges a request to store a value. Its receiver relies on a majority having ordered the timestamp.
     fn on_write_request(
         &mut self,
-        now: TrueTime,
         coordinator: NodeId,
         block: BlockId,
         timestamp: Timestamp,
+        judge: &mut Judge,
     ) {
         let has_ordered = |brick: &NodeId| {
             let durable = self.durable_blocks.get(&(block, *brick));
@@ -134,34 +108,29 @@ impl BrickAnswerCheck {
                 "{coordinator} writes {block:?} with {timestamp}, which only {count} of {} bricks have ordered",
                 self.bricks
             );
-            self.fail(Failure::new(&RI7, summary).because(
-                now,
-                coordinator,
-                "asks to store the value",
-            ));
+            let failure = Failure::new(&RI7, summary);
+            judge.hold_back(failure.because(judge.now(), coordinator, "asks to store the value"));
         }
     }
 
     /// Judges that an answer is not stale: the brick reports at least the timestamps of its previous answer.
     fn on_reported(
         &mut self,
-        now: TrueTime,
         brick: NodeId,
         block: BlockId,
         reported: HighestTimestamps,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let previous = self.answered.insert((block, brick), (reported, now));
         if let Some((previous, at)) = previous.filter(|(previous, _)| !reported.covers(*previous)) {
-            let failure = Failure::new(
-                &RI7,
-                format!("{brick} reports older timestamps of {block:?} than before"),
-            );
-            let failure = failure.because(at, brick, format!("answers: {previous}"));
-            self.fail(failure.because(now, brick, format!("answers: {reported}")));
+            let summary = format!("{brick} reports older timestamps of {block:?} than before");
+            let failure =
+                Failure::new(&RI7, summary).because(at, brick, format!("answers: {previous}"));
+            judge.hold_back(failure.because(now, brick, format!("answers: {reported}")));
         }
         if reported != HighestTimestamps::NONE {
-            let failure = self.good_copies.on_answer(now, brick, block);
-            self.hold_back(failure);
+            self.good_copies.on_answer(brick, block, judge);
         }
     }
 
@@ -204,37 +173,36 @@ impl BrickAnswerCheck {
     }
 
     /// Judges a value that a client reads: a majority of the bricks has it, or a newer one.
-    fn on_read(&mut self, now: TrueTime, coordinator: NodeId, value: u64) {
+    fn on_read(&mut self, coordinator: NodeId, value: u64, judge: &mut Judge) {
         let Some(write) = self.first_writes.get(&value).copied() else { return };
-        self.read_counts.exercised(now);
+        judge.exercised(&RI8);
         let (block, holders) = (write.block, self.holders(write));
         if holders.len() * 2 > usize::from(self.bricks) {
             return;
         }
-        self.read_counts.violated += 1;
         let summary = format!("a client reads {value} in {block:?}, but too few disks have it");
         let mut failure = Failure::new(&RI8, summary);
         for brick in holders {
             let durable = self.durable_blocks.get(&(block, brick)).copied().unwrap_or_default();
             failure = failure.because(durable.durable_since, brick, "has the value or a newer one");
         }
-        self.first_failure.get_or_insert(failure.because(now, coordinator, "returns the value"));
+        judge.hold_back(failure.because(judge.now(), coordinator, "returns the value"));
     }
 
     /// Judges an answer: the reported state must be in both copies, and fit the request.
     fn on_answer<V: OpaqueValue>(
         &mut self,
-        now: TrueTime,
         brick: NodeId,
         (coordinator, round): (NodeId, Round),
         ok: bool,
         state: &BlockState<V>,
+        judge: &mut Judge,
     ) {
         let request = self.requests.iter().find_map(|known| known.get(&(coordinator, round)));
         let Some(request) = request.copied() else { return };
-        self.counts.exercised(now);
+        judge.exercised(&RI7);
         let block = request.block();
-        self.on_reported(now, brick, block, HighestTimestamps::of(state));
+        self.on_reported(brick, block, HighestTimestamps::of(state), judge);
         let durable = self.durable_blocks.get(&(block, brick)).copied().unwrap_or_default();
         let summary = if !durable.in_both_copies.covers(HighestTimestamps::of(state)) {
             format!("{brick} reports a state of {block:?} that is not in both copies")
@@ -250,17 +218,19 @@ impl BrickAnswerCheck {
             brick,
             format!("has in both copies: {}", durable.in_both_copies),
         );
-        self.fail(failure.because(now, brick, format!("answers {request:?}: {ok}, {state:?}")));
+        let fact = format!("answers {request:?}: {ok}, {state:?}");
+        judge.hold_back(failure.because(judge.now(), brick, fact));
     }
 
     /// Judges a record that became durable: a brick that has ordered a timestamp stores no value with a lower one.
     fn on_stored(
         &mut self,
-        now: TrueTime,
         brick: NodeId,
         (block, copy): (BlockId, u8),
         timestamps: HighestTimestamps,
+        judge: &mut Judge,
     ) {
+        let now = judge.now();
         let durable = self.durable_blocks.entry((block, brick)).or_default();
         let HighestTimestamps { ordered, written } = durable.in_both_copies;
         let since = durable.durable_since;
@@ -269,7 +239,7 @@ impl BrickAnswerCheck {
             let summary = format!("{brick} stores {block:?} although it must refuse the write");
             let failure = Failure::new(&RI7, summary);
             let failure = failure.because(since, brick, format!("has ordered {ordered}"));
-            self.fail(failure.because(now, brick, format!("stores {}", timestamps.written)));
+            judge.hold_back(failure.because(now, brick, format!("stores {}", timestamps.written)));
         }
     }
 }
@@ -278,22 +248,21 @@ fn copy_at(brick: NodeId, at: DiskPlace) -> Option<CopyId> {
     record::block_at(at.slot.0).map(|(block, copy)| (brick, block, copy))
 }
 
-impl<M> Check<M> for BrickAnswerCheck
+impl<M> CheckRule<M> for BrickAnswerCheck
 where
     M: Machine<Message = Message<u64>, Record = Record<u64>, Reply = Reply<u64>>,
 {
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Sent,
-            EventKind::Durable,
-            EventKind::Replied,
-            EventKind::Written,
-            EventKind::Damaged,
-            EventKind::Booted,
-        ])
-    }
+    const PROPERTIES: &[Property] = &[RI7, RI8, RI9];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Durable,
+        EventKind::Replied,
+        EventKind::Written,
+        EventKind::Damaged,
+        EventKind::Booted,
+    ]);
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();
         match event {
             Event::Sent { from, to, message, .. } => match **message {
@@ -305,16 +274,16 @@ where
                 }
                 Message::Write { round, block, timestamp, .. } => {
                     self.on_request(from.node, round, Request::Write(block, timestamp));
-                    self.on_write_request(now, from.node, block, timestamp);
+                    self.on_write_request(from.node, block, timestamp, judge);
                 }
                 Message::Answer { round, ok, ref held } => {
-                    self.on_answer(now, from.node, (to.node, round), ok, held);
+                    self.on_answer(from.node, (to.node, round), ok, held, judge);
                 }
             },
             Event::Durable { node, at, record: Record::Block(state), .. } => {
                 if let Some(place) = record::block_at(at.slot.0) {
                     self.good_copies.on_durable((*node, place.0, place.1));
-                    self.on_stored(now, *node, place, HighestTimestamps::of(state));
+                    self.on_stored(*node, place, HighestTimestamps::of(state), judge);
                     if let Some(value) = state.value {
                         self.on_value_stored(*node, place, state.written, value);
                     }
@@ -324,10 +293,9 @@ where
                 process,
                 reply: Reply::Value { value: Some(value) } | Reply::Refused { found: Some(value) },
                 ..
-            } => self.on_read(now, process.node, *value),
+            } => self.on_read(process.node, *value, judge),
             Event::Written { process, at, .. } if let Some(copy) = copy_at(process.node, *at) => {
-                let failure = self.good_copies.on_written(now, copy);
-                self.hold_back(failure);
+                self.good_copies.on_written(copy, judge);
             }
             Event::Damaged { node, at, .. } if let Some(copy) = copy_at(*node, *at) => {
                 self.good_copies.on_damaged(now, copy)
@@ -335,19 +303,5 @@ where
             Event::Booted { process, .. } => self.good_copies.on_started(process.node),
             _ => {}
         }
-    }
-
-    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.first_failure.take() {
-            report.fail(failure);
-        }
-    }
-
-    fn held_back(&self) -> Option<&Failure> {
-        self.first_failure.as_ref()
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone(), self.read_counts.clone(), self.good_copies.counts.clone()]
     }
 }

@@ -4,7 +4,7 @@
 use super::properties::{RI5, RI6};
 use interregnum_core::register::{BlockId, BlockState, Call, Record, Reply, Timestamp, record};
 use interregnum_core::{CallId, Machine, NodeId, OpaqueValue, ProcessId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -75,8 +75,6 @@ impl Default for DurableBlock {
 /// Judges durable records.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct BrickCheck<V> {
-    on_majority_counts: PropertyCounts,
-    never_older_counts: PropertyCounts,
     bricks: u8,
     durable_blocks: BTreeMap<(BlockId, NodeId), DurableBlock>,
     /// The block of each call without an answer, and the process that serves the call.
@@ -86,11 +84,7 @@ pub(super) struct BrickCheck<V> {
 
 impl<V> BrickCheck<V> {
     pub(super) const fn new(bricks: u8) -> Self {
-        let on_majority_counts = PropertyCounts::new(&RI5);
-        let never_older_counts = PropertyCounts::new(&RI6);
         Self {
-            on_majority_counts,
-            never_older_counts,
             bricks,
             durable_blocks: BTreeMap::new(),
             open_calls: LiteMap::new(),
@@ -104,38 +98,35 @@ impl<V> BrickCheck<V> {
     /// those that were in both.
     fn on_stored(
         &mut self,
-        now: TrueTime,
         node: NodeId,
         (block, copy): (BlockId, u8),
         timestamps: HighestTimestamps,
-    ) -> Option<Failure> {
+        judge: &mut Judge,
+    ) {
+        let now = judge.now();
         let durable = self.durable_blocks.entry((block, node)).or_default();
         let (in_both_copies, durable_since) = (durable.in_both_copies, durable.durable_since);
-        match in_both_copies == HighestTimestamps::NONE {
-            true => self.never_older_counts.checked(),
-            false => self.never_older_counts.exercised(now),
-        }
+        judge.exercised_if(&RI6, in_both_copies != HighestTimestamps::NONE);
         durable.store(now, copy, timestamps);
         if timestamps.covers(in_both_copies) {
-            return None;
+            return;
         }
-        self.never_older_counts.violated += 1;
         let failure =
             Failure::new(&RI6, format!("{node} returns to older timestamps of {block:?}"));
         let failure =
             failure.because(durable_since, node, format!("has in both copies: {in_both_copies}"));
-        Some(failure.because(now, node, format!("stores: {timestamps}")))
+        judge.fail(failure.because(now, node, format!("stores: {timestamps}")));
     }
 
     /// Judges the answer to a client that its value was written.
     fn on_acknowledged(
         &mut self,
-        now: TrueTime,
         process: ProcessId,
         block: BlockId,
         timestamp: Timestamp,
-    ) -> Option<Failure> {
-        self.on_majority_counts.exercised(now);
+        judge: &mut Judge,
+    ) {
+        judge.exercised(&RI5);
         let brick_blocks = (0..self.bricks).map(NodeId).map(|node| {
             (node, self.durable_blocks.get(&(block, node)).copied().unwrap_or_default())
         });
@@ -143,77 +134,54 @@ impl<V> BrickCheck<V> {
         if brick_blocks.clone().filter(|(_, durable)| has_written(durable)).count() * 2
             > usize::from(self.bricks)
         {
-            return None;
+            return;
         }
-        self.on_majority_counts.violated += 1;
         let summary = format!("{block:?} is acknowledged with {timestamp}, but on too few disks");
         let mut failure = Failure::new(&RI5, summary);
         for (node, durable) in brick_blocks.filter(|(_, durable)| has_written(durable)) {
             failure =
                 failure.because(durable.durable_since, node, format!("has {timestamp} or newer"));
         }
-        Some(failure.because(now, process.node, "tells the client that the value is written"))
+        let fact = "tells the client that the value is written";
+        judge.fail(failure.because(judge.now(), process.node, fact));
     }
 }
 
-impl<V, M> Check<M> for BrickCheck<V>
+impl<V, M> CheckRule<M> for BrickCheck<V>
 where
     V: OpaqueValue,
     M: Machine<Record = Record<V>, Call = Call<V>, Reply = Reply<V>>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[RI5, RI6];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Durable,
+        EventKind::Called,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+    ]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Durable,
-            EventKind::Called,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        let now = view.now();
-        let failure = match *event {
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
+        match *event {
             Event::Durable { node, at, record: Record::Block(held), .. } => {
-                let place = record::block_at(at.slot.0);
-                place
-                    .and_then(|place| self.on_stored(now, node, place, HighestTimestamps::of(held)))
+                if let Some(place) = record::block_at(at.slot.0) {
+                    self.on_stored(node, place, HighestTimestamps::of(held), judge);
+                }
             }
             Event::Called { process, id, call } => {
                 self.open_calls.insert(id, (call.block(), process));
-                None
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 self.open_calls.retain(|_, (_, by)| *by != process);
-                None
             }
             Event::Replied { process, id, reply } => {
-                let block = self.open_calls.remove(&id);
-                match (reply, block) {
-                    (
-                        Reply::Written { timestamp } | Reply::Swapped { timestamp },
-                        Some((block, _)),
-                    ) => self.on_acknowledged(now, process, block, *timestamp),
-                    _ => None,
+                if let Some((block, _)) = self.open_calls.remove(&id)
+                    && let Reply::Written { timestamp } | Reply::Swapped { timestamp } = reply
+                {
+                    self.on_acknowledged(process, block, *timestamp, judge);
                 }
             }
-            _ => None,
-        };
-        if let Some(failure) = failure {
-            report.fail(failure);
+            _ => {}
         }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.on_majority_counts.clone(), self.never_older_counts.clone()]
-    }
-
-    fn each_tally(&self, see: &mut dyn FnMut(&PropertyCounts)) {
-        see(&self.on_majority_counts);
-        see(&self.never_older_counts);
     }
 }

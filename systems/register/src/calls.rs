@@ -6,9 +6,9 @@
 use super::properties::V12;
 use interregnum_core::register::{Reply, Timer};
 use interregnum_core::{
-    CallId, Machine, NodeId, NodeSet, OpaqueValue, ProcessId, Span, StableHash,
+    CallId, FingerprintHasher, Machine, NodeId, NodeSet, OpaqueValue, ProcessId, Span, StableHash,
 };
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -25,50 +25,34 @@ struct OpenCall {
     must_succeed: bool,
 }
 
-/// Judges the time of answers. A search has no true time, so nothing here affects what follows in it.
-#[derive(Clone, Debug, StableHash)]
+/// Judges the time of answers.
+#[derive(Clone, Debug, Default)]
 pub(super) struct CallCheck {
-    counts: PropertyCounts,
-    #[stable_hash(skip)]
     bricks: u8,
-    #[stable_hash(skip)]
     tries: u8,
     /// The longest time of a call while clocks have at most the errors of the scenario.
-    #[stable_hash(skip)]
     healthy_bound: Span,
     /// The longest time of a call during the faults, when clocks may be slower.
-    #[stable_hash(skip)]
     bound: Span,
-    #[stable_hash(skip)]
     open_calls: LiteMap<CallId, OpenCall>,
     /// The number of times that the retry timer of each process has fired.
-    #[stable_hash(skip)]
     fire_counts: LiteMap<ProcessId, u64>,
-    #[stable_hash(skip)]
     paused: LiteMap<ProcessId, ()>,
     /// The beginning of the calm phase, the time after the faults, and the healed nodes that reach a majority of the
     /// bricks from then on.
-    #[stable_hash(skip)]
     calm: Option<(TrueTime, NodeSet)>,
-    #[stable_hash(skip)]
     now: TrueTime,
+}
+
+/// A search has no true time, so nothing here affects what follows in it.
+impl StableHash for CallCheck {
+    fn fold(&self, _: &mut FingerprintHasher) {}
 }
 
 impl CallCheck {
     /// Creates a check for coordinators that answer within `bound`, and within `healthy_bound` after the faults.
-    pub(super) const fn new(bricks: u8, tries: u8, healthy_bound: Span, bound: Span) -> Self {
-        Self {
-            counts: PropertyCounts { bound: Some(bound), ..PropertyCounts::new(&V12) },
-            bricks,
-            tries,
-            healthy_bound,
-            bound,
-            open_calls: LiteMap::new_vec(),
-            fire_counts: LiteMap::new_vec(),
-            paused: LiteMap::new_vec(),
-            calm: None,
-            now: TrueTime::ZERO,
-        }
+    pub(super) fn new(bricks: u8, tries: u8, healthy_bound: Span, bound: Span) -> Self {
+        Self { bricks, tries, healthy_bound, bound, ..Self::default() }
     }
 
     fn fire_count(&self, process: ProcessId) -> u64 {
@@ -84,39 +68,37 @@ impl CallCheck {
     }
 
     /// Judges the time of an answer, or of a call that is lost because the process or the run has ended.
-    fn judge_time(&mut self, call: OpenCall, report: &mut Report) {
+    fn judge_time(&mut self, call: OpenCall, judge: &mut Judge) {
         let took = self.now.since(call.due_since);
-        self.counts.took = self.counts.took.max(Some(took));
+        judge.took(&V12, took);
         let bound = if call.must_succeed { self.healthy_bound } else { self.bound };
         if took > bound {
-            self.counts.violated += 1;
             let description = format!("a client waits for {took}; the bound is {bound}");
             let failure = Failure::new(&V12, description);
-            report.fail(failure.because(call.due_since, call.process.node, "has an open call"));
+            judge.fail(failure.because(call.due_since, call.process.node, "has an open call"));
         }
     }
 
-    fn on_replied(&mut self, call: OpenCall, is_aborted: bool, report: &mut Report) {
-        self.counts.exercised(self.now);
-        self.judge_time(call, report);
+    fn on_replied(&mut self, call: OpenCall, is_aborted: bool, judge: &mut Judge) {
+        judge.exercised(&V12);
+        self.judge_time(call, judge);
         let fire_count = self.fire_count(call.process) - call.earlier_fire_count;
         if call.must_succeed && is_aborted && fire_count >= u64::from(self.tries) {
-            self.counts.violated += 1;
             let summary =
                 format!("a call fails after {fire_count} tries, although a majority answers");
             let failure = Failure::new(&V12, summary);
             let failure = failure.because(call.due_since, call.process.node, "receives the call");
-            report.fail(failure.because(self.now, call.process.node, "gives up"));
+            judge.fail(failure.because(self.now, call.process.node, "gives up"));
         }
     }
 
     /// Judges the calls that a process leaves without an answer.
-    fn on_stopped(&mut self, process: ProcessId, report: &mut Report) {
+    fn on_stopped(&mut self, process: ProcessId, judge: &mut Judge) {
         let was_paused = self.paused.remove(&process).is_some();
         let calls = self.open_calls.values().filter(|call| call.process == process);
         let oldest = calls.min_by_key(|call| call.due_since).copied();
         if let Some(call) = oldest.filter(|_| !was_paused) {
-            self.judge_time(call, report);
+            self.judge_time(call, judge);
         }
         self.open_calls.retain(|_, call| call.process != process);
     }
@@ -135,29 +117,28 @@ fn nodes_with_majority<M: Machine>(healed: NodeSet, bricks: u8, view: View<'_, M
     healed.iter().filter(has_majority).collect()
 }
 
-impl<V, M> Check<M> for CallCheck
+impl<V, M> CheckRule<M> for CallCheck
 where
     V: OpaqueValue,
     M: Machine<Reply = Reply<V>, Timer = Timer>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
+    const PROPERTIES: &[Property] = &[V12];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Calm,
+        EventKind::Called,
+        EventKind::Fired,
+        EventKind::Replied,
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::Paused,
+        EventKind::Resumed,
+    ]);
+
+    fn bounds(&self) -> Vec<(Property, Span)> {
+        vec![(V12, self.bound)]
     }
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[
-            EventKind::Calm,
-            EventKind::Called,
-            EventKind::Fired,
-            EventKind::Replied,
-            EventKind::Crashed,
-            EventKind::Halted,
-            EventKind::Paused,
-            EventKind::Resumed,
-        ])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         self.now = view.now();
         match *event {
             Event::Called { process, id, .. } => {
@@ -172,11 +153,11 @@ where
             Event::Fired { process, .. } => *self.fire_counts.entry(process).or_default() += 1,
             Event::Replied { id, reply, .. } => {
                 if let Some(call) = self.open_calls.remove(&id) {
-                    self.on_replied(call, matches!(reply, Reply::Aborted), report);
+                    self.on_replied(call, matches!(reply, Reply::Aborted), judge);
                 }
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
-                self.on_stopped(process, report);
+                self.on_stopped(process, judge);
             }
             Event::Paused { process } => drop(self.paused.insert(process, ())),
             Event::Resumed { process } => {
@@ -193,11 +174,11 @@ where
         }
     }
 
-    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+    fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         self.now = view.now();
         let calls = self.open_calls.values().copied();
         let calls: Vec<_> = calls.filter(|call| !self.paused.contains_key(&call.process)).collect();
-        calls.into_iter().for_each(|call| self.judge_time(call, report));
+        calls.into_iter().for_each(|call| self.judge_time(call, judge));
     }
 
     /// After the time in which nodes restart, each client makes a call within the time of another one. The answer to it
@@ -206,9 +187,5 @@ where
         self.calm.is_some_and(|(since, able)| {
             able.is_empty() || self.now.since(since) > self.healthy_bound.times(3)
         })
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.counts.clone()]
     }
 }

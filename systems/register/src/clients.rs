@@ -1,6 +1,6 @@
 //! The clients. Each one reads, writes and swaps blocks, and asks another node if one does not serve it.
 
-use crate::RegisterSettings;
+use crate::settings::RegisterSettings;
 use interregnum_core::Span;
 use interregnum_core::register::{BlockId, Call, Reply};
 use interregnum_sim::cluster::rng::SeededRng;

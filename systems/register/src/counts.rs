@@ -2,7 +2,7 @@
 
 use interregnum_core::register::{Call, Reply};
 use interregnum_core::{FingerprintHasher, Machine, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 
 /// The number of calls with each outcome.
@@ -25,16 +25,11 @@ impl StableHash for OutcomeCounts {
     fn fold(&self, _: &mut FingerprintHasher) {}
 }
 
-impl<M: Machine<Call = Call<u64>, Reply = Reply<u64>>> Check<M> for OutcomeCounts {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+impl<M: Machine<Call = Call<u64>, Reply = Reply<u64>>> CheckRule<M> for OutcomeCounts {
+    const PROPERTIES: &[Property] = &[];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Replied]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Replied])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, _: &mut Report) {
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, _: &mut Judge) {
         let Event::Replied { reply, .. } = event else { return };
         let count = match reply {
             Reply::Value { .. } => &mut self.read_count,
@@ -47,26 +42,14 @@ impl<M: Machine<Call = Call<u64>, Reply = Reply<u64>>> Check<M> for OutcomeCount
         *count += 1;
     }
 
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        Vec::new()
-    }
-
     fn counts(&self) -> Vec<(&'static str, u64)> {
-        let Self {
-            read_count,
-            written_count,
-            swapped_count,
-            refused_count,
-            aborted_count,
-            unavailable_count,
-        } = *self;
         let counts = [
-            read_count,
-            written_count,
-            swapped_count,
-            refused_count,
-            aborted_count,
-            unavailable_count,
+            self.read_count,
+            self.written_count,
+            self.swapped_count,
+            self.refused_count,
+            self.aborted_count,
+            self.unavailable_count,
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

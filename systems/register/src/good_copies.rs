@@ -6,7 +6,7 @@
 use super::properties::RI9;
 use interregnum_core::NodeId;
 use interregnum_core::register::BlockId;
-use interregnum_sim::check::{Failure, PropertyCounts};
+use interregnum_sim::check::{Failure, Judge};
 use interregnum_sim::cluster::clock::TrueTime;
 use std::collections::BTreeMap;
 
@@ -25,18 +25,13 @@ enum Flaw {
 }
 
 /// The copies that bricks cannot rely on.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct GoodCopies {
-    pub(super) counts: PropertyCounts,
     /// The flaw of each such copy, with the time at which it began.
     flaws: BTreeMap<CopyId, (Flaw, TrueTime)>,
 }
 
 impl GoodCopies {
-    pub(super) const fn new() -> Self {
-        Self { counts: PropertyCounts::new(&RI9), flaws: BTreeMap::new() }
-    }
-
     pub(super) fn on_damaged(&mut self, now: TrueTime, copy: CopyId) {
         self.flaws.insert(copy, (Flaw::UnseenDamage, now));
     }
@@ -53,17 +48,14 @@ impl GoodCopies {
     }
 
     /// Judges the write of a copy: a power failure may tear it, so the other copy must be good.
-    pub(super) fn on_written(
-        &mut self,
-        now: TrueTime,
-        written @ (brick, block, copy): CopyId,
-    ) -> Option<Failure> {
-        self.counts.exercised(now);
+    pub(super) fn on_written(&mut self, written @ (brick, block, copy): CopyId, judge: &mut Judge) {
+        let now = judge.now();
+        judge.exercised(&RI9);
         // A damaged copy stays damaged if this write is lost.
         self.flaws.entry(written).or_insert((Flaw::Unsynced, now));
-        let (flaw, since) = *self.flaws.get(&(brick, block, 1 - copy))?;
+        let Some(&(flaw, since)) = self.flaws.get(&(brick, block, 1 - copy)) else { return };
         let (summary, fact) = match flaw {
-            Flaw::UnseenDamage => return None,
+            Flaw::UnseenDamage => return,
             Flaw::Unsynced => {
                 (format!("{brick} writes both copies of {block:?} at once"), "written")
             }
@@ -71,28 +63,20 @@ impl GoodCopies {
                 (format!("{brick} overwrites the only good copy of {block:?}"), "damaged")
             }
         };
-        self.counts.violated += 1;
-        let failure = Failure::new(&RI9, summary).because(
-            since,
-            brick,
-            format!("copy {} is {fact}", 1 - copy),
-        );
-        Some(failure.because(now, brick, format!("writes copy {copy}")))
+        let fact = format!("copy {} is {fact}", 1 - copy);
+        let failure = Failure::new(&RI9, summary).because(since, brick, fact);
+        judge.hold_back(failure.because(now, brick, format!("writes copy {copy}")));
     }
 
     /// Judges an answer that reports a timestamp: the brick has repaired the damage that it found when it started.
-    pub(super) fn on_answer(
-        &mut self,
-        now: TrueTime,
-        brick: NodeId,
-        block: BlockId,
-    ) -> Option<Failure> {
+    pub(super) fn on_answer(&mut self, brick: NodeId, block: BlockId, judge: &mut Judge) {
         let mut flaws = self.flaws.range((brick, block, 0)..=(brick, block, 1));
-        let ((.., copy), (_, since)) = flaws.find(|(_, (flaw, _))| *flaw == Flaw::KnownDamage)?;
-        self.counts.violated += 1;
+        let damaged = flaws.find(|(_, (flaw, _))| *flaw == Flaw::KnownDamage);
+        let Some(((.., copy), (_, since))) = damaged else { return };
         let failure =
             Failure::new(&RI9, format!("{brick} answers for {block:?} with only one good copy"));
         let failure = failure.because(*since, brick, format!("copy {copy} is damaged"));
-        Some(failure.because(now, brick, "answers after a restart, without having repaired it"))
+        let fact = "answers after a restart, without having repaired it";
+        judge.hold_back(failure.because(judge.now(), brick, fact));
     }
 }

@@ -46,7 +46,7 @@ use interregnum_core::{DiskPlace, NodeId, ProcessId, Span};
 use interregnum_sim::check::linear::CheckerBudget;
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
-    BugExemption, Check, ClientsServed, Linearizability, PlantedBug, Property,
+    BugExemption, Check, CheckRule, ClientsServed, Linearizability, PlantedBug, Property,
     StrictLinearizability, View,
 };
 use interregnum_sim::cluster::seen::Event;
@@ -162,17 +162,18 @@ impl System for RegisterSystem {
         let overlap = setup.load.most_overlapping_calls(setup.settings, setup.scenario);
         // Evidence from disks and messages explains more than that from clients, so those checks come first.
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
-            Box::new(timestamps::TimestampCheck::new(overlap)),
-            Box::new(bricks::BrickCheck::new(bricks)),
+            timestamps::TimestampCheck::new(overlap).into_copyable_check(),
+            bricks::BrickCheck::new(bricks).into_copyable_check(),
             Box::new(linearizability),
             Box::new(strict_linearizability),
-            Box::new(calls::CallCheck::new(
+            calls::CallCheck::new(
                 bricks,
                 setup.settings.tries,
                 setup.settings.give_up_bound(setup.scenario, setup.scenario.clocks.rate_ppm),
                 setup.settings.give_up_bound(setup.scenario, self.tolerance(setup).clock_rate_ppm),
-            )),
-            Box::new(counts::OutcomeCounts::default()),
+            )
+            .into_copyable_check(),
+            counts::OutcomeCounts::default().into_copyable_check(),
         ];
         if setup.load.clients > 0 {
             let clients_served = ClientsServed::new(&properties::V5, self.calm_bound(setup));
@@ -181,7 +182,7 @@ impl System for RegisterSystem {
         }
         // In a search, every history of the disks would be another state.
         if setup.scenario.explore.is_none() {
-            checks.push(Box::new(brick_answers::BrickAnswerCheck::new(bricks)));
+            checks.push(brick_answers::BrickAnswerCheck::new(bricks).into_check());
         }
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());

@@ -7,7 +7,7 @@ use super::properties::{RI3, RI4, RI6};
 use super::timestamps::TimestampCheck;
 use interregnum_core::register::{Register, Rules};
 use interregnum_core::{Layered, OpaqueValue};
-use interregnum_sim::check::{Check, LayerCheck, Property};
+use interregnum_sim::check::{Check, CheckRule, LayerCheck, Property};
 use interregnum_sim::scenario::Scenario;
 
 /// The properties that are judged. The others are left out, because their checks need the calls of clients, and no
@@ -23,7 +23,8 @@ where
     R: Rules,
 {
     // The layer above has one call at a time.
-    let timestamps = LayerCheck::new(Box::new(TimestampCheck::<V>::new(0)));
-    let bricks = LayerCheck::new(Box::new(BrickCheck::<V>::new(scenario.cluster.nodes)));
+    let timestamps = LayerCheck::new(TimestampCheck::<V>::new(0).into_copyable_check());
+    let bricks =
+        LayerCheck::new(BrickCheck::<V>::new(scenario.cluster.nodes).into_copyable_check());
     vec![Box::new(timestamps), Box::new(bricks.without(&["RI5"]))]
 }

@@ -6,7 +6,7 @@
 use super::properties::{RI3, RI4};
 use interregnum_core::register::{BlockId, Message, Record, Timestamp};
 use interregnum_core::{Machine, NodeId, OpaqueValue, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
+use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
@@ -31,8 +31,6 @@ const MIN_USES_KEPT: u64 = 1 << 11;
 /// Judges timestamps.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct TimestampCheck<V> {
-    one_value_counts: PropertyCounts,
-    used_once_counts: PropertyCounts,
     uses: LiteMap<Timestamp, TimestampUse<V>>,
     /// The highest timestamp of each node.
     latest_by_node: LiteMap<NodeId, Timestamp>,
@@ -51,8 +49,6 @@ impl<V: OpaqueValue> TimestampCheck<V> {
     /// Creates a check for coordinators that begin at most `overlap` other calls while they work on one.
     pub(super) fn new(overlap: u64) -> Self {
         Self {
-            one_value_counts: PropertyCounts::new(&RI3),
-            used_once_counts: PropertyCounts::new(&RI4),
             uses: LiteMap::new(),
             latest_by_node: LiteMap::new(),
             newest_by_block: LiteMap::new(),
@@ -65,15 +61,16 @@ impl<V: OpaqueValue> TimestampCheck<V> {
     /// of its own.
     fn on_requested(
         &mut self,
-        now: TrueTime,
         coordinator: NodeId,
         timestamp: Timestamp,
         block: BlockId,
+        judge: &mut Judge,
     ) -> Option<Failure> {
+        let now = judge.now();
         if let Some(known_use) =
             self.uses.get(&timestamp).filter(|known_use| known_use.block == block)
         {
-            self.used_once_counts.checked();
+            judge.checked(&RI4);
             return (timestamp.node != coordinator).then(|| {
                 self.foreign_timestamp_failure(now, coordinator, timestamp, known_use.first_seen)
             });
@@ -86,10 +83,7 @@ impl<V: OpaqueValue> TimestampCheck<V> {
         if number.is_multiple_of(self.kept_count) {
             self.drop_old_uses();
         }
-        match previous {
-            None => self.used_once_counts.checked(),
-            Some(_) => self.used_once_counts.exercised(now),
-        }
+        judge.exercised_if(&RI4, previous.is_some());
         // A node that lost its memory counts from zero again, but in a later life.
         let life_and_counter = |timestamp: Timestamp| (timestamp.restart, timestamp.counter);
         let is_new = previous
@@ -97,7 +91,6 @@ impl<V: OpaqueValue> TimestampCheck<V> {
         if is_new && timestamp.node == coordinator {
             return None;
         }
-        self.used_once_counts.violated += 1;
         let summary =
             format!("{coordinator} uses {timestamp}, which is not a new timestamp of its own");
         let mut failure = Failure::new(&RI4, summary);
@@ -133,24 +126,24 @@ impl<V: OpaqueValue> TimestampCheck<V> {
     /// Judges a value with this timestamp in a message or on a disk.
     fn on_stored(
         &mut self,
-        now: TrueTime,
         node: NodeId,
         timestamp: Timestamp,
         value: Option<V>,
+        judge: &mut Judge,
     ) -> Option<Failure> {
+        let now = judge.now();
         let known_use = self.uses.get_mut(&timestamp)?;
         let Some(known_value) = known_use.value else {
-            self.one_value_counts.checked();
+            judge.checked(&RI3);
             (known_use.value, known_use.first_seen) = (Some(value), (now, node));
             let newest = self.newest_by_block.entry(known_use.block).or_insert(timestamp);
             *newest = timestamp.max(*newest);
             return None;
         };
-        self.one_value_counts.exercised(now);
+        judge.exercised(&RI3);
         if known_value == value {
             return None;
         }
-        self.one_value_counts.violated += 1;
         let (first_seen_at, first_node) = known_use.first_seen;
         let failure = Failure::new(&RI3, format!("two values have the timestamp {timestamp}"));
         let failure = failure.because(first_seen_at, first_node, format!("stores {known_value:?}"));
@@ -158,51 +151,34 @@ impl<V: OpaqueValue> TimestampCheck<V> {
     }
 }
 
-impl<V, M> Check<M> for TimestampCheck<V>
+impl<V, M> CheckRule<M> for TimestampCheck<V>
 where
     V: OpaqueValue,
     M: Machine<Message = Message<V>, Record = Record<V>>,
 {
-    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
-        Some(self)
-    }
+    const PROPERTIES: &[Property] = &[RI3, RI4];
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Sent, EventKind::Durable]);
 
-    fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Sent, EventKind::Durable])
-    }
-
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        let now = view.now();
+    fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
         let failure = match *event {
             Event::Sent { from, message: &Message::Order { block, timestamp, .. }, .. } => {
-                self.on_requested(now, from.node, timestamp, block)
+                self.on_requested(from.node, timestamp, block, judge)
             }
             Event::Sent {
                 from, message: &Message::Write { block, timestamp, value, .. }, ..
             } => {
-                let requested = self.on_requested(now, from.node, timestamp, block);
-                requested.or_else(|| self.on_stored(now, from.node, timestamp, value))
+                let requested = self.on_requested(from.node, timestamp, block, judge);
+                requested.or_else(|| self.on_stored(from.node, timestamp, value, judge))
             }
             Event::Sent { from, message: Message::Answer { held, .. }, .. } => {
-                self.on_stored(now, from.node, held.written, held.value)
+                self.on_stored(from.node, held.written, held.value, judge)
             }
             Event::Durable { node, record: Record::Block(held), .. } => {
-                self.on_stored(now, node, held.written, held.value)
+                self.on_stored(node, held.written, held.value, judge)
             }
             _ => None,
         };
-        if let Some(failure) = failure {
-            report.fail(failure);
-        }
-    }
-
-    fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.one_value_counts.clone(), self.used_once_counts.clone()]
-    }
-
-    fn each_tally(&self, see: &mut dyn FnMut(&PropertyCounts)) {
-        see(&self.one_value_counts);
-        see(&self.used_once_counts);
+        judge.fail_on(failure);
     }
 }
 
@@ -220,11 +196,11 @@ mod tests {
     #[test]
     fn reuse_is_detected_although_old_uses_are_dropped() {
         let mut timestamps = TimestampCheck::new(0);
-        let now = TrueTime::ZERO;
+        let judge = &mut Judge::new(&[RI3, RI4]);
         let mut write = |counter, block, value| {
-            let requested = timestamps.on_requested(now, ME, timestamp(counter), BlockId(block));
+            let requested = timestamps.on_requested(ME, timestamp(counter), BlockId(block), judge);
             let failure =
-                requested.or_else(|| timestamps.on_stored(now, ME, timestamp(counter), value));
+                requested.or_else(|| timestamps.on_stored(ME, timestamp(counter), value, judge));
             (failure.map(|failure| failure.property.id), timestamps.uses.len())
         };
         assert_eq!(write(1, 7, Some(1)), (None, 1));

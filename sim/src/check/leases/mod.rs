@@ -77,14 +77,12 @@ impl<M: Machine, B: Debug> Debug for LeaseCheck<M, B> {
 impl<M: Machine, B: Clone> Clone for LeaseCheck<M, B> {
     fn clone(&self) -> Self {
         Self {
-            decode: self.decode,
-            parameters: self.parameters,
-            parameters_of: self.parameters_of,
             holder_counts: self.holder_counts.clone(),
             majority_counts: self.majority_counts.clone(),
             silence_counts: self.silence_counts.clone(),
             nodes: self.nodes.clone(),
             excessive_claim: self.excessive_claim.clone(),
+            ..*self
         }
     }
 }
@@ -169,10 +167,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         };
         let is_contested = self.parameters.grantors == ExclusionMethod::Withhold
             || self.watched_nodes().any(is_other_candidate);
-        match is_contested {
-            true => self.holder_counts.exercised(view.now()),
-            false => self.holder_counts.checked(),
-        }
+        self.holder_counts.exercised_if(is_contested, view.now());
     }
 
     fn on_event(&mut self, view: View<'_, M>, event: LeaseEvent<B>) -> Option<Failure> {
@@ -283,10 +278,10 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         if remaining == Span::ZERO {
             return None;
         }
-        self.silence_counts.violated += 1;
         let description =
             format!("{grantor} answers, although it must be silent for {remaining} longer");
-        let failure = Failure::new(&L3, description).because(node.started_at, grantor, "restarted");
+        let failure = self.silence_counts.violation(description);
+        let failure = failure.because(node.started_at, grantor, "restarted");
         Some(failure.because(view.now(), grantor, "answers"))
     }
 
@@ -306,12 +301,11 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         if !grant.is_active(local_now) {
             return None;
         }
-        self.majority_counts.violated += 1;
         let (granted_ballot, remaining) = (grant.ballot, grant.until.remaining(local_now));
         let description =
             format!("{grantor} promises {ballot}, although {granted_ballot} is granted a lease");
         let detail = format!("its grant to {granted_ballot} runs for another {remaining}");
-        Some(Failure::new(&L2, description).because(now, grantor, detail))
+        Some(self.majority_counts.violation(description).because(now, grantor, detail))
     }
 
     /// Checks L2 when `grantor` reports the lease as free to a candidate that can still get it. No grantor that the
@@ -331,19 +325,13 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         if !claim.certain_grantors.contains(grantor) {
             return None;
         }
-        self.majority_counts.violated += 1;
         let description = format!(
             "{grantor}, which granted {holder} the lease, favours {owner} while {holder} still holds it"
         );
-        Some(
-            Failure::new(&L2, description)
-                .because(
-                    claim.since,
-                    holder,
-                    format!("began to hold the lease, in {}", claim.ballot),
-                )
-                .because(view.now(), grantor, format!("reports the lease as free to {ballot}")),
-        )
+        let began = format!("began to hold the lease, in {}", claim.ballot);
+        let failure =
+            self.majority_counts.violation(description).because(claim.since, holder, began);
+        Some(failure.because(view.now(), grantor, format!("reports the lease as free to {ballot}")))
     }
 
     /// Processes a node's claim to hold the lease. At this moment, a majority must support the node (L2), and no other
@@ -386,20 +374,18 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
             ));
         }
         let (other, claim) = self.other_holder(view, holder)?;
-        self.holder_counts.violated += 1;
         let description = format!("{other} and {holder} both hold the lease");
-        let failure = Failure::new(&L1, description)
-            .because(claim.since, other, format!("began to hold it, in {}", claim.ballot))
-            .because(now, holder, format!("begins to hold it, in {ballot}"));
-        Some(failure)
+        let began = format!("began to hold it, in {}", claim.ballot);
+        let failure = self.holder_counts.violation(description).because(claim.since, other, began);
+        Some(failure.because(now, holder, format!("begins to hold it, in {ballot}")))
     }
 
     /// Counts a violation and returns the failure: the node claims a lease that it does not request.
     fn record_unrequested_claim(&mut self, now: TrueTime, holder: NodeId, ballot: B) -> Failure {
-        self.holder_counts.violated += 1;
         let why = self.nodes[holder.index()].describe_unrequested(ballot);
         let claim = format!("claims to hold the lease, in {ballot}");
-        let failure = Failure::new(&L1, format!("{holder} claims to hold a lease that {why}"));
+        let failure =
+            self.holder_counts.violation(format!("{holder} claims to hold a lease that {why}"));
         failure.because(now, holder, claim).inconsistent()
     }
 
@@ -417,7 +403,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         if claimed <= longest || self.excessive_claim.is_some() {
             return;
         }
-        self.majority_counts.violated += 1;
         let excess = claimed - longest;
         let description =
             format!("{holder} claims the lease for {excess} longer than it may hold it");
@@ -425,7 +410,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
             "claims {ballot} for another {claimed}, but only {longest} is left since its request"
         );
         self.excessive_claim =
-            Some(Failure::new(&L2, description).because(view.now(), holder, detail));
+            Some(self.majority_counts.violation(description).because(view.now(), holder, detail));
     }
 
     /// Processes an action that only the holder may take.
@@ -444,18 +429,18 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         }
         // Either the node made no claim, or the claim was not reported. In both cases its claims are unreliable.
         let Some(claim) = self.nodes.get(actor.index())?.claim else {
-            self.holder_counts.violated += 1;
             let description = format!("{actor} acts on a lease that it does not claim to hold");
-            return Some(Failure::new(&L1, description).because(now, actor, "acts").inconsistent());
+            let failure = self.holder_counts.violation(description);
+            return Some(failure.because(now, actor, "acts").inconsistent());
         };
         if !claim.until.is_passed(view.local_time(actor)) {
             return None;
         }
-        self.majority_counts.violated += 1;
         let description =
             format!("{actor} acts on a lease that it does not claim to hold any more");
         let began = format!("began to hold it, in {}", claim.ballot);
-        let failure = Failure::new(&L2, description).because(claim.since, actor, began);
+        let failure =
+            self.majority_counts.violation(description).because(claim.since, actor, began);
         Some(failure.because(now, actor, "acts"))
     }
 
@@ -467,7 +452,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         grantors: NodeSet,
         action: &str,
     ) -> Failure {
-        self.majority_counts.violated += 1;
         let total = self.nodes.len();
         let description = format!(
             "{node} {action}, and only {} of {total} nodes exclude others in its favour",
@@ -480,7 +464,8 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         let mut evidence: Vec<_> = self.watched_nodes().flat_map(evidence_of).collect();
         evidence.sort_by_key(|(since, ..)| *since);
         let because = |failure: Failure, (since, node, grant)| failure.because(since, node, grant);
-        let failure = evidence.into_iter().fold(Failure::new(&L2, description), because);
+        let failure =
+            evidence.into_iter().fold(self.majority_counts.violation(description), because);
         failure.because(view.now(), node, action)
     }
 

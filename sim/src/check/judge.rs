@@ -1,0 +1,115 @@
+//! The counts and findings of one [`CheckRule`](super::CheckRule).
+
+use crate::check::{Failure, HighlightKind, Property, PropertyCounts, Report};
+use crate::cluster::clock::TrueTime;
+use interregnum_core::{NodeId, Span};
+
+/// Counts the evaluations of a rule's properties, and collects its failures.
+///
+/// A method panics if it gets a property, or a failure of one, that the rule has not declared.
+#[derive(Clone, Debug)]
+pub struct Judge {
+    pub(super) now: TrueTime,
+    pub(super) tallies: Vec<PropertyCounts>,
+    pub(super) held_back: Option<Failure>,
+    failures: Vec<Failure>,
+    highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
+}
+
+impl Judge {
+    /// Creates a judge of these properties. Only a test of a rule's own functions needs this.
+    #[must_use]
+    pub fn new(properties: &'static [Property]) -> Self {
+        Self {
+            now: TrueTime::ZERO,
+            tallies: properties.iter().map(PropertyCounts::new).collect(),
+            held_back: None,
+            failures: Vec::new(),
+            highlights: Vec::new(),
+        }
+    }
+
+    /// Returns the true time of the present event.
+    #[must_use]
+    pub const fn now(&self) -> TrueTime {
+        self.now
+    }
+
+    /// Counts an evaluation that was trivially true.
+    #[inline]
+    pub fn checked(&mut self, property: &Property) {
+        self.counts(property).checked();
+    }
+
+    /// Counts an evaluation that could have been false.
+    #[inline]
+    pub fn exercised(&mut self, property: &Property) {
+        self.exercised_if(property, true);
+    }
+
+    /// Counts an evaluation, which could have been false if `could_fail` is true.
+    #[inline]
+    pub fn exercised_if(&mut self, property: &Property, could_fail: bool) {
+        let now = self.now;
+        self.counts(property).exercised_if(could_fail, now);
+    }
+
+    /// Records the time until a liveness property became true. Reports show the longest one.
+    pub fn took(&mut self, property: &Property, took: Span) {
+        let counts = self.counts(property);
+        counts.took = counts.took.max(Some(took));
+    }
+
+    /// Counts a violation and reports it, as [`Report::fail`] does.
+    #[cold]
+    pub fn fail(&mut self, failure: Failure) {
+        self.counts(failure.property).violated += 1;
+        self.failures.push(failure);
+    }
+
+    /// Calls [`Judge::fail`] if there is a failure.
+    #[inline]
+    pub fn fail_on(&mut self, failure: Option<Failure>) {
+        if let Some(failure) = failure {
+            self.fail(failure);
+        }
+    }
+
+    /// Counts a violation and lets the run go on, because a worse one may follow from it. The first such failure is
+    /// reported when the run ends.
+    #[cold]
+    pub fn hold_back(&mut self, failure: Failure) {
+        self.counts(failure.property).violated += 1;
+        self.held_back.get_or_insert(failure);
+    }
+
+    /// Marks an event on the timeline, such as a change of leader.
+    pub fn highlight(&mut self, node: Option<NodeId>, kind: HighlightKind, description: String) {
+        self.highlights.push((node, kind, description));
+    }
+
+    /// Returns the counts of a property, for example to set a bound that changes during the run.
+    #[inline]
+    pub fn counts(&mut self, property: &Property) -> &mut PropertyCounts {
+        // This runs for most events, so it compares addresses. Only copies of a constant may have different ones.
+        let is_same = |counts: &PropertyCounts| std::ptr::eq(counts.property.id, property.id);
+        let index = self.tallies.iter().position(is_same).unwrap_or_else(|| self.find(property.id));
+        &mut self.tallies[index]
+    }
+
+    #[cold]
+    fn find(&self, id: &str) -> usize {
+        let index = self.tallies.iter().position(|counts| counts.property.id == id);
+        index.unwrap_or_else(|| panic!("{id} is missing in the `PROPERTIES` of the rule"))
+    }
+
+    /// Moves the findings since the last call to `report`.
+    #[inline]
+    pub(super) fn pass_on(&mut self, report: &mut Report) {
+        if self.failures.is_empty() && self.highlights.is_empty() {
+            return;
+        }
+        self.failures.drain(..).for_each(|failure| report.fail(failure));
+        self.highlights.drain(..).for_each(|(node, kind, what)| report.highlight(node, kind, what));
+    }
+}
