@@ -263,7 +263,7 @@ impl Report {
 
     /// Runs one more check of an event, unless the run has already failed. A failure of a property that is not judged
     /// does not stop the checks after it.
-    #[inline(always)]
+    #[inline]
     pub fn judge(&mut self, check: impl FnOnce() -> Option<Failure>) {
         if self.failure.is_none()
             && let Some(failure) = check()

@@ -105,7 +105,7 @@ impl BallotJudge {
 
     /// Judges how an accept compares with the ledger: a ballot must propose one entry per slot. This counts as
     /// exercised only if the ballot had already proposed something for the slot.
-    #[inline(always)]
+    #[inline]
     pub(super) fn on_proposed<A: App>(
         &mut self,
         now: TrueTime,

@@ -27,7 +27,7 @@ impl AcceptJudge {
     }
 
     /// Judges an accept by how it compares with the ledger.
-    #[inline(always)]
+    #[inline]
     pub(super) fn judge<A: App>(
         &mut self,
         now: TrueTime,

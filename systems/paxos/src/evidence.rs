@@ -179,7 +179,7 @@ pub(super) const DISK_KINDS: EventKinds = EventKinds::of(&[
 
 /// Returns the Paxos event that `event` contains, or `None` if no check needs it.
 // For speed, `PaxosCheck::judge` decodes accepts, acknowledgements and durable acceptances itself. Keep both the same.
-#[inline(always)]
+#[inline]
 pub fn decode<'a, M: Machine, L: PaxosLayer<M>>(
     event: &Event<'a, M>,
 ) -> Option<PaxosEvent<'a, L::App>> {
@@ -211,7 +211,7 @@ pub fn decode<'a, M: Machine, L: PaxosLayer<M>>(
     }
 }
 
-#[inline(always)]
+#[inline]
 fn message_event<A: App>(from: NodeId, to: NodeId, body: &Body<A>) -> Option<PaxosEvent<'_, A>> {
     Some(match body {
         Body::Accept { ballot, slot, entry, chosen_upto } => PaxosEvent::Accept {
@@ -242,7 +242,7 @@ fn message_event<A: App>(from: NodeId, to: NodeId, body: &Body<A>) -> Option<Pax
     })
 }
 
-#[inline(always)]
+#[inline]
 fn record_event<A: App>(
     node: NodeId,
     at: DiskPlace,
@@ -274,7 +274,7 @@ fn record_event<A: App>(
 }
 
 /// Returns the area of `slot` that a place belongs to, or `None` if the place is for another slot.
-#[inline(always)]
+#[inline]
 pub(super) fn area_of(place: DiskSlot, slot: LogSlot) -> Option<EntryArea> {
     match record::purpose(place.0) {
         SlotPurpose::Entry(log_slot, area) | SlotPurpose::Mirrored(log_slot, area)

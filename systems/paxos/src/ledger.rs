@@ -167,7 +167,7 @@ impl<A: App> Ledger<A> {
     }
 
     /// Adds `node` to those that accepted the proposal at `index`. A majority makes the proposal chosen.
-    #[inline(always)]
+    #[inline]
     fn record_acceptance(
         evidence: &mut SlotEvidence<A>,
         index: usize,
@@ -289,7 +289,7 @@ impl<A: App> Ledger<A> {
         usize::try_from(slot.0.checked_sub(self.first_slot.0)?).ok()
     }
 
-    #[inline(always)]
+    #[inline]
     fn evidence_or_new(&mut self, slot: LogSlot) -> Option<&mut SlotEvidence<A>> {
         let index = self.index(slot)?;
         if index >= self.slots.len() && slot.distance_from(self.first_slot) < MAX_SLOTS_AHEAD {

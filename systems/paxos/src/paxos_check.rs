@@ -53,7 +53,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
 
     /// Passes an event to the judge. Accepts, acknowledgements and durable acceptances are two thirds of a steady run,
     /// so they are recognised here, in the same way as in [`decode`].
-    #[inline(always)]
+    #[inline]
     fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
         let judge = &mut self.property_judge;
         match *event {

@@ -95,7 +95,7 @@ impl<A: App> PropertyJudge<A> {
     }
 
     /// Judges one event.
-    #[inline(always)]
+    #[inline]
     pub fn observe(&mut self, now: TrueTime, event: &PaxosEvent<'_, A>, report: &mut Report) {
         match *event {
             PaxosEvent::Accept { from, ballot, slot, entry, chosen_upto } => {
@@ -277,7 +277,7 @@ impl<A: App> PropertyJudge<A> {
     }
 
     /// Judges the effect of an acceptance that counts from now on.
-    #[inline(always)]
+    #[inline]
     fn on_counted(
         &mut self,
         now: TrueTime,
@@ -320,7 +320,7 @@ impl<A: App> PropertyJudge<A> {
     }
 
     /// Judges a node's claim that every slot up to `upto` is chosen. `source` says how the node made the claim.
-    #[inline(always)]
+    #[inline]
     fn on_claimed_upto(
         &mut self,
         now: TrueTime,

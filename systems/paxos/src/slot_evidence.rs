@@ -25,7 +25,7 @@ pub(super) struct Proposal<A: App> {
 }
 
 impl<A: App> Proposal<A> {
-    #[inline(always)]
+    #[inline]
     pub(super) fn is_of(&self, ballot: Ballot, entry: &LogEntry<A>) -> bool {
         self.ballot == ballot && self.entry == *entry
     }
@@ -139,7 +139,7 @@ impl<A: App> SlotEvidence<A> {
     }
 
     /// Returns the proposal of this entry in this ballot, and its index. Adds the proposal if it is new.
-    #[inline(always)]
+    #[inline]
     pub(super) fn find_or_add(
         &mut self,
         now: TrueTime,
@@ -183,7 +183,7 @@ impl<A: App> SlotEvidence<A> {
     }
 
     /// Compares a proposal with the others of its ballot, and with the chosen one.
-    #[inline(always)]
+    #[inline]
     pub(super) fn compare_proposal(&self, index: usize) -> Comparison<A> {
         if self.other_proposals.is_empty() {
             return Comparison::NothingToCompare;
@@ -228,7 +228,7 @@ impl<A: App> SlotEvidence<A> {
     }
 
     /// Passes the holders of each kind of record to `update`, by area.
-    #[inline(always)]
+    #[inline]
     fn for_each_holder_set(&mut self, mut update: impl FnMut(&mut [NodeSet; 2])) {
         update(&mut self.recorded_as_chosen);
         if let Some(first) = &mut self.first_proposal {
