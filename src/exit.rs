@@ -1,4 +1,4 @@
-//! The exit codes of the command.
+//! The exit codes of the command, and the errors that end it early.
 
 use interregnum_sim::run::verdict::Verdict;
 
@@ -46,6 +46,32 @@ impl Exit {
             Exit::Passed,
         ];
         WORST_FIRST.into_iter().find(|exit| *exit == self || *exit == other).unwrap_or(self)
+    }
+}
+
+/// The exit code for the verdict of a command, or the error that ended it early.
+pub(crate) type CommandResult = Result<Exit, CommandError>;
+
+/// An error that ends a command early. A plain text is one of bad usage or bad input.
+#[derive(Debug)]
+pub(crate) struct CommandError {
+    pub(crate) exit: Exit,
+    /// `None` if the reason has been printed.
+    pub(crate) message: Option<String>,
+}
+
+impl CommandError {
+    /// Bad input whose mistakes have been printed.
+    pub(crate) const PRINTED: Self = Self { exit: Exit::Usage, message: None };
+
+    pub(crate) fn new(exit: Exit, message: impl Into<String>) -> Self {
+        Self { exit, message: Some(message.into()) }
+    }
+}
+
+impl<T: Into<String>> From<T> for CommandError {
+    fn from(message: T) -> Self {
+        Self::new(Exit::Usage, message)
     }
 }
 

@@ -1,354 +1,64 @@
-//! Scenario files on disk: finds, reads and writes them.
+//! Writes files, each completely or not at all, and puts the errors of files into plain words.
 
-use crate::Program;
-use crate::built_in::{self, SCENARIO_FOLDER};
-use crate::exit::Exit;
-use crate::fuzz::FINDING_FILE;
-use crate::io::Io;
-use crate::report_folder::{NEW_MARK, RESULT_FILES};
-use interregnum_reports::diagnostic::{format_problems, format_warnings};
-use interregnum_sim::registry::{self, LoadedScenario, MAX_FILE_BYTES};
-use interregnum_sim::scenario::LocatedMistake;
-use serde::Deserialize;
-use serde::de::IgnoredAny;
-use serde_json::Value;
-use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
-
-/// The greatest depth at which folders are searched. Deeper paths are taken for a loop of links.
-const MAX_FOLDER_DEPTH: usize = 32;
+use interregnum_reports::documents::ReportFile;
+use std::fs;
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
+use tempfile::NamedTempFile;
 
 /// The beginning of the names of incomplete files, and the number of random digits after it.
 const TEMPORARY_PREFIX: &str = ".interregnum-";
 const TEMPORARY_DIGITS: usize = 8;
 
-/// The hint after a path that does not exist.
-const EXPECTED_PATH: &str =
-    "expected a scenario file, a folder with scenarios, or the id of a planted bug";
-
-/// The hint after a folder that cannot be read.
-const UNREADABLE_FOLDER: &str = "name the files themselves, or make the whole folder readable";
-
-/// The beginnings of the names of files and folders whose programs allow a comma at the end of a list.
-const LENIENT_NAMES: [&str; 4] = ["tsconfig", "jsconfig", ".vscode", ".devcontainer"];
-
-/// The most names in the note about skipped files.
-const MAX_SKIPPED_NAMES: usize = 3;
-
-/// Returns the scenario files in `paths`, each once. A folder stands for its `*.json` files at any depth, sorted,
-/// without `*.schema.json`, reports and files of other programs. A path that is not on disk may name built-in
-/// scenarios.
-///
-/// # Errors
-/// If a path names nothing, or cannot be read. The reason has been printed.
-pub(crate) fn find_scenario_files(
-    program: &Program,
-    paths: &[PathBuf],
-    io: &mut Io,
-) -> Result<Vec<PathBuf>, Exit> {
-    let (mut files, mut skipped, mut has_error) = (Vec::new(), Vec::new(), false);
-    for path in paths {
-        match fs::metadata(path) {
-            Ok(metadata) if metadata.is_dir() => {
-                let mut files_in_folder = Vec::new();
-                if let Err((subfolder, error)) = add_scenario_files(path, 0, &mut files_in_folder) {
-                    let (subfolder, reason) = (subfolder.display(), plain_io_error(&error));
-                    io.print_error(&format!("{subfolder}: {reason}; {UNREADABLE_FOLDER}"));
-                    has_error = true;
-                }
-                files_in_folder.sort();
-                let (others, scenarios): (Vec<_>, Vec<_>) =
-                    files_in_folder.into_iter().partition(|file| is_of_other_program(file));
-                files.extend(scenarios);
-                skipped.extend(others);
-            }
-            Ok(_) => files.push(path.clone()),
-            Err(_) if built_in::text(program, path).is_some() => files.push(path.clone()),
-            Err(error) => {
-                let built_in = built_in::names_in(program, path);
-                if built_in.is_empty() {
-                    let (reason, hint) = (plain_io_error(&error), missing_path_hint(program, path));
-                    io.print_error(&format!("{}: {reason}; {hint}", path.display()));
-                    has_error = true;
-                } else {
-                    let (path, count) = (path.display(), built_in.len());
-                    io.print_note_line(&format!(
-                        "{path}: no such folder here, so this means {count} built-in scenarios"
-                    ));
-                }
-                files.extend(built_in);
-            }
-        }
-    }
-    if has_error {
-        return Err(Exit::Usage);
-    }
-    print_skipped(&skipped, io);
-    let mut known = std::collections::BTreeSet::new();
-    files.retain(|file| known.insert(file.clone()));
-    Ok(files)
-}
-
-/// Suggests what to name instead of a path that does not exist.
-fn missing_path_hint(program: &Program, path: &Path) -> String {
-    if path == Path::new(SCENARIO_FOLDER) {
-        let command = &program.command;
-        return format!(
-            "name a scenario file or a folder with scenarios, or write a first one with `{command} scenario new FILE`"
-        );
-    }
-    built_in::suggest_name(program, path).unwrap_or_else(|| EXPECTED_PATH.to_owned())
-}
-
-/// The fields by which scenarios are told from files of other programs. Their values are not stored.
-#[derive(Deserialize)]
-struct ScenarioFields {
-    title: Option<IgnoredAny>,
-    system: Option<IgnoredAny>,
-    cluster: Option<IgnoredAny>,
-    faults: Option<IgnoredAny>,
-    chaos: Option<IgnoredAny>,
-    version: Option<Value>,
-}
-
-impl ScenarioFields {
-    /// Returns true if there is no field that scenarios have, and no number as `version`.
-    fn are_absent(&self) -> bool {
-        let fields = [self.title, self.system, self.cluster, self.faults, self.chaos];
-        fields.iter().all(Option::is_none) && !self.version.as_ref().is_some_and(Value::is_number)
-    }
-}
-
-/// Returns true if a file is JSON and clearly no scenario, such as `package.json`. Any other file may be a scenario with
-/// a mistake, which loading it will show.
-fn is_of_other_program(path: &Path) -> bool {
-    // Opening a pipe without a writer would block for ever.
-    let open = || path.is_file().then(|| File::open(path).ok()).flatten().map(io::BufReader::new);
-    if let Some(Ok(fields)) = open().map(serde_json::from_reader::<_, ScenarioFields>) {
-        return fields.are_absent();
-    }
-    let Ok(bytes) = read_up_to_limit(path) else { return false };
-    let text = without_extensions(path, &String::from_utf8_lossy(&bytes));
-    if let Ok(fields) = serde_json::from_str::<ScenarioFields>(&text) {
-        return fields.are_absent();
-    }
-    // A list, for example. The text is only the beginning of a large file.
-    let is_json = serde_json::from_str::<IgnoredAny>(&text).is_ok()
-        || open().is_some_and(|file| serde_json::from_reader::<_, IgnoredAny>(file).is_ok());
-    is_json && !text.contains("\"system\"") && !text.contains("\"version\"")
-}
-
-/// Removes what editors and compilers allow beyond JSON: a byte order mark, comments and commas at the end of a list.
-/// Such commas stay in a file without comments, as a mistake, unless its path is known for them.
-fn without_extensions(path: &Path, text: &str) -> String {
-    let text = text.trim_start_matches('\u{feff}');
-    let mut stripped = text.to_owned();
-    let is_stripped = json_strip_comments::strip(&mut stripped).is_ok();
-    let has_comments = stripped.matches('/').count() < text.matches('/').count();
-    let is_known = |part: &OsStr| {
-        LENIENT_NAMES.iter().any(|name| part.as_encoded_bytes().starts_with(name.as_bytes()))
-    };
-    if is_stripped && (has_comments || path.iter().any(is_known)) {
-        stripped
-    } else {
-        text.to_owned()
-    }
-}
-
-/// Names the files in folders that were skipped because they are no scenarios.
-fn print_skipped(skipped: &[PathBuf], io: &mut Io) {
-    if skipped.is_empty() {
-        return;
-    }
-    let names = skipped.iter().take(MAX_SKIPPED_NAMES);
-    let mut names: Vec<_> = names.map(|path| path.display().to_string()).collect();
-    if skipped.len() > MAX_SKIPPED_NAMES {
-        names.push(format!("{} more", skipped.len() - MAX_SKIPPED_NAMES));
-    }
-    let names = names.join(", ");
-    io.print_note_line(&format!(
-        "no scenario, because the field `system` is missing; skipped: {names}"
-    ));
-}
-
-/// Returns the error message for paths without any scenario.
-pub(crate) fn no_scenarios_message(program: &Program, paths: &[PathBuf]) -> String {
-    let paths: Vec<_> = paths.iter().map(|path| path.display().to_string()).collect();
-    format!(
-        "no scenario file in {}; a folder stands for every *.json file in it, and `{} scenario new FILE` \
-         writes a first scenario",
-        paths.join(", "),
-        program.command
-    )
-}
-
-/// Adds the scenario files in a folder and its subfolders to `files`. An error comes with the path of the subfolder.
-fn add_scenario_files(
-    folder: &Path,
-    depth: usize,
-    files: &mut Vec<PathBuf>,
-) -> Result<(), (PathBuf, io::Error)> {
-    let with_path = |error| (folder.to_owned(), error);
-    if depth > MAX_FOLDER_DEPTH {
-        return Err(with_path(io::Error::other(
-            "the folder is too deep, or a link leads back into it",
-        )));
-    }
-    for entry in fs::read_dir(folder).map_err(with_path)? {
-        let path = entry.map_err(with_path)?.path();
-        let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
-        if path.is_dir() {
-            add_scenario_files(&path, depth + 1, files)?;
-        } else if name.ends_with(".json") && !name.ends_with(".schema.json") && !is_report(&path) {
-            files.push(path);
-        }
+/// Writes these files below `folder` and replaces earlier ones. All are written under temporary names first. An error
+/// message names the file.
+pub(crate) fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
+    for (file, name) in write_temporary_files(folder, files)? {
+        persist(file, &folder.join(name))?;
     }
     Ok(())
 }
 
-/// Returns true if a file is a report that `--out` has written. Reports may lie beside the scenarios and must not be
-/// run.
-pub(crate) fn is_report(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy().replace(NEW_MARK, "");
-    let is_named = name == FINDING_FILE || RESULT_FILES.contains(&name.as_str());
-    is_named && path.is_file() && has_report_header(path).unwrap_or(false)
-}
-
-/// Returns true if the file begins like the JSON documents of this command.
-fn has_report_header(path: &Path) -> io::Result<bool> {
-    let mut first_bytes = String::new();
-    File::open(path)?.take(64).read_to_string(&mut first_bytes)?;
-    first_bytes.retain(|c| !c.is_whitespace());
-    Ok(first_bytes.starts_with("{\"version\":1,\"command\":\""))
-}
-
-/// Reads all files before the first run, so that a mistake in the last file shows at once and not after an hour.
-///
-/// # Errors
-/// If a file cannot be read or has mistakes. They have been printed.
-pub(crate) fn load_scenarios(
-    program: &Program,
-    paths: &[PathBuf],
-    quiet: bool,
-    io: &mut Io,
-) -> Result<Vec<(PathBuf, LoadedScenario)>, Exit> {
-    let files = find_scenario_files(program, paths, io)?;
-    let file_count = files.len();
-    let load = |path: PathBuf| load_scenario(program, &path, io).map(|loaded| (path, loaded));
-    let loaded: Vec<_> = files.into_iter().filter_map(load).collect();
-    if loaded.len() < file_count {
-        let invalid_count = file_count - loaded.len();
-        if file_count > 1 {
-            io.print_error(&format!("{invalid_count} of {file_count} scenario files cannot be run, so nothing was run: correct them, or leave them out"));
-        }
-        return Err(Exit::Usage);
-    }
-    for (path, loaded) in loaded.iter().filter(|_| !quiet) {
-        print_warnings(program, path, loaded, io);
-    }
-    Ok(loaded)
-}
-
-/// The reason why a scenario file cannot be run.
-pub(crate) enum LoadError {
-    /// The file cannot be read. The text says why.
-    Unreadable(String),
-    /// The bytes of the file, and the mistakes in it.
-    Invalid(Vec<u8>, Vec<LocatedMistake>),
-}
-
-/// Reads and checks one scenario file. If it has mistakes, prints them and returns nothing.
-pub(crate) fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Option<LoadedScenario> {
-    let error = match try_load_scenario(program, path) {
-        Ok(loaded) => return Some(loaded),
-        Err(error) => error,
+/// Writes these files under temporary names. Returns them with their final paths below `folder`.
+pub(crate) fn write_temporary_files<'f>(
+    folder: &Path,
+    files: &'f [ReportFile],
+) -> Result<Vec<(NamedTempFile, &'f str)>, String> {
+    let write = |ReportFile { path: name, text }: &'f ReportFile| {
+        let path = folder.join(name);
+        let parent = path.parent().unwrap_or(folder);
+        let file =
+            write_temporary_file(parent, text).map_err(|error| write_error(&path, &error))?;
+        Ok((file, name.as_str()))
     };
-    let name = path.display().to_string();
-    match error {
-        LoadError::Unreadable(reason) => io.print_error(&format!("{name}: {reason}")),
-        LoadError::Invalid(bytes, mistakes) => {
-            let text = format_problems(io.stderr_style(), &name, &bytes, &mistakes);
-            io.print_note(&text);
-        }
-    }
-    None
+    files.iter().map(write).collect()
 }
 
-/// Prints the warnings about a scenario that can be run.
-pub(crate) fn print_warnings(program: &Program, path: &Path, loaded: &LoadedScenario, io: &mut Io) {
-    if loaded.warnings.is_empty() {
-        return;
-    }
-    // If the file has changed since it was loaded, the warnings quote its present text.
-    let bytes = scenario_bytes(program, path).unwrap_or_default();
-    let name = path.display().to_string();
-    let text = format_warnings(io.stderr_style(), &name, &bytes, &loaded.warnings);
-    io.print_note(&text);
+/// Gives a complete file its final name.
+pub(crate) fn persist(file: NamedTempFile, path: &Path) -> Result<(), String> {
+    file.persist(path).map(drop).map_err(|error| write_error(path, &error.error))
 }
 
-/// Reads and checks one scenario file.
-pub(crate) fn try_load_scenario(
-    program: &Program,
-    path: &Path,
-) -> Result<LoadedScenario, LoadError> {
-    let bytes = scenario_bytes(program, path).map_err(|error| {
-        let hint = match error.kind() {
-            io::ErrorKind::NotFound => built_in::suggest_name(program, path),
-            _ => None,
-        };
-        let hint = hint.unwrap_or_else(|| "expected a scenario file that can be read".to_owned());
-        LoadError::Unreadable(format!("{}; {hint}", plain_io_error(&error)))
-    })?;
-    registry::load_scenario(&bytes, &program.registry)
-        .map_err(|mistakes| LoadError::Invalid(bytes, mistakes))
+/// Writes a temporary file with this text.
+pub(crate) fn write_temporary_file(folder: &Path, text: &str) -> io::Result<NamedTempFile> {
+    fs::create_dir_all(folder)?;
+    let mut file = temporary_file(folder)?;
+    file.write_all(text.as_bytes())?;
+    Ok(file)
 }
 
-/// Returns the text of a scenario file, or of a built-in scenario.
-pub(crate) fn scenario_bytes(program: &Program, path: &Path) -> io::Result<Vec<u8>> {
-    match built_in::text_unless_on_disk(program, path) {
-        Some(text) => Ok(text.as_bytes().to_vec()),
-        None => read_up_to_limit(path),
+/// Creates the folder of a report if it does not exist.
+pub(crate) fn create_folder(folder: &Path) -> Result<(), String> {
+    if folder.exists() && !folder.is_dir() {
+        return Err(folder_error(folder, "this is a file, not a folder"));
     }
-}
-
-/// Reads a file. Reads at most one byte more than the limit, which shows that the file is too large.
-fn read_up_to_limit(path: &Path) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let file_type = fs::metadata(path)?.file_type();
-    if file_type.is_dir() {
-        return Err(io::Error::other("this is a folder"));
-    }
-    // Opening a pipe without a writer would block for ever.
-    if !file_type.is_file() {
-        return Err(io::Error::other("this is not a file, but a pipe or a device"));
-    }
-    File::open(path)?.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
-    Ok(bytes)
-}
-
-/// Returns an I/O error in plain words, without its number.
-pub(crate) fn plain_io_error(error: &io::Error) -> String {
-    match error.kind() {
-        io::ErrorKind::NotFound => "no such file or folder".to_owned(),
-        io::ErrorKind::NotADirectory => "a part of this path is a file, not a folder".to_owned(),
-        io::ErrorKind::IsADirectory => "this is a folder, not a file".to_owned(),
-        io::ErrorKind::PermissionDenied => "permission denied".to_owned(),
-        io::ErrorKind::AlreadyExists => "this file exists and was not changed".to_owned(),
-        _ => without_error_number(&error.to_string()).to_owned(),
-    }
-}
-
-/// Removes the error number from a message of the operating system.
-pub(crate) fn without_error_number(text: &str) -> &str {
-    text.split_once(" (os error ").map_or(text, |(plain, _)| plain)
+    fs::create_dir_all(folder).map_err(|error| write_error(folder, &error))
 }
 
 /// Writes a new file completely or not at all. An existing file is not changed.
 pub(crate) fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
     if path.symlink_metadata().is_ok() {
-        return Err(io::ErrorKind::AlreadyExists.into());
+        return Err(ErrorKind::AlreadyExists.into());
     }
     let mut file = temporary_file(path.parent().unwrap_or(Path::new("")))?;
     file.write_all(text.as_bytes())?;
@@ -356,7 +66,7 @@ pub(crate) fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Creates a temporary file in `folder`, with the permissions of an ordinary file.
-pub(crate) fn temporary_file(folder: &Path) -> io::Result<tempfile::NamedTempFile> {
+pub(crate) fn temporary_file(folder: &Path) -> io::Result<NamedTempFile> {
     temporary_builder(0o666).tempfile_in(or_current_folder(folder))
 }
 
@@ -386,4 +96,44 @@ fn temporary_builder(mode: u32) -> tempfile::Builder<'static, 'static> {
 /// Returns true if this is the name of a temporary file.
 pub(crate) fn is_temporary_name(name: &str) -> bool {
     name.strip_prefix(TEMPORARY_PREFIX).is_some_and(|rest| rest.len() == TEMPORARY_DIGITS)
+}
+
+/// Returns the error message for a file that could not be written, with advice.
+pub(crate) fn write_error(path: &Path, error: &io::Error) -> String {
+    let advice = match error.kind() {
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => "free some space there",
+        ErrorKind::FileTooLarge => "raise the limit on file sizes (ulimit -f)",
+        _ => return folder_error(path, &plain_io_error(error)),
+    };
+    format!("{}; {advice}", path_error(path, error))
+}
+
+/// Returns the error message for a folder that cannot be used.
+fn folder_error(folder: &Path, reason: &str) -> String {
+    let folder = folder.display();
+    format!(
+        "{folder}: {reason}; --out needs a writable folder, and creates it if it does not exist"
+    )
+}
+
+/// Returns the error message for a file, without advice.
+pub(crate) fn path_error(path: &Path, error: &io::Error) -> String {
+    format!("{}: {}", path.display(), plain_io_error(error))
+}
+
+/// Returns an I/O error in plain words, without its number.
+pub(crate) fn plain_io_error(error: &io::Error) -> String {
+    match error.kind() {
+        ErrorKind::NotFound => "no such file or folder".to_owned(),
+        ErrorKind::NotADirectory => "a part of this path is a file, not a folder".to_owned(),
+        ErrorKind::IsADirectory => "this is a folder, not a file".to_owned(),
+        ErrorKind::PermissionDenied => "permission denied".to_owned(),
+        ErrorKind::AlreadyExists => "this file exists and was not changed".to_owned(),
+        _ => without_error_number(&error.to_string()).to_owned(),
+    }
+}
+
+/// Removes the error number from a message of the operating system.
+pub(crate) fn without_error_number(text: &str) -> &str {
+    text.split_once(" (os error ").map_or(text, |(plain, _)| plain)
 }

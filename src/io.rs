@@ -1,7 +1,7 @@
 //! The output of the command. Results go to standard output, everything else to standard error.
 
 use crate::args::Color;
-use crate::exit::Exit;
+use crate::exit::{CommandResult, Exit};
 use crate::files::plain_io_error;
 use interregnum_reports::terminal::{self, TerminalStyle};
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
@@ -18,8 +18,8 @@ pub struct Io {
     /// True if these are the streams of this process. Only then does the command handle signals.
     uses_process_streams: bool,
     stdout_state: StdoutState,
-    /// True if a file could not be written.
-    has_write_error: bool,
+    /// The worst exit code of the errors after which the command went on.
+    error_exit: Exit,
 }
 
 /// The state of standard output.
@@ -40,15 +40,12 @@ impl Io {
         let (is_stdout_terminal, is_stderr_terminal) =
             (io::stdout().is_terminal(), io::stderr().is_terminal());
         Self {
-            stdout: Box::new(BufWriter::new(io::stdout())),
-            stderr: Box::new(io::stderr()),
             stdout_style: TerminalStyle { color: false, width: width(is_stdout_terminal) },
             stderr_style: TerminalStyle { color: false, width: width(is_stderr_terminal) },
             is_stdout_terminal,
             is_stderr_terminal,
             uses_process_streams: true,
-            stdout_state: StdoutState::Open,
-            has_write_error: false,
+            ..Self::new(Box::new(BufWriter::new(io::stdout())), Box::new(io::stderr()))
         }
     }
 
@@ -64,7 +61,7 @@ impl Io {
             is_stderr_terminal: false,
             uses_process_streams: false,
             stdout_state: StdoutState::Open,
-            has_write_error: false,
+            error_exit: Exit::Passed,
         }
     }
 
@@ -163,10 +160,10 @@ impl Io {
         self.print_note(&format!("{label} {}\n", lines.join("\n")));
     }
 
-    /// Prints that a file could not be written. The command goes on; [`Io::exit_code`] returns the exit code for it.
-    pub(crate) fn print_write_error(&mut self, error: &str) {
-        self.print_error(error);
-        self.has_write_error = true;
+    /// Prints an error after which the command goes on. It will end with `exit`, or with a worse code.
+    pub(crate) fn fail(&mut self, exit: Exit, line: &str) {
+        self.print_error(line);
+        self.error_exit = self.error_exit.or_worse(exit);
     }
 
     /// Writes out buffered results.
@@ -174,14 +171,17 @@ impl Io {
         let _ = Write::flush(self);
     }
 
-    /// Returns the exit code for results that could not be written to standard output or to a file.
-    pub(crate) fn exit_code(&mut self) -> Exit {
+    /// Prints the error that ended a command, if any, and writes out its results. Returns the worst of all exit codes.
+    pub(crate) fn finish(&mut self, result: CommandResult) -> Exit {
+        let exit = result.unwrap_or_else(|error| {
+            error.message.iter().for_each(|message| self.print_error(message));
+            error.exit
+        });
         self.flush();
-        if self.stdout_state == StdoutState::Failed || self.has_write_error {
-            Exit::Usage
-        } else {
-            Exit::Passed
+        if self.stdout_state == StdoutState::Failed {
+            self.error_exit = self.error_exit.or_worse(Exit::Usage);
         }
+        exit.or_worse(std::mem::replace(&mut self.error_exit, Exit::Passed))
     }
 
     /// Prints the output of the argument parser: help, the version or an error.
@@ -192,43 +192,40 @@ impl Io {
             Exit::Usage
         } else {
             self.print(&text.to_string());
-            self.exit_code()
+            self.finish(Ok(Exit::Passed))
         }
     }
 
-    /// Remembers the first failure of standard output, and prints it unless the reader has closed the stream. Always
-    /// succeeds, so that the command can go on and write its reports.
-    fn record_failure<T>(&mut self, result: io::Result<T>) -> io::Result<()> {
-        if let Err(error) = result
-            && self.stdout_state == StdoutState::Open
-        {
-            self.stdout_state = StdoutState::Closed;
-            if error.kind() != ErrorKind::BrokenPipe {
-                self.stdout_state = StdoutState::Failed;
-                self.print_error(&format!(
-                    "cannot write the results: {}; write to another place, or use --out",
-                    plain_io_error(&error)
-                ));
-            }
+    /// Remembers a failure of standard output, and prints it unless the reader has closed the stream. The command goes
+    /// on, so that it can write its reports.
+    fn record_failure(&mut self, error: &io::Error) {
+        self.stdout_state = StdoutState::Closed;
+        if error.kind() != ErrorKind::BrokenPipe {
+            self.stdout_state = StdoutState::Failed;
+            let reason = plain_io_error(error);
+            self.print_error(&format!(
+                "cannot write the results: {reason}; write to another place, or use --out"
+            ));
         }
-        Ok(())
     }
 }
 
 /// Standard output. Once it is closed, further output is discarded.
 impl Write for Io {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.stdout_state == StdoutState::Open {
-            let result = self.stdout.write_all(bytes);
-            self.record_failure(result)?;
+        if self.stdout_state == StdoutState::Open
+            && let Err(error) = self.stdout.write_all(bytes)
+        {
+            self.record_failure(&error);
         }
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        if self.stdout_state == StdoutState::Open {
-            let result = self.stdout.flush();
-            self.record_failure(result)?;
+        if self.stdout_state == StdoutState::Open
+            && let Err(error) = self.stdout.flush()
+        {
+            self.record_failure(&error);
         }
         Ok(())
     }

@@ -1,9 +1,9 @@
 //! The options of `interregnum fuzz`.
 
+use super::shard::{ShardChoice, parse_shard};
 use super::{ResultFormat, parse_jobs};
-use crate::fuzz::{ShardChoice, parse_shard};
-use crate::seeds::parse_seed;
 use clap::{ArgGroup, Args as ClapArgs};
+use interregnum_sim::campaign::parse_seed;
 use interregnum_sim::scenario::Duration;
 use std::path::PathBuf;
 

@@ -3,26 +3,32 @@
 mod explore;
 mod fuzz;
 mod new;
+mod parser;
 mod run;
 mod scenario;
+mod seeds;
+mod setting_values;
+mod shard;
 
 pub(crate) use explore::{DEFAULT_MEMORY_MIB, ExploreArgs};
 pub(crate) use fuzz::FuzzArgs;
 pub(crate) use new::{NewArgs, Template};
+pub(crate) use parser::{parse_args, parser};
 pub(crate) use run::RunArgs;
 pub(crate) use scenario::ScenarioCommand;
+pub(crate) use setting_values::SettingValues;
+pub(crate) use shard::ShardChoice;
 
-use crate::seeds::{parse_range, parse_seed};
-use crate::setting_values::SettingValues;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
 use interregnum_reports::terminal::Verbosity;
-use interregnum_sim::campaign::Seeds;
+use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
+use seeds::parse_range;
 use std::path::PathBuf;
 
-pub(crate) const EXIT_CODES: &str = "\
+const EXIT_CODES: &str = "\
 Exit codes:
   0   passed
   1   failed: an invariant, a liveness property or an expectation
@@ -58,7 +64,7 @@ const EXAMPLES: [&str; 10] = [
 ];
 
 /// Returns the examples at the end of the help text, with `command` as the name of the program.
-pub(crate) fn examples(command: &str) -> String {
+fn examples(command: &str) -> String {
     let lines = EXAMPLES.map(|example| format!("\n  {command} {example}"));
     format!("Examples:{}", lines.concat())
 }

@@ -1,9 +1,9 @@
 //! The options of `interregnum run`.
 
+use super::seeds::parse_range;
 use super::{ResultFormat, parse_jobs};
-use crate::seeds::{parse_range, parse_seed};
 use clap::Args as ClapArgs;
-use interregnum_sim::campaign::Seeds;
+use interregnum_sim::campaign::{Seeds, parse_seed};
 use std::path::PathBuf;
 
 #[derive(Debug, ClapArgs)]

@@ -1,0 +1,55 @@
+//! Parses ranges of seeds.
+
+use interregnum_sim::campaign::{Seeds, parse_seed};
+
+/// Parses `A..B`. The end is excluded.
+pub(super) fn parse_range(text: &str) -> Result<Seeds, &'static str> {
+    let (first, end) = text
+        .split_once("..")
+        .ok_or("a range of seeds is A..B without B; for one seed, use --seed N")?;
+    let (first, end) = (parse_seed(first)?, parse_seed(end)?);
+    let count = end.checked_sub(first).ok_or("the range ends before it begins")?;
+    Ok(Seeds { first, count })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seeds_have_three_forms() {
+        assert_eq!(parse_seed("42"), Ok(42));
+        assert_eq!(parse_seed("0x2A"), Ok(42));
+        assert_eq!(parse_seed("18446744073709551615"), Ok(u64::MAX));
+        let commit = "0123456789abcdef0123456789abcdef01234567";
+        assert_eq!(parse_seed(commit), Ok(0x0123_4567_89ab_cdef));
+        let digits = "1".repeat(40);
+        assert_eq!(parse_seed(&digits), Ok(0x1111_1111_1111_1111));
+        for wrong in [
+            "",
+            "0x",
+            "0x00000000000000001",
+            "+1",
+            "-1",
+            "1_000",
+            "abc",
+            "1.5",
+            " 1",
+            "0x+1",
+            "18446744073709551616",
+            &commit[1..],
+            "0x-0000000000000000000000000000000000000",
+        ] {
+            assert!(parse_seed(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn ranges_are_half_open() {
+        assert_eq!(parse_range("0..0x10"), Ok(Seeds { first: 0, count: 16 }));
+        assert_eq!(parse_range("5..5"), Ok(Seeds { first: 5, count: 0 }));
+        for wrong in ["5", "5..4", "..", "1..", "..1", "1..=2", "1...2", "1..2..3"] {
+            assert!(parse_range(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,340 @@
+//! `interregnum audit`: runs the systems with planted bugs, and checks that each bug is caught.
+
+use super::{explore, start_threads};
+use crate::args::{AuditArgs, DEFAULT_MEMORY_MIB, ExploreArgs, Format, ResultFormat};
+use crate::exit::{CommandError, CommandResult, Exit};
+use crate::io::Io;
+use crate::output::regression_store::{RegressionStore, shrink};
+use crate::output::{github_summary, report_folder};
+use crate::program::{Program, SOUND_OPTION};
+use crate::progress::RunProgress;
+use crate::signals::is_interrupted;
+use interregnum_reports::audit::{AuditResults, AuditedBug};
+use interregnum_reports::explanation::Explanation;
+use interregnum_reports::{
+    KeptRun, ShrunkScenario, diagnostic, documents, github, junit, terminal,
+};
+use interregnum_sim::campaign::audit::{BugTrial, PrepareBugError, PreparedBug, try_planted_bug};
+use interregnum_sim::campaign::recording::{FailureRecording, record_failure};
+use interregnum_sim::campaign::{Seeds, SimulatorFailure};
+use interregnum_sim::check::{BugExemption, PlantedBug};
+use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::scenario::nearest_name;
+use rayon::ThreadPool;
+use std::path::{Path, PathBuf};
+
+/// A planted bug with its scenario, ready to run. Without a scenario, the bug is reported as untried.
+struct Candidate<'p> {
+    system: &'p dyn AnySystem,
+    bug: &'static PlantedBug,
+    prepared: Option<PreparedBug>,
+}
+
+/// Runs `audit --explore`: searches every order of events for each planted bug that has bounds for a search.
+fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandResult {
+    let format = match args.format {
+        ResultFormat::Human => Format::Human,
+        ResultFormat::Json => Format::Json,
+        ResultFormat::Junit | ResultFormat::Github => {
+            return Err("a search has no such format; use --format human or json".into());
+        }
+    };
+    let (candidates, _) = choose_bugs(program, args, io)?;
+    let (mut searchable, total) = (Vec::new(), candidates.len());
+    for Candidate { bug, .. } in candidates {
+        let Some(text) = bug.search else { continue };
+        match load_scenario(text.as_bytes(), &program.registry) {
+            Ok(loaded) => searchable.push((PathBuf::from(bug.id), loaded)),
+            Err(problems) => {
+                for problem in problems {
+                    io.print_error(&format!("{}: {}", bug.id, problem.message));
+                }
+                return Err(CommandError::PRINTED);
+            }
+        }
+    }
+    let skipped = total - searchable.len();
+    if skipped > 0 && !args.quiet {
+        io.print_note(&format!(
+            "{skipped} of {total} planted bugs are not searched for: no small search is known that finds them\n"
+        ));
+    }
+    let args = ExploreArgs {
+        paths: Vec::new(),
+        deep: false,
+        unreduced: false,
+        without: args.without.clone(),
+        depth: None,
+        memory: DEFAULT_MEMORY_MIB,
+        jobs: args.jobs,
+        out: args.out.clone(),
+        format,
+        quiet: args.quiet,
+    };
+    explore::search(program, &args, &searchable, io)
+}
+
+/// Tries the chosen planted bugs one after the other. For each, a scenario with the bug is run until it fails. Then its
+/// sound twin, the same scenario without the bug, must pass. An interrupt or an error of the simulator ends the audit,
+/// but the results so far are still reported.
+pub(crate) fn audit(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandResult {
+    if args.explore {
+        return search_for_bugs(program, args, io);
+    }
+    let (candidates, exempt) = choose_bugs(program, args, io)?;
+    if args.seeds == 0 {
+        let message = "an audit needs at least one seed; use --seeds 1 or more";
+        return Err(CommandError::new(Exit::Nothing, message));
+    }
+    let pool = start_threads(args.jobs)?;
+    let regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
+    let progress = RunProgress::for_bugs(io, candidates.len() as u64, args.quiet);
+    let exempt = exempt.iter().map(Into::into).collect();
+    let mut audit = AuditResults { of: program.version.clone(), exempt, ..AuditResults::default() };
+    let mut session = AuditSession { program, args, pool, progress, regressions, io };
+    for candidate in candidates {
+        if is_interrupted() || session.io.is_stdout_unusable() {
+            audit.interrupted = true;
+            break;
+        }
+        match session.try_bug(&candidate) {
+            Ok(audited) => audit.rows.push(audited),
+            Err((error, replay)) => {
+                audit.error = Some(format!("internal error: {}: {error}", candidate.bug.id));
+                session.io.print_note(&format!("{replay}\n"));
+                break;
+            }
+        }
+        session.progress.finish_bug();
+    }
+    audit.interrupted |= is_interrupted();
+    session.report_results(&audit);
+    Ok(Exit::of_verdict(audit.verdict()))
+}
+
+type ChosenBugs<'p> = (Vec<Candidate<'p>>, Vec<BugExemption>);
+
+/// Returns the planted bugs that `args` choose, with their scenarios, and the chosen exemptions.
+fn choose_bugs<'p>(
+    program: &'p Program,
+    args: &AuditArgs,
+    io: &mut Io,
+) -> Result<ChosenBugs<'p>, CommandError> {
+    let systems: Vec<_> = program.registry.iter().collect();
+    if let Some(id) = &args.system
+        && program.registry.find(id).is_none()
+    {
+        return Err(unknown_name_error("system", id, systems.iter().map(|system| system.id())));
+    }
+    let is_chosen_system = |id: &str| args.system.as_deref().is_none_or(|system| system == id);
+    let systems: Vec<_> =
+        systems.into_iter().filter(|system| is_chosen_system(system.id())).collect();
+    let ids = |system: &&dyn AnySystem| {
+        let exempt = system.exempt().iter().map(|exempt| exempt.id);
+        system.mutants().iter().map(|bug| bug.id).chain(exempt).collect::<Vec<_>>()
+    };
+    let known: Vec<_> = systems.iter().flat_map(ids).collect();
+    if let Some(id) = args.mutants.iter().find(|id| !known.contains(&id.as_str())) {
+        return Err(unknown_name_error("planted bug", id, known.iter().copied()));
+    }
+    let is_chosen_bug =
+        |id: &str| args.mutants.is_empty() || args.mutants.iter().any(|chosen| chosen == id);
+    let (mut candidates, mut exempt, mut has_invalid) = (Vec::new(), Vec::new(), false);
+    for system in systems {
+        exempt.extend(system.exempt().iter().filter(|exempt| is_chosen_bug(exempt.id)));
+        for bug in system.mutants().iter().filter(|bug| is_chosen_bug(bug.id)) {
+            let prepared = match PreparedBug::new(&program.registry, bug) {
+                Ok(prepared) => Some(prepared),
+                Err(PrepareBugError::NoScenario) => None,
+                Err(reason) => {
+                    has_invalid = true;
+                    print_invalid_scenario(io, bug, &reason);
+                    None
+                }
+            };
+            candidates.push(Candidate { system, bug, prepared });
+        }
+    }
+    if has_invalid { Err(CommandError::PRINTED) } else { Ok((candidates, exempt)) }
+}
+
+/// Returns the error for the unknown name of a system or a planted bug, with a hint.
+fn unknown_name_error<'k>(
+    kind: &str,
+    id: &str,
+    known: impl Iterator<Item = &'k str>,
+) -> CommandError {
+    /// With more names than this, the error message gives only an example.
+    const MAX_LISTED: usize = 24;
+    let known: Vec<_> = known.collect();
+    let hint = match nearest_name(id, known.iter().copied()) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None if known.len() > MAX_LISTED => format!(
+            "there are {}, such as `{}`; `scenario list scenarios/audit` shows them",
+            known.len(),
+            known[0]
+        ),
+        None => format!("known: {}", known.join(", ")),
+    };
+    format!("unknown {kind} `{}`; {hint}", id.escape_debug()).into()
+}
+
+/// Prints why the scenario that a system brings for a planted bug cannot be used.
+fn print_invalid_scenario(io: &mut Io, bug: &PlantedBug, reason: &PrepareBugError) {
+    match reason {
+        PrepareBugError::NoScenario => {}
+        PrepareBugError::Unreadable(text, problems) => {
+            let style = io.stderr_style();
+            io.print_note(&diagnostic::format_problems(style, bug.id, text.as_bytes(), problems));
+        }
+        PrepareBugError::PlantsAnother(other) => {
+            let other = other.as_deref().unwrap_or("nothing");
+            io.print_error(&format!(
+                "{0}: its scenario plants {other}; its `mutant` must be {0}",
+                bug.id
+            ));
+        }
+    }
+}
+
+/// One execution of the command.
+struct AuditSession<'s> {
+    program: &'s Program,
+    args: &'s AuditArgs,
+    pool: ThreadPool,
+    progress: RunProgress,
+    regressions: Option<RegressionStore>,
+    io: &'s mut Io,
+}
+
+impl AuditSession<'_> {
+    /// Tries one planted bug. An error comes with the command line that reproduces it.
+    fn try_bug(
+        &mut self,
+        candidate: &Candidate<'_>,
+    ) -> Result<AuditedBug, (SimulatorFailure, String)> {
+        let bug = candidate.bug;
+        let Some(prepared) = &candidate.prepared else { return Ok(AuditedBug::untried(bug)) };
+        let command = |loaded: &LoadedScenario, seed, fingerprint| {
+            self.program.replay_command(Path::new(bug.id), loaded, seed, fingerprint)
+        };
+        let seeds = Seeds { first: 0, count: self.args.seeds };
+        let trial = try_planted_bug(prepared, seeds, &self.pool, &self.progress)
+            .map_err(|failure| (failure.clone(), command(&prepared.planted, failure.seed, None)))?;
+        let case = self.program.scenario_info(Path::new(bug.id), &prepared.planted);
+        let planted_command = |failed: Option<&Outcome>| match failed {
+            Some(failed) => command(&prepared.planted, failed.seed, Some(failed.fingerprint)),
+            None => command(&prepared.planted, 0, None),
+        };
+        let sound_command = |failed: &Outcome| {
+            command(&prepared.sound, failed.seed, Some(failed.fingerprint)) + SOUND_OPTION
+        };
+        let mut audited =
+            AuditedBug::tried(bug, case, trial.clone(), planted_command, sound_command);
+        // Printed first, so that the result is known even if the slow steps below are killed.
+        self.print_failure(&audited);
+        let shrunk = self.store_shrunk(candidate.system, prepared, &trial);
+        let recording = self.record_events(candidate.system, prepared, &trial);
+        audited.add_recording(recording, shrunk);
+        Ok(audited)
+    }
+
+    /// Stores a shrunk scenario of the failed run. The sound twin is the same scenario without the planted bug. If it
+    /// failed, its run is stored instead, because that is the worse problem.
+    fn store_shrunk(
+        &mut self,
+        system: &dyn AnySystem,
+        prepared: &PreparedBug,
+        trial: &BugTrial,
+    ) -> Option<ShrunkScenario> {
+        let regressions = self.regressions.as_mut()?;
+        let (loaded, failed) = failure_to_store(prepared, trial)?;
+        let suffix = if trial.twin.failed.is_some() { "-sound" } else { "" };
+        let name = prepared.mutant.id.replace('/', "-") + suffix;
+        let io = &mut *self.io;
+        let shrunk = shrink((system, &loaded.scenario), failed, &name, &self.progress, io)?;
+        self.progress
+            .line
+            .suspend(|| regressions.store(&shrunk, (&loaded.scenario, failed.seed), &name, io))
+    }
+
+    /// Records the events of the run that is stored.
+    fn record_events(
+        &self,
+        system: &dyn AnySystem,
+        prepared: &PreparedBug,
+        trial: &BugTrial,
+    ) -> Option<FailureRecording> {
+        self.regressions.as_ref()?;
+        let (loaded, failed) = failure_to_store(prepared, trial)?;
+        let mut run = KeptRun::new(failed.clone(), judge(&loaded.scenario, failed), String::new());
+        run.recording = record_failure(system, &loaded.scenario, failed, &self.progress);
+        // The results of an audit have no place for the explanation. Its page is made from the lines that this adds.
+        let _ = Explanation::new((system, &loaded.scenario), &mut run, None, &self.progress);
+        run.recording
+    }
+
+    /// Prints a planted bug that did not pass, if more bugs follow.
+    fn print_failure(&mut self, audited: &AuditedBug) {
+        if audited.verdict() != Verdict::Failed {
+            return;
+        }
+        self.progress.record_failure();
+        if let Some(replay) = audited.twin_replay().or(audited.replay.as_deref())
+            && self.progress.has_many()
+        {
+            self.progress
+                .line
+                .suspend(|| self.io.print_failure(&audited.bug.id, &audited.result_text(), replay));
+        }
+    }
+
+    /// Writes the report if `--out` is given, and prints the results, even if the report cannot be written.
+    fn report_results(self, audit: &AuditResults) {
+        let Self { args, progress, regressions, io, .. } = self;
+        progress.line.clear();
+        let json = audit.document().unwrap_or_default();
+        let stored = regressions.map_or(Vec::new(), |regressions| regressions.stored_files);
+        let page = args.out.as_deref().map(|out| {
+            let documents = documents::of_audit(audit);
+            report_folder::write_report(out, ("audit.json", &json), documents, &stored, io)
+        });
+        if let Some(Ok(page)) = page.as_ref().filter(|_| !args.quiet) {
+            io.print_report_path(page);
+        }
+        match args.format {
+            ResultFormat::Human => io.print(&terminal::audit(io.style(), audit, args.quiet)),
+            ResultFormat::Json => io.print(&json),
+            ResultFormat::Junit => io.print(&junit::of_audit(audit).unwrap_or_default()),
+            ResultFormat::Github => {
+                let summary = |remaining_bytes| github::audit_summary(audit, remaining_bytes);
+                github_summary::publish(io, summary, &github::audit_annotations(audit));
+            }
+        }
+        if audit.rows.is_empty() && audit.error.is_none() && !audit.interrupted {
+            io.print_error(
+                "no planted bug to try here; without SYSTEM and --mutant, all are tried",
+            );
+        }
+        if let Some(Err(error)) = page {
+            io.fail(Exit::Usage, &error);
+        }
+        if audit.interrupted {
+            io.fail(Exit::INTERRUPTED, "interrupted; the results so far are kept");
+        }
+        if let Some(error) = &audit.error {
+            io.fail(Exit::Internal, error);
+        }
+    }
+}
+
+/// Returns the failed run to store: the sound twin's if it failed, else the planted bug's.
+fn failure_to_store<'t>(
+    prepared: &'t PreparedBug,
+    trial: &'t BugTrial,
+) -> Option<(&'t LoadedScenario, &'t Outcome)> {
+    let twin = trial.twin.failed.as_ref().map(|failed| (&prepared.sound, failed));
+    twin.or(trial.failed.as_ref().map(|failed| (&prepared.planted, failed)))
+}

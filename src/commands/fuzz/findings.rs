@@ -1,0 +1,221 @@
+//! The folder of a finding: the original scenario, the run, a page about it, and the smallest scenario that shows the
+//! same failure.
+
+use super::CampaignPlan;
+use super::status::TimeLimit;
+use crate::files::{persist, write_error, write_temporary_files};
+use crate::output::report_folder::{FINDING_FILE, Unlisted, place_file};
+use crate::signals::is_interrupted;
+use interregnum_reports::documents::ReportFile;
+use interregnum_reports::explanation::Explanation;
+use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
+use interregnum_reports::{KeptRun, ScenarioInfo};
+use interregnum_sim::campaign::odds::failure_odds;
+use interregnum_sim::campaign::recording::record_failure;
+use interregnum_sim::campaign::run_checked;
+use interregnum_sim::campaign::shrink::shrink_to_smallest;
+use interregnum_sim::registry::{LoadedScenario, PreparedScenario};
+use interregnum_sim::run::verdict::judge;
+use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
+use serde::de::DeserializeOwned;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+use tempfile::NamedTempFile;
+
+/// The folder with one subfolder for each finding.
+pub(super) const FINDINGS_FOLDER: &str = "findings";
+/// The scenarios in such a subfolder.
+const SCENARIO_FILE: &str = "scenario.json";
+pub(super) const SMALLEST_FILE: &str = "smallest.json";
+
+/// The number of seeds with which a finding of an earlier campaign is tried again.
+pub(super) const RETRY_SEEDS: u64 = 20;
+
+/// Returns one scenario for each earlier finding, sorted. It is the smallest one if the finding was shrunk.
+pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
+    let folder = out.join(FINDINGS_FOLDER);
+    let with_path = |error| write_error(&folder, &error);
+    let entries = match fs::read_dir(&folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(with_path)?,
+    };
+    let mut scenarios = Vec::new();
+    for entry in entries {
+        let finding_folder = entry.map_err(with_path)?.path();
+        let files = [SMALLEST_FILE, SCENARIO_FILE].map(|name| finding_folder.join(name));
+        scenarios.extend(files.into_iter().find(|file| file.is_file()));
+    }
+    scenarios.sort();
+    Ok(scenarios)
+}
+
+/// Reads a stored finding.
+pub(super) fn read_finding(out: &Path, id: &str) -> Option<FindingFile> {
+    read(out, id)
+}
+
+pub(super) fn read_explanation(out: &Path, id: &str) -> Option<Explanation> {
+    serde_json::from_value(read::<serde_json::Value>(out, id)?.get_mut("explanation")?.take()).ok()
+}
+
+fn read<T: DeserializeOwned>(out: &Path, id: &str) -> Option<T> {
+    let text = fs::read(out.join(FINDINGS_FOLDER).join(id).join(FINDING_FILE)).ok()?;
+    serde_json::from_slice(&text).ok()
+}
+
+/// Stores a new finding at once. The original scenario is kept if a later campaign finds the same failure.
+pub(super) fn store_finding(
+    plan: &CampaignPlan<'_>,
+    loaded: &LoadedScenario,
+    finding_file: &FindingFile,
+) -> Result<(), String> {
+    let seed = Some(Seed(finding_file.found.seed));
+    let scenario = Scenario { seed, schema: None, ..loaded.scenario.clone() };
+    let folder = finding_folder(plan, &finding_file.found);
+    if !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file() {
+        write_files(&folder, &[scenario_file(SCENARIO_FILE, &scenario)])?;
+    }
+    write_finding(plan, finding_file, None)
+}
+
+/// Adds the events of the run to a stored finding. If a signal interrupts this, [`complete_finding`] repeats it later.
+pub(super) fn record_events(
+    plan: &CampaignPlan<'_>,
+    loaded: &LoadedScenario,
+    mut finding_file: FindingFile,
+) -> Result<(), String> {
+    let scenario = &loaded.scenario;
+    let Some(system) = plan.program.registry.find(&scenario.system) else { return Ok(()) };
+    finding_file.run.recording =
+        record_failure(system, scenario, &finding_file.run.outcome, &TimeLimit::NONE);
+    let explanation =
+        Explanation::new((system, scenario), &mut finding_file.run, None, &TimeLimit::NONE);
+    write_finding(plan, &finding_file, Some(&explanation))
+}
+
+/// Completes a stored finding after an interrupt or a crash. Returns false if its run had to be repeated, so that the
+/// finding has to be shrunk again, too.
+pub(super) fn complete_finding(
+    plan: &CampaignPlan<'_>,
+    finding: &FoundBug,
+    (loaded, case): (&LoadedScenario, &ScenarioInfo),
+) -> Result<bool, String> {
+    let stored = read_finding(&plan.args.out, &finding.id)
+        .filter(|stored| stored.run.outcome.fingerprint == finding.fingerprint);
+    if let Some(stored) = stored {
+        let recording = stored.run.recording.as_ref();
+        if recording.is_none_or(|recording| recording.interrupted) {
+            record_events(plan, loaded, stored)?;
+        }
+        return Ok(true);
+    }
+    // The files are missing or belong to another run, so the run is made again.
+    let result = run_checked(&*loaded.prepared, finding.seed, false, &TimeLimit::NONE);
+    // If this run was interrupted, too, the next command makes it again.
+    let Ok(Some(outcome)) = result else { return Ok(true) };
+    let judgement = judge(&loaded.scenario, &outcome);
+    let first_seed = finding.seeds.iter().take(1).copied().collect();
+    let found = FoundBug { runs: 1, seeds: first_seed, smallest: None, ..finding.clone() };
+    let replay = finding.replay.clone();
+    let run = KeptRun::new(outcome, judgement, replay);
+    let finding_file = FindingFile { found, case: case.clone(), run };
+    store_finding(plan, loaded, &finding_file)?;
+    record_events(plan, loaded, finding_file)?;
+    Ok(false)
+}
+
+/// Shrinks the runs that show a finding, each a scenario and a seed, and stores the smallest result. Returns nothing
+/// after an interrupt: a resumed campaign tries again.
+pub(super) fn shrink_finding(
+    plan: &CampaignPlan<'_>,
+    finding: &FoundBug,
+    runs: &[(&Scenario, u64)],
+    limit: &TimeLimit,
+) -> Result<Option<Smallest>, String> {
+    let system =
+        runs.first().and_then(|(scenario, _)| plan.program.registry.find(&scenario.system));
+    let Some(system) = system else { return Ok(None) };
+    let shrunk = shrink_to_smallest(system, runs, &plan.pool, limit);
+    if is_interrupted() {
+        return Ok(None);
+    }
+    let mut shrunk = match shrunk {
+        Ok(shrunk) => shrunk,
+        Err(reason) => return Ok(Some(Smallest::Nothing(reason.to_string()))),
+    };
+    // The shrunk scenario expects no failure. So it passes once the bug is fixed.
+    shrunk.scenario.expect = Expectation::default();
+    let folder = finding_folder(plan, finding);
+    write_files(&folder, &[scenario_file(SMALLEST_FILE, &shrunk.scenario)])?;
+    let smallest = Smallest::Scenario {
+        nodes: shrunk.scenario.cluster.nodes,
+        faults: shrunk.scenario.faults.len(),
+        planned: shrunk.planned,
+        tried: runs.len(),
+        gave_up: shrunk.gave_up,
+    };
+    if let Some(mut finding_file) = read_finding(&plan.args.out, &finding.id) {
+        finding_file.found.smallest = Some(smallest.clone());
+        // The path is relative, so that the report can be moved.
+        let file = Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE);
+        finding_file.run.reduction = Some(interregnum_reports::ShrunkScenario::of(&file, &shrunk));
+        let prepared = system.prepare(runs[0].0);
+        let estimate_odds = |prepared: Box<dyn PreparedScenario>| {
+            failure_odds(&*prepared, &finding_file.run.outcome, &plan.pool, limit)
+        };
+        finding_file.run.odds = prepared.ok().and_then(estimate_odds).unwrap_or_default();
+        let with_chaos = runs.iter().find(|(scenario, _)| scenario.chaos.is_some());
+        let explanation = Explanation::new(
+            (system, with_chaos.unwrap_or(&runs[0]).0),
+            &mut finding_file.run,
+            Some(&shrunk),
+            &TimeLimit::NONE,
+        );
+        if is_interrupted() {
+            return Ok(None);
+        }
+        write_finding(plan, &finding_file, Some(&explanation))?;
+    }
+    Ok(Some(smallest))
+}
+
+fn finding_folder(plan: &CampaignPlan<'_>, finding: &FoundBug) -> PathBuf {
+    plan.args.out.join(FINDINGS_FOLDER).join(&finding.id)
+}
+
+fn scenario_file(name: &str, scenario: &Scenario) -> ReportFile {
+    let text = to_formatted_json(scenario);
+    ReportFile { path: name.to_owned(), text }
+}
+
+/// Writes the page and the data of a finding.
+fn write_finding(
+    plan: &CampaignPlan<'_>,
+    finding_file: &FindingFile,
+    explanation: Option<&Explanation>,
+) -> Result<(), String> {
+    let documents = finding_file.explained_documents(explanation, &plan.program.version);
+    let mut documents = documents.map_err(|error| error.to_string())?;
+    // `finding.json` is written last. It shows that the other files are complete.
+    documents.rotate_left(1);
+    write_files(&finding_folder(plan, &finding_file.found), &documents)
+}
+
+/// Writes files into the folder of a finding.
+fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
+    let mut files = write_temporary_files(folder, files)?.into_iter();
+    files.try_for_each(|(file, name)| place_finding_file(folder, file, name))
+}
+
+/// Gives a complete file its name in the folder of a finding. Changed files are kept, except for `finding.json`: it is
+/// part of the campaign's state, and must be replaced if it is damaged.
+pub(super) fn place_finding_file(
+    folder: &Path,
+    file: NamedTempFile,
+    name: &str,
+) -> Result<(), String> {
+    if name == FINDING_FILE {
+        return persist(file, &folder.join(name));
+    }
+    place_file(folder, file, name, Unlisted::Replace).map(drop)
+}

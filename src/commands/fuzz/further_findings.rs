@@ -1,0 +1,137 @@
+//! The list of findings without a folder of their own.
+//!
+//! Each campaign has its own list. A finding is added when a run first shows it, before the journal counts that run. So
+//! no finding is lost if the campaign is killed, and none is listed twice when the campaign continues.
+
+use super::findings::FINDINGS_FOLDER;
+use crate::files::write_error;
+use interregnum_core::Fingerprint;
+use interregnum_reports::fuzz::{CampaignResults, FurtherFinding};
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+/// The most findings in a list. It limits the size of the file and the memory. Later findings are only counted.
+const MAX_LISTED: usize = 1_000_000;
+
+/// The number of digits of the campaign's fingerprint in the file name.
+const HASH_DIGITS: usize = 8;
+
+/// A list that is being written.
+#[derive(Debug)]
+pub(super) struct FurtherFindings {
+    /// The path of the file below the campaign's folder.
+    relative_path: String,
+    path: PathBuf,
+    /// The file, once a finding was added.
+    file: Option<File>,
+    /// The length of its complete lines when it was opened, in bytes. A killed campaign may have left part of a line.
+    complete_bytes: u64,
+    /// The hashes of the listed findings.
+    listed: BTreeSet<Fingerprint>,
+    max_listed: usize,
+}
+
+impl FurtherFindings {
+    /// Opens the list of a campaign in the folder `out`. The file is created with the first finding.
+    pub(super) fn open(out: &Path, campaign: Fingerprint) -> Result<Self, String> {
+        let relative_path =
+            format!("{FINDINGS_FOLDER}/further-{}.jsonl", &campaign.to_string()[..HASH_DIGITS]);
+        let path = out.join(&relative_path);
+        let mut listed = BTreeSet::new();
+        let complete_bytes = read_findings(&path, |further| listed.extend([further.hash]));
+        let complete_bytes = complete_bytes.map_err(|error| write_error(&path, &error))?;
+        Ok(Self { relative_path, path, file: None, complete_bytes, listed, max_listed: MAX_LISTED })
+    }
+
+    /// Adds a finding if it is not listed yet and the list is not full.
+    pub(super) fn add(&mut self, further: &FurtherFinding) -> Result<(), String> {
+        if self.listed.len() >= self.max_listed || !self.listed.insert(further.hash) {
+            return Ok(());
+        }
+        self.append(further).map_err(|error| write_error(&self.path, &error))
+    }
+
+    fn append(&mut self, further: &FurtherFinding) -> io::Result<()> {
+        if self.file.is_none() {
+            fs::create_dir_all(self.path.parent().unwrap_or(Path::new("")))?;
+            let file = File::options().create(true).append(true).open(&self.path)?;
+            file.set_len(self.complete_bytes)?;
+            self.file = Some(file);
+        }
+        let line = serde_json::to_string(further)? + "\n";
+        self.file.iter_mut().try_for_each(|file| file.write_all(line.as_bytes()))
+    }
+
+    /// Syncs the list, and records its path and length in `state`.
+    pub(super) fn save(&self, state: &mut CampaignResults) -> Result<(), String> {
+        if let Some(file) = &self.file {
+            file.sync_data().map_err(|error| write_error(&self.path, &error))?;
+        }
+        state.further_findings = self.listed.len() as u64;
+        state.further_file = (!self.listed.is_empty()).then(|| self.relative_path.clone());
+        Ok(())
+    }
+}
+
+/// Calls `on_finding` with each finding in the list at `path`. Returns the length of the complete lines in bytes.
+pub(super) fn read_findings(
+    path: &Path,
+    mut on_finding: impl FnMut(FurtherFinding),
+) -> io::Result<u64> {
+    let file = match File::open(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(0),
+        file => file?,
+    };
+    let (mut reader, mut line, mut complete_bytes) = (BufReader::new(file), Vec::new(), 0);
+    while reader.read_until(b'\n', &mut line)? > 0 && line.ends_with(b"\n") {
+        complete_bytes += line.len() as u64;
+        // Damaged lines are skipped.
+        if let Ok(further) = serde_json::from_slice(&line) {
+            on_finding(further);
+        }
+        line.clear();
+    }
+    Ok(complete_bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn further(number: u128) -> FurtherFinding {
+        FurtherFinding {
+            id: format!("A2-{number}"),
+            scenario: "one.json".to_owned(),
+            seed: 7,
+            what: "two leaders".to_owned(),
+            replay: "interregnum replay one.json --seed 0x7".to_owned(),
+            hash: Fingerprint(number),
+        }
+    }
+
+    /// Adds these findings as a resumed campaign does, and returns the list.
+    fn add(out: &Path, numbers: std::ops::Range<u128>, max_listed: usize) -> Vec<u128> {
+        let mut list =
+            FurtherFindings { max_listed, ..FurtherFindings::open(out, Fingerprint(1)).unwrap() };
+        numbers.for_each(|number| list.add(&further(number)).unwrap());
+        let mut listed = Vec::new();
+        read_findings(&list.path, |further| listed.push(further.hash.0)).unwrap();
+        listed
+    }
+
+    #[test]
+    fn each_finding_is_listed_once_even_after_a_crash() {
+        let out = tempfile::tempdir().unwrap();
+        assert_eq!(add(out.path(), 0..0, 9), []);
+        assert_eq!(fs::read_dir(out.path()).unwrap().count(), 0, "an empty list creates no file");
+        assert_eq!(add(out.path(), 0..3, 9), [0, 1, 2]);
+        let path = FurtherFindings::open(out.path(), Fingerprint(1)).unwrap().path;
+        let complete_bytes = fs::read(&path).unwrap();
+        fs::write(&path, &complete_bytes[..complete_bytes.len() - 9]).unwrap();
+        assert_eq!(add(out.path(), 0..3, 9), [0, 1, 2]);
+        assert_eq!(fs::read(&path).unwrap(), complete_bytes);
+        assert_eq!(add(out.path(), 0..9, 5), [0, 1, 2, 3, 4], "the list has a limit");
+    }
+}

@@ -1,0 +1,144 @@
+//! The journal of a campaign: its progress and findings, so that it can continue after an interrupt or a crash.
+//!
+//! Each line contains the whole state, and the last intact line is used. A line begins with a hash of the rest, which
+//! shows if it was cut or damaged. Runs after the last intact line are repeated, with the same results.
+
+use crate::files::{persist, write_error, write_temporary_file};
+use crate::output::report_folder::JOURNAL_FILE;
+use interregnum_core::Fingerprint;
+use interregnum_reports::format_count;
+use interregnum_reports::fuzz::{CampaignResults, Course};
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+/// The most lines of a journal. A longer one is replaced by its last line. Earlier lines are needed only if the last
+/// one is damaged.
+const MAX_LINES: u64 = 16;
+/// A journal is also replaced beyond this size. Each scenario adds about 10 kB to a line.
+const MAX_BYTES: u64 = 2 << 20;
+
+/// The part of a campaign's state that its results do not contain. Both lists have indices of scenarios.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Schedule {
+    /// The scenarios with random faults. Journals of earlier versions do not have them.
+    pub(super) chaos_scenarios: Option<Vec<usize>>,
+    /// The remaining runs of the current round, if the budget is a time.
+    #[serde(default)]
+    pub(super) round: VecDeque<usize>,
+    #[serde(default)]
+    pub(super) course: Course,
+}
+
+/// The content of a line.
+#[derive(Serialize)]
+pub(super) struct Entry<'s> {
+    #[serde(flatten)]
+    pub(super) state: &'s CampaignResults,
+    #[serde(flatten)]
+    pub(super) schedule: &'s Schedule,
+}
+
+/// A journal that is being written.
+#[derive(Debug)]
+pub(super) struct Journal {
+    path: PathBuf,
+    file: File,
+    line_count: u64,
+}
+
+impl Journal {
+    /// Replaces the journal in `folder` with one that has a single line.
+    pub(super) fn create(folder: &Path, entry: &Entry<'_>) -> Result<Self, String> {
+        let path = folder.join(JOURNAL_FILE);
+        let write_first_line = || {
+            let line = to_line(entry)?;
+            let file = write_temporary_file(folder, &line)?;
+            file.as_file().sync_all()?;
+            Ok(file)
+        };
+        let file = write_first_line().map_err(|error: io::Error| write_error(&path, &error))?;
+        persist(file, &path)?;
+        let file = File::options().append(true).open(&path);
+        let file = file.map_err(|error| write_error(&path, &error))?;
+        Ok(Self { path, file, line_count: 1 })
+    }
+
+    /// Adds a line and syncs the file. If the journal is too long or the disk is full, the new line replaces all
+    /// earlier ones.
+    pub(super) fn add_line(&mut self, entry: &Entry<'_>) -> Result<(), String> {
+        let is_large = self.file.metadata().is_ok_and(|it| it.len() > MAX_BYTES);
+        if self.line_count >= MAX_LINES || is_large || self.append(entry).is_err() {
+            *self = Self::create(self.path.parent().unwrap_or(Path::new("")), entry)?;
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, entry: &Entry<'_>) -> io::Result<()> {
+        self.file.write_all(to_line(entry)?.as_bytes())?;
+        self.line_count += 1;
+        self.file.sync_data()
+    }
+}
+
+fn to_line(entry: &Entry<'_>) -> io::Result<String> {
+    let text = serde_json::to_string(entry)?;
+    Ok(format!("{} {text}\n", Fingerprint::of(text.as_str())))
+}
+
+/// The result of reading a journal.
+#[derive(Debug, Default)]
+pub(super) struct JournalContent {
+    /// The last intact line, if this version can read it.
+    pub(super) state: Option<(CampaignResults, Schedule)>,
+    /// A description of the damage, if any. A cut last line is normal after a crash and not reported.
+    pub(super) damage: Option<String>,
+}
+
+/// Reads the journal in `folder`. A missing journal is no error.
+pub(super) fn read(folder: &Path) -> io::Result<JournalContent> {
+    match File::open(folder.join(JOURNAL_FILE)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(JournalContent::default()),
+        file => read_lines(BufReader::new(file?)),
+    }
+}
+
+/// Returns the state in the last intact line, and counts the damaged lines. A crash can cut the last line while it is
+/// written. That is normal, so such a line does not count as damaged.
+fn read_lines(mut reader: impl BufRead) -> io::Result<JournalContent> {
+    let (mut line, mut last, mut line_count, mut damaged_count) = (Vec::new(), None, 0_u64, 0_u64);
+    let mut is_cut = false;
+    while reader.read_until(b'\n', &mut line)? > 0 {
+        line_count += 1;
+        is_cut = !line.ends_with(b"\n");
+        match text_if_intact(&line) {
+            Some(text) => last = Some(text.to_owned()),
+            None => damaged_count += 1,
+        }
+        line.clear();
+    }
+    let Some(text) = last else {
+        let damage = match line_count {
+            0 => "it is empty".to_owned(),
+            _ => format!("it has {}, and none is intact", format_count(line_count, "line")),
+        };
+        return Ok(JournalContent { state: None, damage: Some(damage) });
+    };
+    let (Ok(state), Ok(schedule)) = (serde_json::from_str(&text), serde_json::from_str(&text))
+    else {
+        let damage = "another version wrote it in a format that this one cannot read".to_owned();
+        return Ok(JournalContent { state: None, damage: Some(damage) });
+    };
+    damaged_count -= u64::from(is_cut);
+    let damage = (damaged_count > 0)
+        .then(|| format!("{damaged_count} of {} damaged", format_count(line_count, "line")));
+    Ok(JournalContent { state: Some((state, schedule)), damage })
+}
+
+/// Returns the text of a line without its hash, if the hash is correct.
+fn text_if_intact(line: &[u8]) -> Option<&str> {
+    let (hash, text) = std::str::from_utf8(line).ok()?.strip_suffix('\n')?.split_once(' ')?;
+    (hash.parse() == Ok(Fingerprint::of(text))).then_some(text)
+}

@@ -1,0 +1,246 @@
+//! Merges the parts of a campaign that ran on several machines. It reads only their journals, so killed parts can be
+//! merged, too.
+
+use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file};
+use super::folder;
+use super::further_findings::{self, FurtherFindings};
+use super::journal::{self, Entry, Journal, JournalContent, Schedule};
+use super::report::{ReportOptions, report_results};
+use crate::Program;
+use crate::args::ResultFormat;
+use crate::exit::CommandResult;
+use crate::files::{path_error, temporary_file, write_error};
+use crate::io::Io;
+use crate::output::report_folder::{JOURNAL_FILE, LIST_FILE};
+use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
+use interregnum_reports::terminal::Verbosity;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// Writes the report on a campaign whose parts are in these folders.
+pub(crate) fn merge(
+    program: &Program,
+    paths: &[PathBuf],
+    out: Option<&Path>,
+    io: &mut Io,
+) -> CommandResult {
+    let only_folder = paths.first().filter(|_| paths.len() == 1).map(PathBuf::as_path);
+    let out = out.or(only_folder).ok_or("use --out with a folder for the report on all parts")?;
+    let (_lock, campaign, schedule) = merge_parts(paths, out, io)?;
+    let options = ReportOptions { out, format: ResultFormat::Human, verbosity: Verbosity::Normal };
+    Ok(report_results(program, &campaign, &schedule, &options, io))
+}
+
+/// Merges the parts into the folder `out`. Returns the lock on that folder and the merged results. The caller keeps the
+/// lock until the report is written. A single part can also get its report in its own folder.
+fn merge_parts(
+    paths: &[PathBuf],
+    out: &Path,
+    io: &mut Io,
+) -> Result<(fs::File, CampaignResults, Schedule), String> {
+    let is_separate_report = !paths.iter().any(|path| path == out);
+    if !is_separate_report && paths.len() > 1 {
+        let out = out.display();
+        return Err(format!("{out}: this folder is one of the parts; use --out with another one"));
+    }
+    let (mut parts, mut schedules) = (Vec::new(), BTreeMap::new());
+    for path in paths {
+        let Some((part, schedule)) = read_part(path, io)? else { continue };
+        schedules.insert(path.display().to_string(), schedule);
+        parts.push((path.clone(), part));
+    }
+    if parts.is_empty() {
+        return Err("there is nothing to report: no journal can be read".to_owned());
+    }
+    for path in remove_other_campaigns(&mut parts) {
+        let path = path.display().to_string();
+        schedules.remove(&path);
+        io.print_note_line(&format!(
+            "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of parts differ"
+        ));
+    }
+    let named = parts.iter().map(|(path, part)| (path.display().to_string(), part.clone()));
+    let (mut campaign, duplicates) = merge_campaign(named.collect())?;
+    for path in duplicates {
+        // A folder that was named twice counts once.
+        if parts.iter().filter(|(other, _)| other.display().to_string() == path).count() == 1 {
+            schedules.remove(&path);
+        }
+        io.print_note_line(&format!("{path}: left out, because another folder has the same part"));
+    }
+    let mut schedule = Schedule::default();
+    for part in schedules.into_values() {
+        schedule.chaos_scenarios = part.chaos_scenarios;
+        schedule.course.merge(&part.course);
+    }
+    let lock = folder::claim(out)?;
+    if is_separate_report {
+        for finding in &campaign.findings {
+            copy_finding(finding, &parts, out)?;
+        }
+        list_further_findings(&mut campaign, &parts, out)?;
+        Journal::create(out, &Entry { state: &campaign, schedule: &schedule })?;
+    }
+    Ok((lock, campaign, schedule))
+}
+
+/// Keeps the campaign with the most parts, and returns the paths of the others. The folder of a machine that never
+/// started still has a part of an earlier campaign. Of two campaigns with equally many parts, the later one is kept.
+fn remove_other_campaigns(parts: &mut Vec<(PathBuf, CampaignResults)>) -> Vec<PathBuf> {
+    let identity =
+        |part: &CampaignResults| (part.campaign, part.shards.first().map(|shard| shard.of));
+    let written_at = |path: &Path| {
+        let journal = fs::metadata(path.join(JOURNAL_FILE));
+        journal.and_then(|journal| journal.modified()).ok()
+    };
+    let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
+    let kept =
+        parts.iter().max_by_key(|(path, part)| (part_count(identity(part)), written_at(path)));
+    let kept = kept.map(|(_, part)| identity(part));
+    let others = parts.extract_if(.., |(_, part)| Some(identity(part)) != kept);
+    others.map(|(path, _)| path).collect()
+}
+
+/// Reads the journal of a part. If none of its lines can be used, the part is left out, and the report lists it as
+/// missing.
+fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
+    let journal = path.join(JOURNAL_FILE);
+    let JournalContent { state, damage } =
+        journal::read(path).map_err(|error| read_error(&journal, &error))?;
+    let journal = journal.display();
+    match (&state, damage) {
+        (Some(_), None) => {}
+        (Some(_), Some(damage)) => io.print_note_line(&format!(
+            "{journal}: the journal is damaged: {damage}; its last intact line is used"
+        )),
+        (None, Some(damage)) => io.print_note_line(&format!(
+            "{journal}: the journal is damaged: {damage}; this part is left out"
+        )),
+        (None, None) if folder::is_claimed(path) => {
+            io.print_note_line(&format!(
+                "{journal}: this campaign has made no runs; the part is left out"
+            ));
+        }
+        (None, None) => {
+            return Err(format!("{}: there is no campaign in this folder", path.display()));
+        }
+    }
+    Ok(state)
+}
+
+/// Lists the findings that have no folder in the report: those listed by the parts, and those over the limit of
+/// folders.
+fn list_further_findings(
+    campaign: &mut CampaignResults,
+    parts: &[(PathBuf, CampaignResults)],
+    out: &Path,
+) -> Result<(), String> {
+    let mut list = FurtherFindings::open(out, campaign.campaign)?;
+    let in_report: BTreeSet<_> =
+        campaign.findings.iter().map(|finding| FurtherFinding::from(finding).hash).collect();
+    let mut added = Ok(());
+    let mut add = |further: FurtherFinding| {
+        if !in_report.contains(&further.hash) && added.is_ok() {
+            added = list.add(&further);
+        }
+    };
+    for (path, part) in parts {
+        part.findings.iter().map(FurtherFinding::from).for_each(&mut add);
+        if let Some(file) = &part.further_file {
+            let path = path.join(file);
+            further_findings::read_findings(&path, &mut add)
+                .map_err(|error| read_error(&path, &error))?;
+        }
+    }
+    added?;
+    list.save(campaign)
+}
+
+/// Copies the folder of a finding from the part that found it first, and the smallest scenario from the part that
+/// has it.
+fn copy_finding(
+    finding: &FoundBug,
+    parts: &[(PathBuf, CampaignResults)],
+    out: &Path,
+) -> Result<(), String> {
+    let target = out.join(FINDINGS_FOLDER).join(&finding.id);
+    let folder_of = |matches: &dyn Fn(&FoundBug) -> bool| {
+        let part = parts.iter().find(|(_, part)| {
+            part.findings.iter().any(|other| other.id == finding.id && matches(other))
+        });
+        part.map(|(path, _)| path.join(FINDINGS_FOLDER).join(&finding.id))
+    };
+    if let Some(from) =
+        folder_of(&|other| other.seed == finding.seed && other.scenario == finding.scenario)
+    {
+        copy_folder(&from, &target, Path::new(""))?;
+    }
+    if let Some(from) =
+        folder_of(&|other| other.smallest == finding.smallest).map(|from| from.join(SMALLEST_FILE))
+        && from.is_file()
+    {
+        copy_file(&from, &target, Path::new(SMALLEST_FILE))?;
+    }
+    Ok(())
+}
+
+/// Copies the folder `from` to the path `below` in the folder of a finding.
+fn copy_folder(from: &Path, finding: &Path, below: &Path) -> Result<(), String> {
+    let with_path = |error| read_error(from, &error);
+    let entries = fs::read_dir(from).map_err(with_path)?;
+    let to = finding.join(below);
+    fs::create_dir_all(&to).map_err(|error| write_error(&to, &error))?;
+    for entry in entries {
+        let entry = entry.map_err(with_path)?;
+        let name = below.join(entry.file_name());
+        if entry.file_type().map_err(with_path)?.is_dir() {
+            copy_folder(&entry.path(), finding, &name)?;
+        } else if entry.file_name() != LIST_FILE {
+            copy_file(&entry.path(), finding, &name)?;
+        }
+    }
+    Ok(())
+}
+
+/// Copies a file to the path `name` in the folder of a finding.
+fn copy_file(from: &Path, finding: &Path, name: &Path) -> Result<(), String> {
+    let bytes = fs::read(from).map_err(|error| read_error(from, &error))?;
+    let with_path = |error| write_error(&finding.join(name), &error);
+    let file = temporary_file(finding).map_err(with_path)?;
+    fs::write(&file, bytes).map_err(with_path)?;
+    place_finding_file(finding, file, &name.to_string_lossy())
+}
+
+/// Returns the error message for a file or folder of a part that could not be read.
+fn read_error(path: &Path, error: &io::Error) -> String {
+    format!("{}; make this part of the campaign readable, or leave it out", path_error(path, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_name_the_part_that_cannot_be_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let (part, out) = (folder.path().join("part"), folder.path().join("out"));
+        // A folder in place of the journal cannot be read, even by root.
+        fs::create_dir_all(part.join(JOURNAL_FILE)).unwrap();
+        let mut io = Io::new(Box::new(io::sink()), Box::new(io::sink()));
+        let error = read_part(&part, &mut io).unwrap_err();
+        let expected = format!("{}: ", part.join(JOURNAL_FILE).display());
+        assert!(error.starts_with(&expected) && !error.contains("--out"), "{error}");
+        let missing = part.join("missing");
+        let name = Path::new("file");
+        for error in [copy_folder(&missing, &out, name), copy_file(&missing, &out, name)] {
+            let error = error.unwrap_err();
+            let expected = format!("{}: no such file or folder; make", missing.display());
+            assert!(error.starts_with(&expected), "{error}");
+        }
+        assert!(!out.exists());
+        fs::write(&missing, "now it exists").unwrap();
+        let error = copy_file(&missing, &out, name).unwrap_err();
+        assert!(error.contains("out/file: ") && error.contains("--out"), "{error}");
+    }
+}

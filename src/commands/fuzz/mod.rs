@@ -1,0 +1,257 @@
+//! `interregnum fuzz`: runs scenarios with new seeds until the budget is spent. Each finding is stored at once.
+//!
+//! ```text
+//! planted bugs -> findings of earlier campaigns -> new seeds -> smallest scenario of each finding
+//! ```
+//! The journal records each step, so that a killed campaign can continue.
+
+mod findings;
+mod folder;
+mod further_findings;
+mod journal;
+mod merge;
+mod report;
+mod session;
+mod status;
+
+pub(super) use merge::merge;
+
+use super::start_threads;
+use crate::Program;
+use crate::args::{FuzzArgs, ShardChoice, verbosity};
+use crate::exit::{CommandError, CommandResult, Exit};
+use crate::files::write_error;
+use crate::input;
+use crate::io::Io;
+use crate::output::report_folder::{JOURNAL_FILE, remove_report};
+use findings::RETRY_SEEDS;
+use interregnum_core::Fingerprint;
+use interregnum_reports::fuzz::CampaignResults;
+use interregnum_reports::{ScenarioSummary, format_count, format_number};
+use interregnum_sim::campaign::Seeds;
+use interregnum_sim::campaign::fuzz::{FuzzCampaign, Shard};
+use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::scenario::{ExpectedResult, Scenario};
+use journal::{JournalContent, Schedule};
+use rayon::ThreadPool;
+use report::{ReportOptions, report_results};
+use session::CampaignSession;
+use std::path::{Path, PathBuf};
+
+/// The input of a campaign. It does not change while the campaign runs.
+struct CampaignPlan<'s> {
+    program: &'s Program,
+    args: &'s FuzzArgs,
+    paths: Vec<PathBuf>,
+    /// The scenarios given by the user, then the findings of earlier campaigns.
+    scenarios: Vec<LoadedScenario>,
+    /// The number of scenarios given by the user.
+    given_count: usize,
+    first_seed: u64,
+    shard: Shard,
+    pool: ThreadPool,
+}
+
+/// Runs scenarios with new seeds.
+pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CommandResult {
+    let mut plan = CampaignPlan::new(program, args, io)?;
+    let _lock = folder::claim(&args.out)?;
+    let state = plan.load_state(io)?;
+    let mut session = CampaignSession::begin(&plan, state, io)?;
+    // If this campaign is killed, the report of an earlier one must not be taken for its own.
+    remove_report(&args.out)?;
+    session.run_all_steps();
+    let (state, schedule) = session.end();
+    let verbosity = verbosity(args.quiet, args.verbose);
+    let options = ReportOptions { out: &args.out, format: args.format, verbosity };
+    Ok(report_results(program, &state, &schedule, &options, io))
+}
+
+impl<'s> CampaignPlan<'s> {
+    /// Reads the scenarios. Prints their mistakes.
+    fn new(program: &'s Program, args: &'s FuzzArgs, io: &mut Io) -> Result<Self, CommandError> {
+        let mut scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
+        // The findings of earlier campaigns are added later in any case. Here they would count as scenarios of the
+        // user.
+        let out = args.out.canonicalize().ok();
+        let is_own_finding = |path: &Path| {
+            out.as_ref()
+                .is_some_and(|out| path.canonicalize().is_ok_and(|path| path.starts_with(out)))
+        };
+        scenarios.retain(|(path, _)| !is_own_finding(path));
+        let total = scenarios.len();
+        // A campaign searches for unexpected failures, and a history from a search is the same with every seed.
+        let can_be_fuzzed = |Scenario { expect, choices, .. }: &Scenario| {
+            expect.observed == ExpectedResult::Held && choices.is_none()
+        };
+        scenarios.retain(|(_, loaded)| can_be_fuzzed(&loaded.scenario));
+        let left_out = total - scenarios.len();
+        if scenarios.is_empty() {
+            let message = match left_out {
+                0 => input::no_scenarios_message(program, &args.paths),
+                _ => "every scenario here expects a failure or has a history; use `run` or `audit` for those".to_owned(),
+            };
+            return Err(CommandError::new(Exit::Nothing, message));
+        }
+        if left_out > 0 && !args.quiet {
+            io.print_note_line(&format!(
+                "{left_out} of {total} scenarios left out: they expect a failure or have a history"
+            ));
+        }
+        let pool = start_threads(args.jobs)?;
+        let ShardChoice { shard, variable } = args.shard.unwrap_or_default();
+        if let Some(variable) = variable.filter(|_| !args.quiet) {
+            io.print_note_line(&format!("part {shard}, chosen by {variable}"));
+        }
+        // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
+        let seed_from_number =
+            |number| u64::try_from(Fingerprint::of(&number).0 >> 64).unwrap_or_default();
+        let first_seed = args.seed.map_or(0, seed_from_number);
+        let (paths, scenarios): (_, Vec<_>) = scenarios.into_iter().unzip();
+        let given_count = scenarios.len();
+        Ok(Self { program, args, paths, scenarios, given_count, first_seed, shard, pool })
+    }
+
+    /// Returns the progress of the campaign: from the journal, or none for a new campaign. Adds the findings of earlier
+    /// campaigns to the scenarios.
+    fn load_state(&mut self, io: &mut Io) -> Result<(CampaignResults, Schedule), String> {
+        let out = &self.args.out;
+        let (mut earlier, schedule) = self.load_journal(io)?.unzip();
+        let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
+        let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
+        let schedule = Schedule { chaos_scenarios, ..schedule.unwrap_or_default() };
+        let finding_paths = match &earlier {
+            Some(earlier) => {
+                // The journal has paths as text, which loses bytes that are not UTF-8.
+                let folder = out.display().to_string();
+                let to_path = |text: &str| match Path::new(text).strip_prefix(&folder) {
+                    Ok(below) => out.join(below),
+                    Err(_) => PathBuf::from(text),
+                };
+                earlier.known_findings().map(|summary| to_path(&summary.case.path)).collect()
+            }
+            None => findings::known_scenarios(out)?,
+        };
+        for path in finding_paths {
+            if let Ok(loaded) = input::try_load_scenario(self.program, &path) {
+                self.paths.push(path);
+                self.scenarios.push(loaded);
+            } else {
+                let path = path.display();
+                io.print_note_line(&format!(
+                    "{path}: this earlier finding can no longer be read and is left out"
+                ));
+                earlier
+                    .iter_mut()
+                    .for_each(|earlier| earlier.remove_known_scenario(self.scenarios.len()));
+            }
+        }
+        let new_state = self.new_state();
+        let Some(earlier) = earlier else { return Ok((new_state, schedule)) };
+        // These fields describe the present command, and the rest is continued.
+        let CampaignResults { merged, interrupted, stopped, planned, error, .. } = new_state;
+        Ok((CampaignResults { merged, interrupted, stopped, planned, error, ..earlier }, schedule))
+    }
+
+    /// Returns the state from which the campaign continues, if `--resume` is given and the journal belongs to this
+    /// campaign. Prints a note if earlier progress is lost or the journal is damaged.
+    fn load_journal(&self, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
+        let (out, FuzzArgs { resume, quiet, .. }) = (&self.args.out, self.args);
+        let JournalContent { state: stored, damage } =
+            journal::read(out).map_err(|error| write_error(out, &error))?;
+        let runs = stored.as_ref().map_or(0, |(stored, _)| stored.runs);
+        if runs > 0 && !(*resume || *quiet) {
+            let (out, runs) = (out.display(), format_number(runs));
+            io.print_note_line(&format!(
+                "{out}: starting a new campaign instead of the one with {runs} runs; its findings are kept and tried \
+                 first. To continue it instead, use --resume."
+            ));
+        }
+        let to_resume = stored.filter(|_| *resume);
+        let is_same_campaign = |(stored, _): &(CampaignResults, Schedule)| {
+            stored.campaign == self.identity() && stored.shards == [self.shard]
+        };
+        if to_resume.as_ref().is_some_and(|stored| !is_same_campaign(stored)) && !quiet {
+            io.print_note("starting a new campaign: the one in this folder has other scenarios, seeds, parts or another version\n");
+        }
+        let continued = to_resume.filter(is_same_campaign);
+        if let Some(damage) = damage {
+            let next = match &continued {
+                Some((state, _)) => format!(
+                    "the campaign continues from its last intact line, after {}",
+                    format_count(state.runs, "run")
+                ),
+                None => {
+                    "a new campaign starts; earlier findings are kept and tried first".to_owned()
+                }
+            };
+            let journal = out.join(JOURNAL_FILE);
+            io.print_note_line(&format!(
+                "{}: the journal is damaged: {damage}; {next}",
+                journal.display()
+            ));
+        } else if let Some((state, _)) = continued.as_ref().filter(|_| !quiet) {
+            let runs = format_count(state.runs, "run");
+            io.print_note_line(&format!(
+                "resuming the campaign in this folder, which has made {runs}"
+            ));
+        }
+        Ok(continued)
+    }
+
+    /// Returns the number of runs for this many seeds, including retries of earlier findings.
+    fn planned_runs(&self, seeds: u64) -> u64 {
+        let Self { scenarios, given_count, first_seed, shard, .. } = self;
+        let fuzz = FuzzCampaign {
+            scenarios: &scenarios[..*given_count],
+            first: *first_seed,
+            seeds,
+            shard: *shard,
+        };
+        fuzz.run_count().saturating_add(RETRY_SEEDS * (scenarios.len() - given_count) as u64)
+    }
+
+    /// Returns the state before the first run.
+    fn new_state(&self) -> CampaignResults {
+        let mut scenarios = Vec::new();
+        for (number, (path, loaded)) in self.paths.iter().zip(&self.scenarios).enumerate() {
+            // An earlier finding is tried with its own seed and those after it.
+            let own_seed = loaded.scenario.seed.filter(|_| number >= self.given_count);
+            let seeds = Seeds { first: own_seed.map_or(self.first_seed, |seed| seed.0), count: 0 };
+            let case = self.program.scenario_info(path, loaded);
+            let summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
+            scenarios.push(summary.with_probes(&loaded.prepared.probes(), &scenarios));
+        }
+        CampaignResults {
+            of: self.program.version.clone(),
+            campaign: self.identity(),
+            first: self.first_seed,
+            shards: vec![self.shard],
+            runs: 0,
+            verified: 0,
+            seconds: 0,
+            proofs: Vec::new(),
+            findings: Vec::new(),
+            further: 0,
+            further_file: None,
+            further_findings: 0,
+            scenarios,
+            known: self.scenarios.len() - self.given_count,
+            merged: false,
+            interrupted: true,
+            stopped: Vec::new(),
+            planned: self.args.seeds.map(|seeds| self.planned_runs(seeds)),
+            error: None,
+        }
+    }
+
+    /// Returns a hash of everything that identifies the campaign. Its length is not part of that.
+    fn identity(&self) -> Fingerprint {
+        let hashes: String = self.scenarios[..self.given_count]
+            .iter()
+            .map(|loaded| format!("{}\n", loaded.hash))
+            .collect();
+        let (version, first_seed) = (&self.program.version, self.first_seed);
+        Fingerprint::of(format!("{version}\n{first_seed}\n{hashes}").as_str())
+    }
+}

@@ -1,0 +1,349 @@
+//! Runs the steps of a campaign, and records each in the journal.
+//!
+//! A campaign can be killed at any moment, and `--resume` must then continue without losing a finding or counting a run
+//! twice. So the journal has the whole state after a run, and a new finding is stored before the journal counts the run
+//! that showed it. Runs after the last journal entry are made again, with the same results, and find the same files.
+//!
+//! Slow work on a finding (to record the events of its run, and to shrink its scenario) comes after it is stored. Each
+//! step is skipped if an earlier command has completed it.
+
+use super::CampaignPlan;
+use super::findings::{self, RETRY_SEEDS};
+use super::further_findings::FurtherFindings;
+use super::journal::{Entry, Journal, Schedule};
+use super::status::CampaignStatus;
+use crate::io::Io;
+use crate::signals::is_interrupted;
+use interregnum_reports::fuzz::{CampaignResults, FindingFile, FurtherFinding, Smallest};
+use interregnum_reports::{KeptRun, RunRecord};
+use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
+use interregnum_sim::campaign::proof::prove_detection;
+use interregnum_sim::campaign::signature::Signature;
+use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
+use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
+use std::ops::ControlFlow;
+use std::time::{Duration, Instant};
+
+/// The share of the campaign's time that writing the journal may take: one part in this many.
+const JOURNAL_TIME_SHARE: u32 = 30;
+
+/// The number of runs of a finding that are shrunk. The smallest result is kept.
+const MAX_SHRUNK_RUNS: usize = 3;
+
+/// A running campaign.
+pub(super) struct CampaignSession<'s> {
+    plan: &'s CampaignPlan<'s>,
+    /// The progress and the results so far, as the journal stores them.
+    state: CampaignResults,
+    schedule: Schedule,
+    journal: Journal,
+    /// The findings beyond the limit of findings that have a folder of their own.
+    further_findings: FurtherFindings,
+    /// The time of the last journal entry.
+    journal_written_at: Instant,
+    /// The time that writing this entry took.
+    journal_write_time: Duration,
+    status: CampaignStatus,
+    io: &'s mut Io,
+}
+
+impl<'s> CampaignSession<'s> {
+    /// Continues from `state` and `schedule`.
+    pub(super) fn begin(
+        plan: &'s CampaignPlan<'s>,
+        (state, schedule): (CampaignResults, Schedule),
+        io: &'s mut Io,
+    ) -> Result<Self, String> {
+        let journal =
+            Journal::create(&plan.args.out, &Entry { state: &state, schedule: &schedule })?;
+        let further_findings = FurtherFindings::open(&plan.args.out, state.campaign)?;
+        let status = CampaignStatus::begin(io, &state, plan.args, plan.given_count);
+        Ok(Self {
+            plan,
+            state,
+            schedule,
+            journal,
+            further_findings,
+            journal_written_at: Instant::now(),
+            journal_write_time: Duration::ZERO,
+            status,
+            io,
+        })
+    }
+
+    /// Runs all remaining steps. If a file cannot be written, the campaign ends, and its results contain the error.
+    pub(super) fn run_all_steps(&mut self) {
+        if let Err(error) = self.try_all_steps() {
+            self.state.record_early_end(&error);
+        }
+    }
+
+    /// Runs all remaining steps. The planted bugs come first, because they show whether this campaign can find a bug at
+    /// all. The last step shrinks findings that only one or two runs have shown, because until then further runs may
+    /// give a smaller scenario.
+    fn try_all_steps(&mut self) -> Result<(), String> {
+        self.try_planted_bugs()?;
+        for index in 0..self.state.findings.len() {
+            self.complete_finding(index)?;
+        }
+        self.retry_known_findings()?;
+        let is_complete = self.run_seeds()?;
+        for index in 0..self.state.findings.len() {
+            self.shrink_finding(index)?;
+        }
+        self.state.interrupted = !is_complete || is_interrupted();
+        self.write_journal()
+    }
+
+    /// Returns the results.
+    pub(super) fn end(self) -> (CampaignResults, Schedule) {
+        self.status.line.clear();
+        (self.state, self.schedule)
+    }
+
+    /// Writes the state to the journal.
+    fn write_journal(&mut self) -> Result<(), String> {
+        let start = Instant::now();
+        self.state.seconds = self.status.seconds();
+        self.further_findings.save(&mut self.state)?;
+        self.journal.add_line(&Entry { state: &self.state, schedule: &self.schedule })?;
+        (self.journal_written_at, self.journal_write_time) = (Instant::now(), start.elapsed());
+        Ok(())
+    }
+
+    /// Writes the state to the journal if the last entry is old enough. On a slow disk, entries are further apart, so
+    /// that most of the time is left for runs.
+    fn write_journal_if_due(&mut self) -> Result<(), String> {
+        let interval = self.journal_write_time * JOURNAL_TIME_SHARE;
+        if self.journal_written_at.elapsed() >= interval { self.write_journal() } else { Ok(()) }
+    }
+
+    /// Plants bugs of each system into its scenarios, and checks that the campaign can find one.
+    fn try_planted_bugs(&mut self) -> Result<(), String> {
+        let CampaignPlan { program, given_count, first_seed, shard, pool, .. } = self.plan;
+        let scenarios = &self.plan.scenarios[..*given_count];
+        let is_in_campaign = |id: &str| scenarios.iter().any(|loaded| loaded.scenario.system == id);
+        for system in program.registry.iter().filter(|system| is_in_campaign(system.id())) {
+            if self.state.proofs.iter().any(|proof| proof.system == system.id()) {
+                continue;
+            }
+            match prove_detection(
+                system,
+                scenarios,
+                (*first_seed, *shard),
+                pool,
+                &self.status.time_limit(),
+            ) {
+                Ok(proof) => self.state.proofs.extend(proof),
+                Err(failure) => {
+                    let message =
+                        format!("internal error, {} with a planted bug: {failure}", system.id());
+                    self.state.error = Some(message);
+                }
+            }
+            self.write_journal()?;
+        }
+        Ok(())
+    }
+
+    /// Tries the findings of earlier campaigns again, each with the seed that showed it and a few seeds after that. If
+    /// none fails any more, the report marks the finding as fixed. After an interrupt, this continues with the first
+    /// seed that the journal does not count.
+    fn retry_known_findings(&mut self) -> Result<(), String> {
+        let plan = self.plan;
+        for (number, loaded) in plan.scenarios.iter().enumerate().skip(plan.given_count) {
+            let runs_made = self.state.scenarios[number].runs;
+            let first = loaded.scenario.seed.map_or(0, |seed| seed.0).wrapping_add(runs_made);
+            let seeds = Seeds { first, count: RETRY_SEEDS.saturating_sub(runs_made) };
+            let verify = RepeatedRuns::Failed;
+            let campaign = Campaign { prepared: &*loaded.prepared, seeds, verify };
+            let (limit, mut result, mut next_seed) = (self.status.time_limit(), Ok(()), first);
+            let end = campaign.run(&plan.pool, &limit, |outcome| {
+                // After an interrupt, runs before this one may be missing. The next command makes them all.
+                if outcome.seed != next_seed {
+                    return ControlFlow::Break(());
+                }
+                next_seed = next_seed.wrapping_add(1);
+                let planned = PlannedRun { scenario: number, seed: outcome.seed, verified: false };
+                let mut judgement = judge(&loaded.scenario, &outcome);
+                if judgement.verdict == Verdict::Inconclusive {
+                    // For such a small scenario, only a failure matters.
+                    judgement = Judgement { verdict: Verdict::Passed, reasons: Vec::new() };
+                }
+                result = self.record_run(JudgedRun { turn: planned, outcome, judgement });
+                continue_if_ok(&result)
+            });
+            result?;
+            if let Err(failure) = end {
+                self.add_internal_error(number, &failure);
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the scenarios with new seeds until the budget is spent. Returns false if fewer runs were made than
+    /// `--seeds` asks for.
+    fn run_seeds(&mut self) -> Result<bool, String> {
+        let CampaignPlan { args, given_count, first_seed, shard, pool, .. } = self.plan;
+        let scenarios = &self.plan.scenarios[..*given_count];
+        let seeds = args.seeds.unwrap_or(u64::MAX);
+        let fuzz = FuzzCampaign { scenarios, first: *first_seed, seeds, shard: *shard };
+        let limit = self.status.time_limit();
+        loop {
+            let progress: Vec<_> = self.state.scenarios[..*given_count]
+                .iter()
+                .map(|sums| ScenarioProgress::new(sums.runs, sums.inconclusive, sums.events))
+                .collect();
+            let round = self.next_round(&fuzz, &progress);
+            if round.is_empty() {
+                return Ok(true);
+            }
+            let (mut runs_left, mut result) = (round.len(), Ok(()));
+            let end = fuzz.run_round(&round, &progress, pool, &limit, |run| {
+                runs_left -= 1;
+                // Each line of the journal must have a run either in the round or in the sums.
+                self.schedule.round.pop_front();
+                result = self.record_run(run);
+                continue_if_ok(&result)
+            });
+            result?;
+            if let Err((planned, failure)) = end {
+                self.add_internal_error(planned.scenario, &failure);
+            }
+            if runs_left > 0 {
+                return Ok(args.seeds.is_none());
+            }
+        }
+    }
+
+    /// Returns the runs to make next. A round for a budget of time depends on the sums at its beginning, so the journal
+    /// keeps its rest. A round for a budget of seeds can be planned again after any run.
+    fn next_round(&mut self, fuzz: &FuzzCampaign<'_>, progress: &[ScenarioProgress]) -> Vec<usize> {
+        let rest = &mut self.schedule.round;
+        if self.plan.args.seeds.is_some() {
+            rest.clear();
+            return fuzz.round_by_seeds(progress);
+        }
+        if rest.is_empty() {
+            rest.extend(fuzz.round_by_events(progress));
+        }
+        rest.iter().copied().collect()
+    }
+
+    /// Records an internal error of the simulator, with the command line that repeats the run.
+    fn add_internal_error(&mut self, scenario: usize, failure: &SimulatorFailure) {
+        let (path, loaded) = (&self.plan.paths[scenario], &self.plan.scenarios[scenario]);
+        let replay = self.plan.program.replay_command(path, loaded, failure.seed, None);
+        let path = self.io.stderr_style().printable(&path.display().to_string());
+        self.state.error = Some(format!("internal error in {path}: {failure}\n{replay}"));
+    }
+
+    /// Counts a run, and stores a finding if the run shows one.
+    fn record_run(&mut self, run: JudgedRun) -> Result<(), String> {
+        let PlannedRun { scenario, verified, .. } = run.turn;
+        let (second, system) = (self.status.seconds(), &self.state.scenarios[scenario].case.system);
+        self.schedule.course.add_run((second, self.state.runs + 1), system, &run.outcome);
+        let is_new_finding = if run.judgement.verdict == Verdict::Failed {
+            self.record_failure(run)?
+        } else {
+            let case = self.state.scenarios[scenario].case.clone();
+            let JudgedRun { outcome, judgement, .. } = &run;
+            let record = RunRecord { case: &case, outcome, judgement, replay: "" };
+            self.state.add_run(scenario, verified, &record);
+            false
+        };
+        if is_new_finding {
+            self.write_journal()?;
+        } else {
+            self.write_journal_if_due()?;
+        }
+        self.status.show(&self.state);
+        Ok(())
+    }
+
+    /// Counts a failed run. Returns true if it shows a new finding.
+    ///
+    /// Failures with the same signature are one finding: the first run creates its folder, and the next ones are only
+    /// counted. As soon as there are enough runs to choose the smallest scenario from, the finding is shrunk. If too
+    /// many findings have a folder, the failure only gets a line in the list of further findings.
+    fn record_failure(&mut self, run: JudgedRun) -> Result<bool, String> {
+        let JudgedRun { turn: PlannedRun { scenario, seed, verified }, outcome, judgement } = run;
+        let (path, loaded) = (&self.plan.paths[scenario], &self.plan.scenarios[scenario]);
+        let fingerprint = Some(outcome.fingerprint);
+        let replay = self.plan.program.replay_command(path, loaded, seed, fingerprint);
+        let case = self.state.scenarios[scenario].case.clone();
+        let record =
+            RunRecord { case: &case, outcome: &outcome, judgement: &judgement, replay: &replay };
+        self.state.add_run(scenario, verified, &record);
+        let signature = Signature::new(&loaded.scenario, &outcome, &judgement);
+        let is_known = self.state.is_known(&signature.id());
+        let further_finding = FurtherFinding::new(&signature, &record);
+        let Some(index) = self.state.add_failing_run(scenario, signature, &record) else {
+            return self.further_findings.add(&further_finding).map(|()| false);
+        };
+        let finding = &mut self.state.findings[index];
+        if finding.runs > 1 {
+            if finding.seeds.len() == MAX_SHRUNK_RUNS {
+                self.shrink_finding(index)?;
+            }
+            return Ok(false);
+        }
+        finding.known = is_known;
+        self.schedule.course.findings.insert(finding.id.clone(), self.status.seconds());
+        if scenario >= self.plan.given_count {
+            // An earlier campaign has already shrunk this finding.
+            finding.smallest = findings::read_finding(&self.plan.args.out, &finding.id)
+                .and_then(|earlier| earlier.found.smallest);
+        }
+        let finding = finding.clone();
+        let run = KeptRun::new(outcome, judgement, replay);
+        let finding_file = FindingFile { found: finding, case, run };
+        findings::store_finding(self.plan, loaded, &finding_file)?;
+        let finding = &finding_file.found;
+        self.status
+            .line
+            .suspend(|| self.io.print_failure(&finding.id, &finding.what, &finding.replay));
+        findings::record_events(self.plan, loaded, finding_file)?;
+        Ok(true)
+    }
+
+    /// Completes the folder of a finding after an interrupt. If its run had to be made again, the finding is also
+    /// shrunk again.
+    fn complete_finding(&mut self, index: usize) -> Result<(), String> {
+        let finding = &self.state.findings[index];
+        let Some(scenario) = finding.seeds.first().map(|run| run.scenario) else { return Ok(()) };
+        let (loaded, case) = (&self.plan.scenarios[scenario], &self.state.scenarios[scenario].case);
+        if !findings::complete_finding(self.plan, finding, (loaded, case))? {
+            self.state.findings[index].smallest = None;
+        }
+        Ok(())
+    }
+
+    /// Shrinks the first runs that show a finding, and keeps the smallest scenario.
+    fn shrink_finding(&mut self, index: usize) -> Result<(), String> {
+        let finding = &self.state.findings[index];
+        if finding.smallest.is_some() || is_interrupted() {
+            return Ok(());
+        }
+        let scenario = |number: usize| &self.plan.scenarios[number].scenario;
+        let first_runs = finding.seeds.iter().take(MAX_SHRUNK_RUNS);
+        let runs: Vec<_> = first_runs.map(|run| (scenario(run.scenario), run.seed)).collect();
+        let Some(smallest) =
+            findings::shrink_finding(self.plan, finding, &runs, &self.status.shrink_time_limit())?
+        else {
+            return Ok(());
+        };
+        if let Smallest::Scenario { nodes, faults, planned, .. } = &smallest {
+            let id = &finding.id;
+            let line = format!("{id}: reduced to {nodes} nodes and {faults} of {planned} faults\n");
+            self.status.line.suspend(|| self.io.print_note(&line));
+        }
+        self.state.findings[index].smallest = Some(smallest);
+        self.write_journal()
+    }
+}
+
+/// Ends the campaign if a result could not be stored.
+const fn continue_if_ok(result: &Result<(), String>) -> ControlFlow<()> {
+    if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+}

@@ -1,0 +1,128 @@
+//! The time limit and the progress line of a campaign.
+
+use crate::args::FuzzArgs;
+use crate::io::Io;
+use crate::progress::StatusLine;
+use crate::signals::is_interrupted;
+use interregnum_reports::format_number;
+use interregnum_reports::fuzz::CampaignResults;
+use interregnum_sim::run::monitor::Monitor;
+use interregnum_sim::run::outcome::Outcome;
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// The time for shrinking findings after the campaign's own time is over.
+const SHRINK_TIME: Duration = Duration::from_secs(120);
+
+/// The time of a campaign, and its status line on standard error.
+pub(super) struct CampaignStatus {
+    pub(super) line: StatusLine,
+    started: Instant,
+    /// The time that earlier commands spent on the same campaign.
+    earlier_time: Duration,
+    time_budget: Option<Duration>,
+    total_runs: Option<u64>,
+    /// The number of runs before this command.
+    earlier_runs: u64,
+    /// The number of eighths of the budget that were spent at the last line of a log. `None` on a terminal and with
+    /// `--verbose`.
+    shown_eighths: Option<Cell<u64>>,
+}
+
+impl CampaignStatus {
+    /// Starts the clock for a campaign with this many scenarios that continues from `state`.
+    pub(super) fn begin(
+        io: &Io,
+        state: &CampaignResults,
+        args: &FuzzArgs,
+        scenario_count: usize,
+    ) -> Self {
+        let line = StatusLine::new(io, args.quiet);
+        let shard_count = state.shards.first().map_or(1, |shard| u64::from(shard.of));
+        Self {
+            started: Instant::now(),
+            earlier_time: Duration::from_secs(state.seconds),
+            time_budget: args.time.map(|time| Duration::from_nanos(time.0.as_nanos())),
+            total_runs: args
+                .seeds
+                .map(|seeds| seeds.div_ceil(shard_count).saturating_mul(scenario_count as u64)),
+            earlier_runs: state.runs,
+            shown_eighths: (line.prints_lines() && !args.verbose).then_some(Cell::new(0)),
+            line,
+        }
+    }
+
+    /// Returns the duration of the campaign in seconds, including earlier commands.
+    pub(super) fn seconds(&self) -> u64 {
+        (self.earlier_time + self.started.elapsed()).as_secs()
+    }
+
+    /// Returns a monitor that cancels runs after the time limit or a signal.
+    pub(super) fn time_limit(&self) -> TimeLimit {
+        let remaining_time =
+            self.time_budget.map(|budget| budget.saturating_sub(self.earlier_time));
+        TimeLimit { end: remaining_time.and_then(|time| self.started.checked_add(time)) }
+    }
+
+    /// Returns the time limit for shrinking findings, which is later.
+    pub(super) fn shrink_time_limit(&self) -> TimeLimit {
+        TimeLimit { end: self.time_limit().end.and_then(|end| end.checked_add(SHRINK_TIME)) }
+    }
+
+    /// Updates the line, unless it was updated just before.
+    pub(super) fn show(&self, state: &CampaignResults) {
+        self.line.update(|| {
+            let (spent, budget) = match self.time_budget {
+                Some(budget) => (self.seconds(), budget.as_secs()),
+                None => (state.runs, self.total_runs.unwrap_or(0)),
+            };
+            let eighths = (spent.saturating_mul(8) / budget.max(1)).min(8);
+            let last_eighths = self.shown_eighths.as_ref().map(|shown| shown.replace(eighths));
+            (last_eighths != Some(eighths)).then(|| self.status_line(state))
+        });
+    }
+
+    fn status_line(&self, state: &CampaignResults) -> String {
+        let seconds = self.started.elapsed().as_secs().max(1);
+        let rate = format_number((state.runs - self.earlier_runs) / seconds);
+        let runs = match self.total_runs {
+            Some(total) => {
+                format!("{} of about {} runs", format_number(state.runs), format_number(total))
+            }
+            None => {
+                format!("{} runs in {}s", format_number(state.runs), format_number(self.seconds()))
+            }
+        };
+        // Many scenarios have the same system, and each of its properties counts once.
+        let properties = state.scenarios.iter().flat_map(|summary| {
+            summary.properties.iter().map(|sum| (&summary.case.system, &sum.total.id))
+        });
+        let property_count = properties.collect::<BTreeSet<_>>().len();
+        let exercised = property_count.saturating_sub(state.never_exercised().len());
+        format!(
+            "{runs}, {rate}/s, {} findings, {exercised} of {property_count} properties exercised, {} verified",
+            state.findings.len(),
+            format_number(state.verified)
+        )
+    }
+}
+
+/// Cancels runs at a certain time or after a signal.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TimeLimit {
+    end: Option<Instant>,
+}
+
+impl TimeLimit {
+    /// No time limit: only a signal cancels runs.
+    pub(super) const NONE: Self = Self { end: None };
+}
+
+impl Monitor for TimeLimit {
+    fn is_cancelled(&self) -> bool {
+        is_interrupted() || self.end.is_some_and(|end| Instant::now() >= end)
+    }
+
+    fn finished(&self, _: &Outcome) {}
+}

@@ -1,0 +1,58 @@
+//! Shell completions and manual pages, made from the argument parser.
+
+use crate::Program;
+use crate::args::parser;
+use crate::exit::{CommandResult, Exit};
+use crate::files::{create_folder, write_files};
+use crate::io::Io;
+use clap::Command;
+use clap_complete::{Shell, generate};
+use clap_mangen::Man;
+use interregnum_reports::documents::ReportFile;
+use interregnum_reports::shell_quoted;
+use std::path::Path;
+
+/// Prints the completion script for `shell`.
+pub(crate) fn print_completions(program: &Program, shell: Shell, io: &mut Io) -> CommandResult {
+    let mut text = Vec::new();
+    generate(shell, &mut parser(program), &program.name, &mut text);
+    io.print_verbatim(&String::from_utf8_lossy(&text));
+    Ok(Exit::Passed)
+}
+
+/// Prints the main page, or writes all pages into a folder.
+pub(crate) fn print_manual(program: &Program, out: Option<&Path>, io: &mut Io) -> CommandResult {
+    let mut command = parser(program).disable_help_subcommand(true);
+    command.build();
+    let Some(folder) = out else {
+        io.print(&manual_page(&command, &program.name, program));
+        return Ok(Exit::Passed);
+    };
+    let mut pages = Vec::new();
+    add_pages(&command, &program.name, program, &mut pages);
+    create_folder(folder)?;
+    write_files(folder, &pages)?;
+    let (count, page) = (pages.len(), folder.join(format!("{}.1", program.name)));
+    let (folder, page) = (folder.display(), shell_quoted(&page));
+    io.print_note_line(&format!("wrote {count} pages into {folder}; to read one: man -l {page}"));
+    Ok(Exit::Passed)
+}
+
+/// Adds the pages of a command and all its subcommands to `pages`.
+fn add_pages(command: &Command, name: &str, program: &Program, pages: &mut Vec<ReportFile>) {
+    let (path, text) = (format!("{name}.1"), manual_page(command, name, program));
+    pages.push(ReportFile { path, text });
+    for subcommand in command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()) {
+        add_pages(subcommand, &format!("{name}-{}", subcommand.get_name()), program, pages);
+    }
+}
+
+fn manual_page(command: &Command, name: &str, program: &Program) -> String {
+    let source = format!("{} {}", program.name, program.version);
+    let command = command.clone().display_name(name.to_owned()).version(program.version.clone());
+    let man = Man::new(command).title(name.to_uppercase()).source(source).manual("Interregnum");
+    let mut text = Vec::new();
+    // Writing to memory cannot fail.
+    let _ = man.render(&mut text);
+    String::from_utf8_lossy(&text).into_owned()
+}

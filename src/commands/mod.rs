@@ -1,0 +1,51 @@
+//! The subcommands, a module each. Two hand work to another: `audit --explore` to `explore`, and `report` on a
+//! campaign to `fuzz`.
+
+mod audit;
+mod compare;
+mod explore;
+mod fuzz;
+mod live;
+mod manual;
+mod new;
+mod replay;
+mod report;
+mod run;
+mod scenario;
+
+use crate::Program;
+use crate::args::Command;
+use crate::exit::CommandResult;
+use crate::files::without_error_number;
+use crate::io::Io;
+use rayon::{ThreadPool, ThreadPoolBuilder};
+
+/// Runs a subcommand.
+pub(crate) fn run(program: &Program, command: &Command, io: &mut Io) -> CommandResult {
+    match command {
+        Command::Run(args) => run::run(program, args, io),
+        Command::Replay(args) => replay::replay(program, args, io),
+        Command::Audit(args) => audit::audit(program, args, io),
+        Command::Compare(args) => compare::compare(program, args, io),
+        Command::Fuzz(args) => fuzz::fuzz(program, args, io),
+        Command::Explore(args) => explore::explore(program, args, io),
+        Command::Live(args) => live::live(program, args, io),
+        Command::Serve(args) => live::serve(program, args, io),
+        Command::Judge(args) => live::judge(program, args, io),
+        Command::Report(args) => report::report(program, args, io),
+        Command::Scenario(command) => scenario::scenario(program, command, io),
+        Command::New(args) => new::create_protocol(program, args, io),
+        Command::Completions { shell } => manual::print_completions(program, *shell, io),
+        Command::Man { out } => manual::print_manual(program, out.as_deref(), io),
+    }
+}
+
+/// Starts the threads that make the runs.
+fn start_threads(jobs: Option<u16>) -> Result<ThreadPool, String> {
+    let threads = jobs.map_or(0, usize::from);
+    ThreadPoolBuilder::new().num_threads(threads).build().map_err(|error| {
+        let error = error.to_string();
+        let reason = without_error_number(&error);
+        format!("cannot start threads: {reason}; use fewer --jobs, or free memory")
+    })
+}

@@ -1,0 +1,249 @@
+//! `interregnum new`: creates a crate with a small protocol.
+//!
+//! The files come from `template/`, which is compiled and tested with this project. Only the name changes, and the
+//! location of Interregnum's crates. They are not published, so they come from a folder or a git repository.
+
+use crate::Program;
+use crate::args::{NewArgs, Template};
+use crate::exit::{CommandResult, Exit};
+use crate::files::{plain_io_error, temporary_folder};
+use crate::io::Io;
+use interregnum_reports::shell_quoted;
+use interregnum_sim::registry::AnySystem;
+use std::fs;
+use std::io;
+use std::path::Path;
+
+/// The name of the crate in the template.
+const TEMPLATE_NAME: &str = "my-protocol";
+
+/// The location of Interregnum in the template's manifest.
+const TEMPLATE_SOURCE: &str = "path = \"..";
+
+/// A path in the crate, and the text of the file.
+type TemplateFile = (&'static str, &'static str);
+
+/// The files of every crate. Its `Cargo.lock` gives dependencies the versions that Interregnum is tested with.
+///
+/// The manifest has another name in `template/`, because cargo leaves folders with a `Cargo.toml` out of packages.
+const COMMON_FILES: [TemplateFile; 8] = [
+    ("Cargo.toml", include_str!("../../template/Cargo.toml.template")),
+    ("Cargo.lock", include_str!("../../Cargo.lock")),
+    ("rust-toolchain.toml", include_str!("../../rust-toolchain.toml")),
+    ("rustfmt.toml", include_str!("../../rustfmt.toml")),
+    ("clippy.toml", include_str!("../../template/clippy.toml")),
+    (".gitignore", include_str!("../../template/.gitignore")),
+    (".github/workflows/test.yml", include_str!("../../template/.github/workflows/test.yml")),
+    (".github/workflows/nightly.yml", include_str!("../../template/.github/workflows/nightly.yml")),
+];
+
+/// Lists files of a folder in `template/`.
+macro_rules! files_in {
+    ($folder:literal: $($path:literal),* $(,)?) => {
+        &[$(($path, include_str!(concat!("../../template/", $folder, $path)))),*]
+    };
+}
+
+/// The protocol whose test is a `Simulation`.
+const SHORT_FILES: &[TemplateFile] = &[
+    ("src/protocol.rs", include_str!("../../examples/register.rs")),
+    ("src/main.rs", include_str!("../../template/short/src/main.rs")),
+    ("src/server.rs", include_str!("../../template/short/src/server.rs")),
+    ("scenarios/chaos.json", include_str!("../../template/short/scenarios/chaos.json")),
+    ("scenarios/restarts.json", include_str!("../../template/scenarios/restarts.json")),
+];
+
+/// The `main.rs` of the other protocols.
+const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../../template/src/main.rs"));
+
+/// The protocol with a leader. A folder of scenarios has the name of the system.
+const LEADER_FILES: &[TemplateFile] = files_in!("":
+    "src/protocol.rs",
+    "src/server.rs",
+    "src/system.rs",
+    "scenarios/chaos.json",
+    "scenarios/failover.json",
+    "scenarios/restarts.json",
+    "scenarios/audit/my-protocol/answers-early.json",
+    "scenarios/audit/my-protocol/host-acks-before-sync.json",
+);
+
+/// The protocol without a leader.
+const REGISTER_FILES: &[TemplateFile] = files_in!("register/":
+    "src/protocol.rs",
+    "src/server.rs",
+    "src/system.rs",
+    "scenarios/chaos.json",
+    "scenarios/restarts.json",
+    "scenarios/audit/my-protocol/answers-early.json",
+);
+
+/// Advice for crates that depend on a folder of this computer.
+const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this computer; for a crate that builds anywhere, \
+     add --source and the URL of a git repository\n";
+
+/// Advice for crates that depend on a git repository of this computer.
+const LOCAL_REPOSITORY_NOTE: &str = "it needs a git repository on this computer; GitHub can test it if --source is a URL \
+     that GitHub can reach\n";
+
+/// Creates the crate.
+pub(crate) fn create_protocol(program: &Program, args: &NewArgs, io: &mut Io) -> CommandResult {
+    let name = args.path.display().to_string();
+    let source = create_crate(program, args).map_err(|reason| format!("{name}: {reason}"))?;
+    let (name, path) = (io.stderr_style().printable(&name), shell_quoted(&args.path));
+    io.print_note(&format!(
+        "wrote {name}; to try it:\n  cd {path}\n  cargo run -- run scenarios\n"
+    ));
+    io.print_note(match source {
+        SourceLocation::Folder(_) => LOCAL_SOURCE_NOTE,
+        SourceLocation::Git(url) if url.starts_with("file:") => LOCAL_REPOSITORY_NOTE,
+        SourceLocation::Git(_) => "",
+    });
+    Ok(Exit::Passed)
+}
+
+/// Checks the name and the location of Interregnum, and writes the crate. Returns the location.
+fn create_crate(program: &Program, args: &NewArgs) -> Result<SourceLocation, String> {
+    let name = args.path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    if !is_valid_name(name) {
+        return Err(format!(
+            "`{name}` cannot be the name of a protocol: use lower-case letters, digits and single dashes, starting \
+             with a letter, as in {TEMPLATE_NAME}"
+        ));
+    }
+    let is_taken = program.registry.iter().map(AnySystem::id).any(|id| id == name);
+    if is_taken || name.starts_with("interregnum") {
+        return Err(format!("the name `{name}` is taken; choose another one"));
+    }
+    if args.path.symlink_metadata().is_ok() {
+        return Err("this exists already and was not changed; choose another folder".to_owned());
+    }
+    let source = find_source(args.source.as_deref())?;
+    let protocol_files = match args.template {
+        Template::Short => SHORT_FILES.to_vec(),
+        Template::Leader => [LEADER_FILES, &[SYSTEM_MAIN]].concat(),
+        Template::Register => [REGISTER_FILES, &[SYSTEM_MAIN]].concat(),
+    };
+    write_files(&args.path, name, &source, &protocol_files).map_err(|error| {
+        format!("{}; choose a folder that can be written", plain_io_error(&error))
+    })?;
+    Ok(source)
+}
+
+/// Returns true if the name is valid for cargo, scenario files and shells.
+fn is_valid_name(name: &str) -> bool {
+    let is_word = |word: &str| {
+        !word.is_empty() && word.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit())
+    };
+    name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(is_word)
+}
+
+/// The location of Interregnum for the new crate.
+enum SourceLocation {
+    /// The absolute path of a folder.
+    Folder(String),
+    /// The URL of a git repository.
+    Git(String),
+}
+
+/// Returns the location given by `--source`, or else the folder from which this command was built.
+fn find_source(requested: Option<&str>) -> Result<SourceLocation, String> {
+    if let Some(url) =
+        requested.filter(|requested| requested.contains("://") || requested.starts_with("git@"))
+    {
+        return Ok(SourceLocation::Git(url.to_owned()));
+    }
+    let folder = Path::new(requested.unwrap_or(env!("CARGO_MANIFEST_DIR")));
+    let has_source = folder.join("Cargo.toml").is_file() && folder.join("sim/Cargo.toml").is_file();
+    let absolute = folder.canonicalize().ok().filter(|_| has_source);
+    let absolute = absolute.and_then(|path| path.to_str().map(str::to_owned));
+    absolute.map(SourceLocation::Folder).ok_or_else(|| {
+        let folder = folder.display();
+        format!(
+            "{folder} does not contain the source of Interregnum, which the new crate needs; use --source with its \
+             folder or its git repository"
+        )
+    })
+}
+
+impl SourceLocation {
+    /// Returns the template's manifest with this location.
+    fn manifest(&self, template: &str) -> String {
+        // A JSON string is also a valid TOML string.
+        let quoted = |text: &str| serde_json::Value::from(text).to_string();
+        match self {
+            Self::Folder(folder) => {
+                // The template's path continues with a subfolder, so the quotation mark at the end is left out.
+                let folder = quoted(folder);
+                let unclosed = folder.strip_suffix('"').unwrap_or(&folder);
+                template.replace(TEMPLATE_SOURCE, &format!("path = {unclosed}"))
+            }
+            Self::Git(url) => {
+                let with_url = |line: &str| {
+                    let (name, rest) = line.split_once(TEMPLATE_SOURCE)?;
+                    let (_, rest) = rest.split_once('"')?;
+                    Some(format!("{name}git = {}{rest}\n", quoted(url)))
+                };
+                let to_line = |line: &str| with_url(line).unwrap_or_else(|| format!("{line}\n"));
+                template.lines().map(to_line).collect()
+            }
+        }
+    }
+}
+
+/// Writes all files or none: the folder gets its name after everything is in it.
+fn write_files(
+    folder: &Path,
+    name: &str,
+    source: &SourceLocation,
+    protocol_files: &[TemplateFile],
+) -> io::Result<()> {
+    let parent = folder.parent().unwrap_or(Path::new(""));
+    if !parent.exists() {
+        fs::create_dir_all(parent)?;
+    }
+    let temporary = temporary_folder(parent)?;
+    for (path, text) in COMMON_FILES.iter().chain(protocol_files).copied() {
+        let text = match path {
+            "Cargo.toml" => source.manifest(text).replace(TEMPLATE_NAME, name),
+            "Cargo.lock" => text.to_owned(),
+            _ => text.replace(TEMPLATE_NAME, name),
+        };
+        let path = temporary.path().join(path.replace(TEMPLATE_NAME, name));
+        fs::create_dir_all(path.parent().unwrap_or(folder))?;
+        fs::write(path, text)?;
+    }
+    fs::rename(temporary.path(), folder)?;
+    // The folder was renamed, so the temporary name must not be removed on drop.
+    let _ = temporary.keep();
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_valid_for_cargo_scenarios_and_shells() {
+        for good in ["ring", "my-protocol", "a1-b2"] {
+            assert!(is_valid_name(good), "{good}");
+        }
+        for wrong in ["", "-a", "a-", "a--b", "1a", "Ring", "my_protocol", "a b", "é", ".."] {
+            assert!(!is_valid_name(wrong), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn the_manifest_contains_the_location_of_the_source() {
+        let template = COMMON_FILES[0].1;
+        let folder = SourceLocation::Folder("/a \"b\"".to_owned()).manifest(template);
+        assert!(folder.contains(r#"interregnum = { path = "/a \"b\"", def"#), "{folder}");
+        assert!(folder.contains(r#"interregnum-sim = { path = "/a \"b\"/sim" }"#), "{folder}");
+        let git = SourceLocation::Git("https://example.org/i.git".to_owned()).manifest(template);
+        assert!(
+            git.contains(r#"interregnum-core = { git = "https://example.org/i.git" }"#),
+            "{git}"
+        );
+        assert!(!git.contains("path"), "{git}");
+    }
+}

@@ -1,0 +1,294 @@
+//! `interregnum replay`: repeats one run exactly, and prints its trace.
+
+mod trace_printer;
+
+use crate::args::{ReplayArgs, TraceFormat};
+use crate::exit::{CommandError, CommandResult, Exit};
+use crate::input;
+use crate::io::Io;
+use crate::output::regression_store::shrink;
+use crate::program::{Program, SIMULATOR_SEPARATOR, SOUND_OPTION};
+use crate::progress::RunProgress;
+use interregnum_core::Fingerprint;
+use interregnum_reports::explanation::Explanation;
+use interregnum_reports::{
+    KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
+};
+use interregnum_sim::campaign::audit::load_without_bug;
+use interregnum_sim::campaign::{Seeds, run_checked};
+use interregnum_sim::check::common::REPEATABLE;
+use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::run::monitor::{Cancelled, Monitor};
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::panics::describe_panic;
+use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::scenario::Scenario;
+use serde::Serialize;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use trace_printer::TracePrinter;
+
+/// Repeats the run of one seed.
+pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CommandResult {
+    let path = args.path.display();
+    let mut loaded = input::load_scenario(program, &args.path, io).ok_or(CommandError::PRINTED)?;
+    if args.sound {
+        let sound = without_planted_bug(program, &loaded);
+        loaded = sound.map_err(|reason| format!("{path}: {reason}; omit --sound"))?;
+    }
+    if let Some(reason) = reason_to_refuse(program, args, &loaded) {
+        io.print_error_lines(&reason);
+        return Err(CommandError::PRINTED);
+    }
+    let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0));
+    let seed = seed.ok_or(format!("{path}: the file has no `seed`; name the run with --seed N"))?;
+    let monitor = ReplayMonitor {
+        progress: RunProgress::new(io, 1, true),
+        is_output_unusable: AtomicBool::new(false),
+    };
+    match trace_run(args, &loaded, seed, &monitor, io) {
+        Ok(Ok(outcome)) => {
+            let outcome = check_repeatable(args, &loaded, outcome, &monitor);
+            Ok(print_result(program, args, (&loaded, &outcome), &monitor.progress, io))
+        }
+        // Nothing was wrong with the run until then.
+        Ok(Err(_)) if io.is_stdout_unusable() => Ok(Exit::Passed),
+        Ok(Err(Cancelled { at_ns, events })) => {
+            let (at, events) = (format_time(at_ns), format_number(events));
+            let message = format!(
+                "interrupted at {at} of virtual time, after {events} events; \
+                 the same command starts from the beginning"
+            );
+            Err(CommandError::new(Exit::INTERRUPTED, message))
+        }
+        Err(panic) => {
+            let message = format!("internal error: {}", describe_panic(&*panic));
+            Err(CommandError::new(Exit::Internal, message))
+        }
+    }
+}
+
+/// Makes the run and prints its trace. Completes the document even if the run fails.
+fn trace_run(
+    args: &ReplayArgs,
+    loaded: &LoadedScenario,
+    seed: u64,
+    monitor: &ReplayMonitor,
+    io: &mut Io,
+) -> TraceResult {
+    if args.steps {
+        return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, monitor)));
+    }
+    let mut printer = TracePrinter::new(args, io, &monitor.is_output_unusable);
+    let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
+    let result = catch_unwind(AssertUnwindSafe(run));
+    printer.end(result.as_ref().ok().and_then(|run| run.as_ref().ok()));
+    result
+}
+
+/// Returns the outcome to report. If the fingerprint differs from the expected one, the run is made twice more. If
+/// these two runs differ, the system is not deterministic, and that is the failure to report.
+fn check_repeatable(
+    args: &ReplayArgs,
+    loaded: &LoadedScenario,
+    outcome: Outcome,
+    monitor: &ReplayMonitor,
+) -> Outcome {
+    if args.fingerprint.is_none_or(|expected| expected == outcome.fingerprint) {
+        return outcome;
+    }
+    match run_checked(&*loaded.prepared, outcome.seed, true, monitor) {
+        Ok(Some(checked)) if is_unrepeatable(&checked) => checked,
+        _ => outcome,
+    }
+}
+
+/// Returns true if the run failed because it was different when it was repeated.
+fn is_unrepeatable(outcome: &Outcome) -> bool {
+    outcome.violation.as_ref().is_some_and(|violation| violation.invariant == REPEATABLE.id)
+}
+
+/// The outcome of a run, or the panic that ended it.
+type TraceResult = std::thread::Result<Result<Outcome, Cancelled>>;
+
+/// Ends a replay after a signal, or when standard output can no longer be written.
+struct ReplayMonitor {
+    progress: RunProgress,
+    is_output_unusable: AtomicBool,
+}
+
+impl Monitor for ReplayMonitor {
+    fn is_cancelled(&self) -> bool {
+        self.progress.is_cancelled() || self.is_output_unusable.load(Ordering::Relaxed)
+    }
+
+    fn finished(&self, _: &Outcome) {}
+}
+
+/// Returns the same scenario without its planted bug: the sound twin.
+fn without_planted_bug(
+    program: &Program,
+    loaded: &LoadedScenario,
+) -> Result<LoadedScenario, &'static str> {
+    if loaded.scenario.mutant.is_none() {
+        return Err("it has no planted bug, so there is no sound twin");
+    }
+    load_without_bug(&program.registry, loaded).ok_or("it cannot run without its planted bug")
+}
+
+/// Explains why this version, or this file, cannot repeat the run.
+fn reason_to_refuse(
+    program: &Program,
+    args: &ReplayArgs,
+    loaded: &LoadedScenario,
+) -> Option<Vec<String>> {
+    if let Some(run_version) = args.of.as_ref().filter(|version| **version != program.version) {
+        return Some(vec![
+            format!("{}, so this would be another run", describe_change(program, run_version)),
+            "build that version, or omit --of and --fingerprint to see the result of this one"
+                .to_owned(),
+        ]);
+    }
+    let nodes = loaded.scenario.cluster.nodes;
+    if let Some(node) = args.nodes.iter().find(|node| **node >= nodes) {
+        let existing = match nodes {
+            1 => "only node 0".to_owned(),
+            _ => format!("nodes 0 to {}", nodes - 1),
+        };
+        return Some(vec![format!(
+            "there is no node {node}; {} has {existing}",
+            args.path.display()
+        )]);
+    }
+    let hash = loaded.hash.to_string();
+    let expected_hash =
+        args.scenario.as_ref().filter(|digits| !hash.starts_with(digits.as_str()))?;
+    let (path, hash) = (args.path.display(), &hash[..expected_hash.len()]);
+    Some(vec![
+        format!(
+            "{path} has changed since that run: its hash was {expected_hash}, now it is {hash}"
+        ),
+        "restore the file, or omit --scenario and --fingerprint to run it as it is now".to_owned(),
+    ])
+}
+
+/// Says whether the systems or the simulator differ from `run_version`.
+fn describe_change(program: &Program, run_version: &str) -> String {
+    let Program { name, version, .. } = program;
+    match (run_version.split_once(SIMULATOR_SEPARATOR), version.split_once(SIMULATOR_SEPARATOR)) {
+        (Some((_, old)), Some((_, new))) if old != new => format!(
+            "the simulator has changed: the run was made with interregnum {old}, this is {name} with interregnum {new}"
+        ),
+        (Some((old, _)), Some((new, _))) => format!(
+            "the system has changed, but not the simulator: the run was made by {name} {old}, this is {name} {new}"
+        ),
+        _ => format!("the run was made by version {run_version}, this is version {version}"),
+    }
+}
+
+/// Prints the result, and checks that it is the same run.
+fn print_result(
+    program: &Program,
+    args: &ReplayArgs,
+    (loaded, outcome): (&LoadedScenario, &Outcome),
+    progress: &RunProgress,
+    io: &mut Io,
+) -> Exit {
+    let judgement = judge(&loaded.scenario, outcome);
+    let case = ScenarioInfo::new(&args.path.display().to_string(), &loaded.scenario, loaded.hash);
+    let fingerprint = Some(outcome.fingerprint);
+    let mut replay = program.replay_command(&args.path, loaded, outcome.seed, fingerprint);
+    if args.sound {
+        replay.push_str(SOUND_OPTION);
+    }
+    let record = RunRecord { case: &case, outcome, judgement: &judgement, replay: &replay };
+    let mut summary =
+        ScenarioSummary::new(case.clone(), &loaded.scenario, Seeds::one(outcome.seed));
+    summary.add_run(&record);
+    if args.format == TraceFormat::Json {
+        let _ = serde_json::to_writer(&mut *io, &ResultLine { run: &record });
+        io.print("\n");
+    } else if args.steps {
+        let run = KeptRun::new(outcome.clone(), judgement.clone(), replay.clone());
+        print_steps(program, (&args.path, &loaded.scenario), run, progress, io);
+    } else if args.format == TraceFormat::Human {
+        let runs = summary.runs_to_record().into_iter();
+        let explain =
+            |run| Explanation::of_prepared((&*loaded.prepared, &loaded.scenario), run, progress);
+        let explanations: Vec<_> = runs.map(explain).collect();
+        summary.add_explanations(explanations);
+        let text = terminal::summary(io.style(), &summary);
+        let fingerprint = outcome.fingerprint;
+        io.print(&format!(
+            "{}fingerprint {fingerprint}\n{text}",
+            if args.quiet { "" } else { "\n" }
+        ));
+    }
+    match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
+        Some(expected) if !is_unrepeatable(outcome) => {
+            report_difference(program, outcome, expected, io)
+        }
+        _ => Exit::of_verdict(summary.verdict()),
+    }
+}
+
+/// Prints the same explanation as `run`.
+fn print_steps(
+    program: &Program,
+    (path, scenario): (&Path, &Scenario),
+    mut run: KeptRun,
+    progress: &RunProgress,
+    io: &mut Io,
+) {
+    let system = program.registry.find(&scenario.system);
+    let Some(system) = system.filter(|_| run.outcome.violation.is_some()) else {
+        let verdict = run.judgement.verdict;
+        return io.print(&format!("No property failed, so there are no steps to show. Omit --steps for the whole trace. Verdict: {verdict}\n"));
+    };
+    let is_reduced = scenario.chaos.is_some() && run.judgement.verdict == Verdict::Failed;
+    let name = path.display().to_string();
+    let shrunk = is_reduced.then(|| shrink((system, scenario), &run.outcome, &name, progress, io));
+    let explanation =
+        Explanation::new((system, scenario), &mut run, shrunk.flatten().as_ref(), progress);
+    io.print(&terminal::explanation(io.style(), &run, &explanation));
+    if progress.is_cancelled() {
+        io.print_error("interrupted; steps may be missing");
+    }
+}
+
+/// Reports that the fingerprint differs from the expected one. That is an internal error only if the version identifies
+/// all code of the run. Otherwise the code of the systems has probably changed.
+fn report_difference(
+    program: &Program,
+    outcome: &Outcome,
+    expected: Fingerprint,
+    io: &mut Io,
+) -> Exit {
+    let Outcome { fingerprint, seed, .. } = outcome;
+    let message =
+        format!("this is not the same run: its fingerprint is {fingerprint}, expected {expected}");
+    if program.has_exact_version() {
+        io.print_error_lines(&[
+            format!("internal error: {message}"),
+            format!(
+                "each seed has its own fingerprint: if {seed:#x} is not the seed of the original run, this is no error"
+            ),
+        ]);
+        return Exit::Internal;
+    }
+    let version =
+        program.version.split_once(SIMULATOR_SEPARATOR).map_or(&*program.version, |(own, _)| own);
+    let cause = format!(
+        "the code has changed since that run although {} is still version {version}, or {seed:#x} is not its seed",
+        program.name
+    );
+    io.print_error_lines(&[message, cause]);
+    Exit::Usage
+}
+
+/// The last line of a JSON trace.
+#[derive(Serialize)]
+struct ResultLine<'r> {
+    run: &'r RunRecord<'r>,
+}

@@ -1,0 +1,165 @@
+//! Prints the trace of a replay, filtered by the options.
+
+use crate::args::{ReplayArgs, TraceFormat};
+use crate::io::Io;
+use interregnum_core::Fingerprint;
+use interregnum_reports::export::chrome::ChromeTrace;
+use interregnum_reports::export::shiviz::ShivizLog;
+use interregnum_reports::terminal::{trace_header, trace_line};
+use interregnum_sim::check::Highlight;
+use interregnum_sim::run::outcome::{Outcome, TraceLine};
+use interregnum_sim::run::trace::Recorder;
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The most replies that are remembered until their clients receive them.
+const MAX_PENDING_REPLIES: usize = 1 << 16;
+
+/// Prints the trace lines that the options select.
+pub(super) struct TracePrinter<'p> {
+    args: &'p ReplayArgs,
+    io: &'p mut Io,
+    /// The names of the nodes given by `--node`. If there are none, all lines are selected.
+    selected_nodes: Vec<String>,
+    /// The replies that clients have not received yet, by line. True if the reply came from a selected node.
+    pending_replies: BTreeMap<u64, bool>,
+    chrome: ChromeTrace,
+    shiviz: ShivizLog,
+    /// Becomes true when standard output can no longer be written, and then ends the run.
+    is_output_unusable: &'p AtomicBool,
+}
+
+impl<'p> TracePrinter<'p> {
+    pub(super) fn new(
+        args: &'p ReplayArgs,
+        io: &'p mut Io,
+        is_output_unusable: &'p AtomicBool,
+    ) -> Self {
+        let mut printer = Self {
+            args,
+            io,
+            selected_nodes: args.nodes.iter().map(|node| format!("n{node}")).collect(),
+            pending_replies: BTreeMap::new(),
+            chrome: ChromeTrace::default(),
+            shiviz: ShivizLog::default(),
+            is_output_unusable,
+        };
+        printer.begin();
+        printer
+    }
+
+    /// Prints the header of the trace.
+    fn begin(&mut self) {
+        // `Io` remembers failures of its stream, so they are ignored here.
+        let _ = match self.args.format {
+            TraceFormat::Human if !self.args.quiet => {
+                self.io.print(&format!("{}\n", trace_header(self.io.style())));
+                Ok(())
+            }
+            TraceFormat::Human | TraceFormat::Json => Ok(()),
+            TraceFormat::Chrome => self.chrome.begin(self.io),
+            TraceFormat::Shiviz => self.shiviz.begin(self.io),
+        };
+    }
+
+    /// Completes the document. Chrome traces end with the faults and other spans of the run, if the run was completed.
+    pub(super) fn end(&mut self, outcome: Option<&Outcome>) {
+        if self.args.format != TraceFormat::Chrome {
+            return;
+        }
+        let _ = match outcome.map(|outcome| self.with_selected_highlights(outcome)) {
+            Some(shown) => self.chrome.end(self.io, &shown),
+            None => self.chrome.close(self.io),
+        };
+    }
+
+    /// Returns the run with only the selected highlights. With `--grep` or `--quiet` there are none, because highlights
+    /// are not lines of text.
+    fn with_selected_highlights(&self, outcome: &Outcome) -> Outcome {
+        let mut shown = outcome.clone();
+        if let Some(until) = &self.args.until {
+            shown.virtual_ns = shown.virtual_ns.min(until.0.as_nanos());
+        }
+        let (end, hides_highlights) =
+            (shown.virtual_ns, self.args.quiet || self.args.grep.is_some());
+        let is_shown = |highlight: &Highlight| {
+            let node = highlight.node.map(|node| format!("n{node}"));
+            let is_selected = self.selected_nodes.is_empty()
+                || node.is_none_or(|node| self.selected_nodes.contains(&node));
+            is_selected && highlight.at_ns <= end && !hides_highlights
+        };
+        let before_gap = shown.highlights.iter().take(shown.highlights_gap);
+        shown.highlights_gap = before_gap.filter(|highlight| is_shown(highlight)).count();
+        shown.highlights.retain(is_shown);
+        shown
+    }
+
+    /// Returns true if a process such as `n1/p2` belongs to a selected node.
+    fn is_selected(&self, process: &str) -> bool {
+        let node = process.split('/').next().unwrap_or(process);
+        self.selected_nodes.iter().any(|selected| selected == node)
+    }
+
+    /// Returns true if a line involves a selected node. Lines without any process always count. A reply that arrives at
+    /// a client counts for the node that sent it.
+    fn involves_selected_node(&mut self, line: &TraceLine) -> bool {
+        if self.selected_nodes.is_empty() {
+            return true;
+        }
+        let (process, peer) = (line.process.as_deref(), line.peer.as_deref());
+        let is_selected = match (process, peer) {
+            (None, None) => true,
+            (None, Some(_)) => {
+                line.cause.and_then(|cause| self.pending_replies.remove(&cause)).unwrap_or(false)
+            }
+            _ => [process, peer].into_iter().flatten().any(|name| self.is_selected(name)),
+        };
+        if line.kind == "replied" {
+            self.pending_replies.insert(line.line, is_selected);
+            if self.pending_replies.len() > MAX_PENDING_REPLIES {
+                self.pending_replies.pop_first();
+            }
+        }
+        is_selected
+    }
+}
+
+impl Recorder for TracePrinter<'_> {
+    fn wants(&mut self, _: u64, at_ns: u64, _: Fingerprint) -> bool {
+        if self.io.is_stdout_unusable() {
+            self.is_output_unusable.store(true, Ordering::Relaxed);
+        }
+        let is_too_early = self.args.from.is_some_and(|from| at_ns < from.0.as_nanos());
+        let is_too_late = self.args.until.is_some_and(|until| at_ns > until.0.as_nanos());
+        !(self.args.quiet || is_too_early || is_too_late || self.io.is_stdout_unusable())
+    }
+
+    fn wants_states(&self) -> bool {
+        self.args.state
+    }
+
+    fn take(&mut self, line: TraceLine) {
+        if !self.involves_selected_node(&line) {
+            return;
+        }
+        let fields =
+            [Some(&line.kind), line.process.as_ref(), line.peer.as_ref(), Some(&line.what)];
+        let mut fields = fields.into_iter().flatten();
+        let pattern = self.args.grep.as_deref().unwrap_or("");
+        if !fields.any(|field| field.contains(pattern)) {
+            return;
+        }
+        let _ = match self.args.format {
+            TraceFormat::Human => {
+                self.io.print(&format!("{}\n", trace_line(self.io.style(), &line)));
+                Ok(())
+            }
+            TraceFormat::Json => serde_json::to_writer(&mut *self.io, &line)
+                .map_err(Into::into)
+                .and_then(|()| self.io.write_all(b"\n")),
+            TraceFormat::Chrome => self.chrome.write_line(self.io, &line),
+            TraceFormat::Shiviz => self.shiviz.write_line(self.io, &line),
+        };
+    }
+}

@@ -1,0 +1,142 @@
+//! `interregnum report`: writes the documents of a report again, from its JSON file.
+
+use super::fuzz::merge;
+use crate::Program;
+use crate::args::ReportArgs;
+use crate::exit::{CommandResult, Exit};
+use crate::files::{create_folder, plain_io_error, write_error};
+use crate::io::Io;
+use crate::output::report_folder::{self, FileEntry, RESULT_FILES, is_campaign, is_report};
+use interregnum_reports::stored::{self, StoredResults};
+use interregnum_reports::terminal::TerminalStyle;
+use interregnum_reports::{documents, format_count};
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, BufRead, BufReader};
+use std::path::{Path, PathBuf};
+
+/// The results that this command reads. Those of campaigns are read from their journals instead.
+const REWRITABLE_RESULTS: [&str; 2] = ["results.json", "audit.json"];
+
+/// The size limit of results. They are held in memory.
+const MAX_RESULTS_BYTES: u64 = 4 << 30;
+
+/// Writes the documents of stored results again.
+pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CommandResult {
+    if args.paths.iter().any(|path| is_campaign(path)) {
+        return merge(program, &args.paths, args.out.as_deref(), io);
+    }
+    let [path] = args.paths.as_slice() else {
+        return Err("only parts of one campaign can be merged; name one report at a time".into());
+    };
+    let path = find_results(path)?;
+    let stored = stored::read(|| fs::File::open(&path).map(BufReader::new));
+    let stored = stored.map_err(|reason| format!("{}: {reason}", path.display()))?;
+    let (files, verdict) = match &stored {
+        StoredResults::Run(stored) => {
+            let results = stored.command_results();
+            (documents::of_run(&results, &stored.of), results.verdict())
+        }
+        StoredResults::Audit(audit) => (documents::of_audit(audit), audit.verdict()),
+    };
+    let folder = args.out.as_deref().unwrap_or_else(|| path.parent().unwrap_or(Path::new("")));
+    if let Some(other_results) = find_other_results(folder, &path) {
+        let (other_results, path) = (other_results.display(), path.display());
+        return Err(format!(
+            "{other_results}: these are other results than {path}, and a report must match the results beside it; use \
+             --out with another folder"
+        ).into());
+    }
+    let files = files.map_err(|error| write_error(folder, &error))?;
+    if !folder.as_os_str().is_empty() {
+        create_folder(folder)?;
+    }
+    let written = report_folder::replace_report(folder, None, &files, &[], io)?;
+    io.print(&list_documents(folder, &written, io.style()));
+    io.flush();
+    let verdict = verdict.map_or("nothing ran".to_owned(), |verdict| verdict.to_string());
+    io.print_note_line(&format!("the stored verdict: {verdict}"));
+    Ok(Exit::Passed)
+}
+
+/// Lists the documents on all runs, the page last. Before them stand the subfolders with the number of their files.
+fn list_documents(folder: &Path, files: &[FileEntry], style: TerminalStyle) -> String {
+    let shown = |name: &str| style.printable(&folder.join(name).display().to_string());
+    let (mut file_counts, mut documents) = (BTreeMap::<&str, u64>::new(), Vec::new());
+    for file in files {
+        match file.path.split_once('/') {
+            Some((subfolder, _)) => *file_counts.entry(subfolder).or_default() += 1,
+            None => documents.push(shown(&file.path) + "\n"),
+        }
+    }
+    let line = |(name, count)| format!("{} ({})\n", shown(name), format_count(count, "file"));
+    file_counts.into_iter().map(line).chain(documents).collect()
+}
+
+/// Returns the results in `folder` if they are others than those at `path`.
+fn find_other_results(folder: &Path, path: &Path) -> Option<PathBuf> {
+    let existing = RESULT_FILES.map(|name| report_folder::latest_path(folder, name));
+    let mut existing = existing.into_iter().filter(|file| is_report(file)).peekable();
+    let first = existing.peek().cloned()?;
+    // Files that cannot be compared count as different.
+    let is_same = |file: PathBuf| has_same_content(&file, path).unwrap_or(false);
+    (!existing.any(is_same)).then_some(first)
+}
+
+/// Returns true if two files have the same content. They are compared in pieces, because they may be large.
+fn has_same_content(one: &Path, other: &Path) -> io::Result<bool> {
+    if one.canonicalize()? == other.canonicalize()? {
+        return Ok(true);
+    }
+    if fs::metadata(one)?.len() != fs::metadata(other)?.len() {
+        return Ok(false);
+    }
+    let open = |path| fs::File::open(path).map(BufReader::new);
+    let (mut one, mut other) = (open(one)?, open(other)?);
+    loop {
+        let (left, right) = (one.fill_buf()?, other.fill_buf()?);
+        let length = left.len().min(right.len());
+        if left[..length] != right[..length] || (length == 0 && left.len() != right.len()) {
+            return Ok(false);
+        }
+        if length == 0 {
+            return Ok(true);
+        }
+        one.consume(length);
+        other.consume(length);
+    }
+}
+
+/// Returns the results at `path`: the file itself, or the one in the folder.
+fn find_results(path: &Path) -> Result<PathBuf, String> {
+    let name = path.display();
+    let kind = fs::metadata(path).map_err(|error| {
+        let expected = "expected the results.json or audit.json written by --out";
+        format!("{name}: {}; {expected}", plain_io_error(&error))
+    })?;
+    if kind.is_dir() {
+        let mut existing = REWRITABLE_RESULTS
+            .map(|name| report_folder::latest_path(path, name))
+            .into_iter()
+            .filter(|path| path.is_file());
+        return match (existing.next(), existing.next()) {
+            (Some(only), None) => Ok(only),
+            (Some(results), Some(audit)) => {
+                let (results, audit) = (results.display(), audit.display());
+                Err(format!("{name}: both {results} and {audit} exist; name one of them"))
+            }
+            (None, _) => Err(format!(
+                "{name}: there is no results.json or audit.json; `run --out` and `audit --out` write them"
+            )),
+        };
+    }
+    // Opening a pipe without a writer would block for ever.
+    if !kind.is_file() {
+        return Err(format!("{name}: this is not a file, but a pipe or a device; name a file"));
+    }
+    if kind.len() > MAX_RESULTS_BYTES {
+        let limit = MAX_RESULTS_BYTES >> 30;
+        return Err(format!("{name}: more than {limit} GiB; run fewer seeds at once"));
+    }
+    Ok(path.to_owned())
+}

@@ -1,0 +1,411 @@
+//! `interregnum run`: runs scenarios with one or many seeds.
+
+use super::start_threads;
+use crate::Program;
+use crate::args::{ResultFormat, RunArgs, verbosity};
+use crate::exit::{CommandError, CommandResult, Exit};
+use crate::input;
+use crate::io::Io;
+use crate::output::regression_store::{RegressionStore, shrink};
+use crate::output::result_output::ResultOutput;
+use crate::progress::RunProgress;
+use crate::signals::is_interrupted;
+use interregnum_reports::explanation::Explanation;
+use interregnum_reports::json::CommandResults;
+use interregnum_reports::{RunRecord, ScenarioSummary, format_time, shell_quoted, terminal};
+use interregnum_sim::campaign::recording::record_failure;
+use interregnum_sim::campaign::{
+    Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, parse_seed,
+};
+use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
+use interregnum_sim::scenario::{ExpectedResult, Scenario};
+use rayon::ThreadPool;
+use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
+use std::collections::VecDeque;
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+/// The environment variable with the default seed.
+const SEED_VARIABLE: &str = "INTERREGNUM_SEED";
+
+/// The seed if neither an option, the file nor the environment gives one.
+const DEFAULT_SEED: u64 = 1;
+
+/// The most command lines at the end of the output. Each repeats the first run of a scenario that did not pass.
+const MAX_REPLAY_LINES: usize = 10;
+
+/// The number of failures of one scenario that are printed at once. Later ones are only counted.
+const MAX_PRINTED_FAILURES: u64 = 3;
+
+/// The number of scenarios for each thread that are run together, if each has a single run. At the end of a batch, all
+/// threads wait for the longest run.
+const BATCH_PER_THREAD: usize = 40;
+
+/// Runs every scenario with every seed.
+pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResult {
+    let scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
+    let seeds = args.seeds.or(args.seed.map(Seeds::one));
+    // If an option gives the seeds, the environment variable is not even read.
+    let default_seed = seeds.map_or_else(default_seed, |_| Ok(DEFAULT_SEED))?;
+    if scenarios.is_empty() {
+        let message = input::no_scenarios_message(program, &args.paths);
+        return Err(CommandError::new(Exit::Nothing, message));
+    }
+    let runs_per_scenario = seeds.map_or(1, |seeds| seeds.count);
+    if runs_per_scenario == 0 {
+        let message = "the range of seeds is empty: A..B excludes B, so 5..6 is one seed";
+        return Err(CommandError::new(Exit::Nothing, message));
+    }
+    let pool = start_threads(args.jobs)?;
+    let mut regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
+    if let Some(regressions) = &mut regressions {
+        scenarios.iter().for_each(|(path, _)| regressions.keep_existing(path));
+    }
+    let total = runs_per_scenario.saturating_mul(scenarios.len() as u64);
+    let session = RunSession {
+        program,
+        args,
+        seeds,
+        default_seed,
+        pool,
+        progress: RunProgress::new(io, total, args.quiet),
+        regressions,
+        output: ResultOutput::begin(io, args.format, args.out.as_deref(), &program.version)?,
+        summaries: Vec::new(),
+        is_alone: scenarios.len() == 1,
+        started: Instant::now(),
+    };
+    Ok(session.run_all(&scenarios))
+}
+
+/// Judges one run of these seeds. If it is the only one, no other seed can show an expected failure that it lacks.
+fn judge_among(seeds: Seeds, scenario: &Scenario, outcome: &Outcome) -> Judgement {
+    let mut judgement = judge(scenario, outcome);
+    let must_show_failure = seeds.count == 1 && scenario.expect.observed != ExpectedResult::Held;
+    if must_show_failure && judgement.verdict != Verdict::Passed {
+        judgement.verdict = Verdict::Failed;
+    }
+    judgement
+}
+
+/// Returns the seed to use if neither an option nor the file gives one.
+fn default_seed() -> Result<u64, String> {
+    match std::env::var(SEED_VARIABLE) {
+        Err(std::env::VarError::NotPresent) => Ok(DEFAULT_SEED),
+        Err(error) => Err(format!("{SEED_VARIABLE}: {error}; unset it, or use --seed")),
+        // Some CI systems can only empty a variable, not unset it.
+        Ok(text) if text.is_empty() => Ok(DEFAULT_SEED),
+        Ok(text) => parse_seed(&text).map_err(|expected| {
+            format!("{SEED_VARIABLE}={text}: {expected}; unset it, or use --seed")
+        }),
+    }
+}
+
+/// One execution of the command.
+struct RunSession<'s> {
+    program: &'s Program,
+    args: &'s RunArgs,
+    /// The seeds given by an option.
+    seeds: Option<Seeds>,
+    /// The seed for files without one.
+    default_seed: u64,
+    pool: ThreadPool,
+    progress: RunProgress,
+    regressions: Option<RegressionStore>,
+    output: ResultOutput<'s>,
+    summaries: Vec<ScenarioSummary>,
+    /// True if there is only one scenario.
+    is_alone: bool,
+    started: Instant,
+}
+
+impl RunSession<'_> {
+    /// Runs all scenarios in the order of the command line, prints each result, and returns the exit code.
+    fn run_all(mut self, scenarios: &[(PathBuf, LoadedScenario)]) -> Exit {
+        let mut exit = Exit::Passed;
+        let (mut interrupted, mut internal_error) = (false, None);
+        let mut batch_results = VecDeque::new();
+        for (number, (path, scenario)) in scenarios.iter().enumerate() {
+            if is_interrupted() || self.output.has_no_output() {
+                interrupted = true;
+                break;
+            }
+            if batch_results.is_empty() {
+                batch_results = self.run_batch(&scenarios[number..]);
+            }
+            match self.run_scenario(path, scenario, batch_results.pop_front()) {
+                Ok(end) => interrupted |= end.interrupted,
+                Err(error) => {
+                    let replay = self.program.replay_command(path, scenario, error.seed, None);
+                    internal_error =
+                        Some((format!("internal error in {}: {error}", path.display()), replay));
+                    break;
+                }
+            }
+            exit = exit.or_worse(Exit::of_verdict(
+                self.summaries.last().and_then(ScenarioSummary::verdict),
+            ));
+            if !self.is_alone {
+                self.print_result();
+            }
+        }
+        // An interrupt during the recording of the last scenario is noticed only here.
+        interrupted |= is_interrupted();
+        self.progress.line.clear();
+        let error = internal_error.as_ref().map(|(message, _)| message.as_str());
+        let results =
+            CommandResults { summaries: &self.summaries, interrupted, error, doubts: &[] };
+        let stored =
+            self.regressions.take().map_or(Vec::new(), |regressions| regressions.stored_files);
+        let page = self.output.end(&results, &stored);
+        self.print_end(scenarios, results.verdict(), page.as_deref());
+        exit.or_worse(self.report_errors(internal_error, interrupted))
+    }
+
+    /// Returns the runs of a scenario. `earlier_runs` is the number of runs that other scenarios had before.
+    fn campaign_of<'l>(&self, loaded: &'l LoadedScenario, earlier_runs: u64) -> Campaign<'l> {
+        let own_seed = loaded.scenario.seed.map_or(self.default_seed, |seed| seed.0);
+        let seeds = self.seeds.unwrap_or(Seeds::one(own_seed));
+        let verify = match self.args.verify {
+            true => RepeatedRuns::All,
+            false if self.regressions.is_some() || seeds.count > 1 => {
+                RepeatedRuns::Share(earlier_runs)
+            }
+            false => RepeatedRuns::Failed,
+        };
+        Campaign { prepared: &*loaded.prepared, seeds, verify }
+    }
+
+    /// Returns the number of runs of the scenarios that are done.
+    fn runs_made(&self) -> u64 {
+        self.summaries.iter().map(|summary| summary.runs).sum()
+    }
+
+    /// Runs the next scenarios in parallel if each has a single run. One after the other, they would use one thread
+    /// only.
+    fn run_batch(&self, scenarios: &[(PathBuf, LoadedScenario)]) -> VecDeque<RunResult> {
+        if self.seeds.is_some_and(|seeds| seeds.count > 1) {
+            return VecDeque::new();
+        }
+        let batch_size = scenarios.len().min(BATCH_PER_THREAD * self.pool.current_num_threads());
+        let campaigns = (self.runs_made()..).zip(&scenarios[..batch_size]);
+        let campaigns: Vec<_> = campaigns
+            .map(|(earlier_runs, (_, loaded))| self.campaign_of(loaded, earlier_runs))
+            .collect();
+        let progress = &self.progress;
+        self.pool.install(|| {
+            // Long runs are distributed one by one.
+            let campaigns = campaigns.par_iter().with_max_len(1);
+            campaigns.map(|campaign| campaign.run_one(0, progress)).collect()
+        })
+    }
+
+    /// Runs one scenario with all seeds, or uses `batch_result` if [`Self::run_batch`] has already made its only run.
+    ///
+    /// Runs end in any order, but a campaign reports their outcomes in the order of the seeds. So `on_outcome` can
+    /// write each run to the outputs at once, and the documents do not depend on the number of threads. The summary
+    /// keeps only a few runs. At the end, failed ones are explained.
+    fn run_scenario(
+        &mut self,
+        path: &Path,
+        loaded: &LoadedScenario,
+        batch_result: Option<RunResult>,
+    ) -> Result<CampaignEnd, SimulatorFailure> {
+        let case = self.program.scenario_info(path, loaded);
+        let campaign = self.campaign_of(loaded, self.runs_made());
+        let seeds = campaign.seeds;
+        let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
+            .with_probes(&loaded.prepared.probes(), &self.summaries);
+        // The result of a single run is printed right after this.
+        let is_printed = self.args.format == ResultFormat::Human;
+        let is_printed_next = seeds.count == 1 && is_printed && self.regressions.is_none();
+        let prints_failures = self.progress.has_many() && !is_printed_next;
+        let (program, output, progress) = (self.program, &mut self.output, &self.progress);
+        let mut on_outcome = |outcome: Outcome| {
+            let judgement = judge_among(seeds, &loaded.scenario, &outcome);
+            let fingerprint = Some(outcome.fingerprint);
+            let replay = program.replay_command(path, loaded, outcome.seed, fingerprint);
+            let record = RunRecord {
+                case: &case,
+                outcome: &outcome,
+                judgement: &judgement,
+                replay: &replay,
+            };
+            summary.add_run(&record);
+            output.add_run(&record);
+            if judgement.verdict == Verdict::Failed {
+                progress.record_failure();
+                if prints_failures && summary.failed <= MAX_PRINTED_FAILURES {
+                    let seed = format!("seed {:#x}", outcome.seed);
+                    let reason = judgement.reasons.first().map_or("", String::as_str);
+                    progress.line.suspend(|| output.io.print_failure(&seed, reason, &replay));
+                }
+            }
+            if output.has_no_output() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        let end = match batch_result {
+            None if self.pool.current_num_threads() == 1 => {
+                campaign.run_in_current_thread(progress, on_outcome)
+            }
+            None => campaign.run(&self.pool, progress, on_outcome),
+            Some(result) => result.map(|outcome| {
+                let runs = u64::from(outcome.is_some());
+                outcome.map(&mut on_outcome);
+                CampaignEnd { runs, interrupted: runs == 0 }
+            }),
+        };
+        let is_shown = self.is_alone || summary.verdict() != Some(Verdict::Passed);
+        if is_shown && (is_printed || self.regressions.is_some()) {
+            self.explain(path, &loaded.scenario, &mut summary);
+        }
+        self.summaries.push(summary);
+        end
+    }
+
+    /// Explains the first failed run of each property. An unexpected failure is reduced first.
+    fn explain(&mut self, path: &Path, scenario: &Scenario, summary: &mut ScenarioSummary) {
+        let Some(system) = self.program.registry.find(&scenario.system) else { return };
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        let (io, progress, mut explanations) = (&mut *self.output.io, &self.progress, Vec::new());
+        for run in summary.runs_to_record() {
+            let is_unexpected =
+                run.judgement.verdict == Verdict::Failed && run.outcome.violation.is_some();
+            let is_needed =
+                is_unexpected && (scenario.chaos.is_some() || self.regressions.is_some());
+            let shrunk = is_needed
+                .then(|| shrink((system, scenario), &run.outcome, &name, progress, io))
+                .flatten();
+            if let Some(regressions) = &mut self.regressions {
+                let store = |shrunk| {
+                    progress.line.suspend(|| {
+                        regressions.store(shrunk, (scenario, run.outcome.seed), &name, io)
+                    })
+                };
+                run.reduction = shrunk.as_ref().and_then(store);
+                run.recording = record_failure(system, scenario, &run.outcome, progress);
+            }
+            explanations.push(Explanation::new((system, scenario), run, shrunk.as_ref(), progress));
+        }
+        summary.add_explanations(explanations);
+    }
+
+    /// Prints the result of the last scenario.
+    fn print_result(&mut self) {
+        let Some(summary) = self.summaries.last() else { return };
+        let (style, has_passed) =
+            (self.output.io.style(), summary.verdict() == Some(Verdict::Passed));
+        let mut text = match (has_passed && (!self.is_alone || self.args.quiet), self.args.verbose)
+        {
+            (true, is_verbose) => terminal::short_summary(style, summary, !is_verbose),
+            (false, true) => terminal::summary(style, summary),
+            (false, false) => terminal::brief_summary(style, summary),
+        };
+        if !self.is_alone && !has_passed {
+            text.push('\n');
+        }
+        let output = &mut self.output;
+        self.progress.line.suspend(|| output.print_text(&text));
+    }
+
+    /// Prints the results that are left. Only the lines that repeat failures come after the verdict.
+    fn print_end(
+        &mut self,
+        scenarios: &[(PathBuf, LoadedScenario)],
+        verdict: Option<Verdict>,
+        page: Option<&Path>,
+    ) {
+        let RunArgs { quiet, verbose, format, .. } = *self.args;
+        let has_passed = verdict == Some(Verdict::Passed);
+        let has_overview =
+            self.summaries.len() > 1 && format == ResultFormat::Human && !(quiet && has_passed);
+        let [tables, total] = terminal::overview_parts(
+            self.output.io.style(),
+            &self.summaries,
+            verdict,
+            verbosity(quiet, verbose),
+        );
+        if has_overview && !quiet {
+            self.output.print_text(&if verbose { format!("\n{tables}") } else { tables });
+            if has_passed {
+                self.print_next_steps(scenarios);
+            }
+            if !is_interrupted() {
+                self.print_real_time();
+            }
+        }
+        if let Some(page) = page.filter(|_| !quiet) {
+            self.output.io.print_report_path(page);
+        }
+        if self.is_alone {
+            self.print_result();
+        }
+        let not_passed =
+            self.summaries.iter().filter(|summary| summary.verdict() != Some(Verdict::Passed));
+        let lines: String = not_passed
+            .filter_map(|summary| summary.kept.first())
+            .take(MAX_REPLAY_LINES)
+            .map(|run| format!("{}\n", run.replay))
+            .collect();
+        if format != ResultFormat::Human {
+            self.output.io.flush();
+            self.output.io.print_note(&lines);
+        } else if has_overview {
+            self.output.print_text(&(total + &lines));
+        }
+    }
+
+    /// Prints how long the command took. It is printed on standard error, so that the same runs always give the same
+    /// results on standard output.
+    fn print_real_time(&mut self) {
+        let io = &mut *self.output.io;
+        if io.handles_signals() {
+            let millis = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let took = format_time(millis.saturating_mul(1_000_000));
+            io.flush();
+            io.print_note(&format!("finished in {took}\n"));
+        }
+    }
+
+    /// Prints what to try after several scenarios have passed.
+    fn print_next_steps(&mut self, scenarios: &[(PathBuf, LoadedScenario)]) {
+        let sound = self.summaries.iter().position(|summary| !summary.expects_planted_bug());
+        let Some((example, _)) = scenarios.get(sound.unwrap_or(0)) else { return };
+        let (command, file) = (&self.program.command, shell_quoted(example));
+        let seed = self.args.seed.map_or_else(String::new, |seed| format!(" --seed {seed:#x}"));
+        let mut text = format!("One scenario in full:           {command} run {file}{seed}\n");
+        if self.seeds.is_none_or(|seeds| seeds.count == 1) {
+            text.push_str("100 different runs of it:       add --seeds 0..100\n");
+        }
+        if self.args.out.is_none() {
+            text.push_str("A page that explains the runs:  add --out report\n");
+        }
+        self.output.io.flush();
+        self.output.io.print_note(&(text + "\n"));
+    }
+
+    /// Prints errors other than verdicts on standard error, and returns the exit code for them.
+    fn report_errors(
+        &mut self,
+        internal_error: Option<(String, String)>,
+        interrupted: bool,
+    ) -> Exit {
+        let mut exit = Exit::Passed;
+        if let Some(write_error) = self.output.output_error.take() {
+            self.output.io.fail(Exit::Usage, &write_error);
+        }
+        if interrupted {
+            if is_interrupted() {
+                self.output.io.print_error("interrupted; the results so far are kept");
+            }
+            exit = exit.or_worse(Exit::INTERRUPTED);
+        }
+        if let Some((message, replay)) = internal_error {
+            self.output.io.print_error_lines(&[message, replay]);
+            exit = exit.or_worse(Exit::Internal);
+        }
+        exit
+    }
+}

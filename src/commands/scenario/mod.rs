@@ -1,0 +1,326 @@
+//! `interregnum scenario`: checks, lists and writes scenario files, and describes their fields.
+
+mod fields;
+mod format;
+
+use crate::Program;
+use crate::args::{Format, ScenarioCommand};
+use crate::exit::{CommandError, CommandResult, Exit};
+use crate::files::{path_error, write_new_file};
+use crate::input::{self, LoadError, built_in};
+use crate::io::Io;
+use fields::{FaultFields, ScenarioFields, SystemFields};
+use format::format_scenarios;
+use interregnum_reports::listing::{self, CheckedFile, FileProblem, ListedScenario};
+use interregnum_reports::shell_quoted;
+use interregnum_reports::terminal::TerminalStyle;
+use interregnum_reports::vocabulary::Vocabulary;
+use interregnum_sim::registry::{AnySystem, LoadedScenario, scenario_schema};
+use interregnum_sim::scenario::{Fault, LocatedMistake, nearest_name};
+use serde::Serialize;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+/// Runs a subcommand of `interregnum scenario`.
+pub(crate) fn scenario(program: &Program, command: &ScenarioCommand, io: &mut Io) -> CommandResult {
+    match command {
+        ScenarioCommand::Check { paths, format: Format::Human } => check(program, paths, io),
+        ScenarioCommand::Check { paths, format: Format::Json } => check_as_json(program, paths, io),
+        ScenarioCommand::Format { paths, check } => {
+            let files = find_files(program, paths, io)?;
+            refuse_built_in(program, &files)?;
+            Ok(format_scenarios(program, &files, *check, io))
+        }
+        ScenarioCommand::List { paths, format } => list(program, paths, *format, io),
+        ScenarioCommand::Faults { kind, format } => {
+            print(&describe_faults(program, kind.as_deref(), *format, io.style())?, io)
+        }
+        ScenarioCommand::Fields { name, format } => {
+            print(&describe_fields(program, name.as_deref(), *format, io.style())?, io)
+        }
+        ScenarioCommand::Glossary { system } => {
+            print(&glossary(program, system.as_deref(), io.style())?, io)
+        }
+        ScenarioCommand::Schema => {
+            print(&format!("{:#}\n", scenario_schema(&program.registry)), io)
+        }
+        ScenarioCommand::New { path, system } => {
+            create_scenario(program, path, system.as_deref(), io)
+        }
+        ScenarioCommand::Copy { name, path } => copy_scenario(program, name, path.as_deref(), io),
+    }
+}
+
+fn print(text: &str, io: &mut Io) -> CommandResult {
+    io.print(text);
+    Ok(Exit::Passed)
+}
+
+/// Explains the properties and the traces of one system, or of all.
+fn glossary(
+    program: &Program,
+    system: Option<&str>,
+    style: TerminalStyle,
+) -> Result<String, String> {
+    let describe = |system| listing::glossary_with_bugs(style, &program.registry, system);
+    match system {
+        None => Ok(program.registry.iter().map(describe).collect::<Vec<_>>().join("\n")),
+        Some(id) => find_system(program, id).map(describe),
+    }
+}
+
+/// Returns the system with this id, or an error with the nearest id.
+fn find_system<'p>(program: &'p Program, id: &str) -> Result<&'p dyn AnySystem, String> {
+    let known: Vec<_> = program.registry.iter().map(AnySystem::id).collect();
+    let unknown = || format!("unknown system `{id}`; {}", suggest_name(id, &known));
+    program.registry.find(id).ok_or_else(unknown)
+}
+
+/// Returns the hint after an unknown name: the most similar known name, or all of them.
+fn suggest_name(name: &str, known: &[&str]) -> String {
+    match nearest_name(name, known.iter().copied()) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => format!("known: {}", known.join(", ")),
+    }
+}
+
+/// Describes the fields of a kind of fault, or lists all kinds.
+fn describe_faults(
+    program: &Program,
+    kind: Option<&str>,
+    format: Format,
+    style: TerminalStyle,
+) -> Result<String, String> {
+    let Some(kind) = kind else {
+        let vocabulary = Vocabulary::of(&program.registry);
+        return Ok(match format {
+            Format::Human => vocabulary.text(style),
+            Format::Json => vocabulary.document().unwrap_or_default(),
+        });
+    };
+    // Reports and chaos write kinds with dashes.
+    let name = kind.replace('-', "_");
+    if !Fault::KINDS.contains(&name.as_str()) {
+        let hint = suggest_name(&name, Fault::KINDS);
+        return Err(format!("unknown kind of fault `{kind}`; {hint}"));
+    }
+    let fields = FaultFields::of(&program.registry, &name);
+    Ok(text_or_json(format, fields.text(style), &fields))
+}
+
+/// Describes the fields of a system, or those of every scenario.
+fn describe_fields(
+    program: &Program,
+    name: Option<&str>,
+    format: Format,
+    style: TerminalStyle,
+) -> Result<String, String> {
+    let system = find_system(program, name.unwrap_or_default());
+    if system.is_err()
+        && let Some(fields) = ScenarioFields::of(&program.registry, name)
+    {
+        return Ok(text_or_json(format, fields.text(style), &fields));
+    }
+    // Users who give an unknown name probably mean a system.
+    let fields = SystemFields::of(system?);
+    Ok(text_or_json(format, fields.text(style), &fields))
+}
+
+fn text_or_json(format: Format, text: String, document: &impl Serialize) -> String {
+    match format {
+        Format::Human => text,
+        Format::Json => serde_json::to_string_pretty(document).unwrap_or_default() + "\n",
+    }
+}
+
+/// Checks scenario files, and prints mistakes and warnings with the lines that they concern.
+fn check(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandResult {
+    let mut exit = Exit::Passed;
+    for path in &find_files(program, paths, io)? {
+        match input::load_scenario(program, path, io) {
+            Some(loaded) => {
+                let name = io.style().printable(&path.display().to_string());
+                io.print(&format!("{name}: ok\n"));
+                input::print_warnings(program, path, &loaded, io);
+            }
+            None => exit = Exit::Usage,
+        }
+    }
+    Ok(exit)
+}
+
+/// Checks scenario files, and prints one JSON document with all mistakes.
+fn check_as_json(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandResult {
+    let mut exit = Exit::Passed;
+    let mut checked = Vec::new();
+    for path in &find_files(program, paths, io)? {
+        let to_json = |problems: &[LocatedMistake]| problems.iter().map(FileProblem::new).collect();
+        let (problems, warnings) = match input::try_load_scenario(program, path) {
+            Ok(loaded) => (Vec::new(), to_json(&loaded.warnings)),
+            Err(LoadError::Unreadable(why)) => (vec![FileProblem::unreadable(why)], Vec::new()),
+            Err(LoadError::Invalid(_, problems)) => (to_json(&problems), Vec::new()),
+        };
+        exit = exit.or_worse(if problems.is_empty() { Exit::Passed } else { Exit::Usage });
+        checked.push(CheckedFile::new(&path.display().to_string(), problems, warnings));
+    }
+    io.print(&listing::check_document(&checked).unwrap_or_default());
+    Ok(exit)
+}
+
+/// Lists scenarios in a table or a JSON document.
+fn list(program: &Program, paths: &[PathBuf], format: Format, io: &mut Io) -> CommandResult {
+    let mut exit = Exit::Passed;
+    let mut listed = Vec::new();
+    for path in &find_files(program, paths, io)? {
+        match input::load_scenario(program, path, io) {
+            Some(LoadedScenario { scenario, hash, .. }) => {
+                listed.push(ListedScenario::new(&path.display().to_string(), &scenario, hash));
+            }
+            None => exit = Exit::Usage,
+        }
+    }
+    if format == Format::Json {
+        io.print(&listing::list_document(&listed).unwrap_or_default());
+    } else if !listed.is_empty() {
+        io.print(&listing::scenario_tables(io.list_style(), &listed));
+    }
+    Ok(exit)
+}
+
+/// Returns the scenario files in these paths. If there is none, prints a hint. An empty JSON document may still follow.
+fn find_files(
+    program: &Program,
+    paths: &[PathBuf],
+    io: &mut Io,
+) -> Result<Vec<PathBuf>, CommandError> {
+    let files = input::find_scenario_files(program, paths, io)?;
+    if files.is_empty() {
+        io.fail(Exit::Nothing, &input::no_scenarios_message(program, paths));
+    }
+    Ok(files)
+}
+
+/// Returns an error if one of these scenarios is part of the program, so that there is no file to change.
+fn refuse_built_in(program: &Program, files: &[PathBuf]) -> Result<(), String> {
+    let is_built_in = |file: &&PathBuf| built_in::text_unless_on_disk(program, file).is_some();
+    let Some(file) = files.iter().find(is_built_in) else { return Ok(()) };
+    let (name, file, command) = (file.display(), shell_quoted(file), &program.command);
+    Err(format!(
+        "{name}: this scenario is built in, so there is no file to format; `{command} scenario copy {file}` writes one"
+    ))
+}
+
+/// Writes a first scenario for a system.
+fn create_scenario(
+    program: &Program,
+    path: &Path,
+    system: Option<&str>,
+    io: &mut Io,
+) -> CommandResult {
+    let system = match system {
+        Some(id) => find_system(program, id)?,
+        None => program.registry.iter().next().ok_or("this program has no system")?,
+    };
+    let schema = schema_line(path);
+    let text = first_scenario_text(&program.command, system, &schema);
+    let exit = write_scenario(program, path, &text, io)?;
+    if schema.is_empty() {
+        let name = &program.command;
+        io.print_note(&format!(
+            "no schema lies in a folder above: for completion in an editor, write one with\n  \
+             {name} scenario schema > scenario.schema.json\nand name it in the file: \
+             \"$schema\": \"./scenario.schema.json\"\n"
+        ));
+    }
+    Ok(exit)
+}
+
+/// Writes a built-in scenario to a file: by default, one with the scenario's own name in the current folder.
+fn copy_scenario(
+    program: &Program,
+    name: &Path,
+    path: Option<&Path>,
+    io: &mut Io,
+) -> CommandResult {
+    let Some(text) = built_in::text(program, name) else {
+        let hint = built_in::suggest_name(program, name)
+            .unwrap_or_else(|| format!("`{} scenario list` shows them", program.command));
+        return Err(
+            format!("{}: no built-in scenario has this name; {hint}", name.display()).into()
+        );
+    };
+    let own_name = Path::new(name.file_name().unwrap_or_default()).with_extension("json");
+    let path = path.unwrap_or(&own_name);
+    write_scenario(program, path, &with_schema_line(text, &schema_line(path)), io)
+}
+
+/// Returns the text of a formatted scenario with another line for the schema, because that lies elsewhere.
+fn with_schema_line(text: &str, schema_line: &str) -> String {
+    let is_schema = |line: &str| line.trim_start().starts_with("\"$schema\":");
+    let lines: Vec<_> = text.lines().filter(|line| !is_schema(line)).collect();
+    lines.join("\n").replacen('{', &format!("{{{schema_line}"), 1) + "\n"
+}
+
+/// Writes a new scenario file, and says how to run it.
+fn write_scenario(program: &Program, path: &Path, text: &str, io: &mut Io) -> CommandResult {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    if let Some(folder) = folder.filter(|folder| !folder.exists()) {
+        let file = path.display();
+        return Err(
+            format!("{file}: there is no folder {}; make it first", folder.display()).into()
+        );
+    }
+    write_new_file(path, text).map_err(|error| {
+        let hint = match error.kind() {
+            ErrorKind::AlreadyExists => "name another one",
+            ErrorKind::NotFound => "make the folder first",
+            _ => "name a file in a folder that can be written",
+        };
+        format!("{}; {hint}", path_error(path, &error))
+    })?;
+    let (name, file) = (&program.command, shell_quoted(path));
+    let path = io.stderr_style().printable(&path.display().to_string());
+    io.print_note(&format!("wrote {path}; now try: {name} run {file}\n"));
+    Ok(Exit::Passed)
+}
+
+/// Returns the text of a first scenario, which can be run without changes. The partition names both groups, so
+/// that shared disks form a third one: cutting only idle nodes off from their disks would have no effect.
+fn first_scenario_text(command: &str, system: &dyn AnySystem, schema: &str) -> String {
+    // No node may have the role at that moment, so a random one is hit in any case.
+    let target = match system.target_words().first() {
+        Some(role) => format!(r#"["{role}", {{ "random": 1 }}]"#),
+        None => r#"{ "random": 1 }"#.to_owned(),
+    };
+    let id = system.id();
+    format!(
+        r#"{{{schema}
+  "version": 1,
+  "title": "A first scenario",
+  "why": "Say here what it would mean if this failed. As it is, two nodes are cut off from the others for a while, then up to two crash and start again, on a network that loses one message in a hundred. All nodes must agree, and serve again afterwards. `{command} scenario faults` lists what else can go wrong; `at_least` under `expect` names counts without which a run proves nothing.",
+  "system": "{id}",
+  "cluster": {{ "nodes": 5 }},
+  "network": {{ "delay": {{ "min": "1ms", "mean": "4ms" }}, "loss": "1%" }},
+  "faults": [
+    {{ "at": "5s", "for": "4s", "partition": {{ "groups": [{{ "random": 2 }}, "all"] }} }},
+    {{ "at": "13s", "for": "3s", "crash": {{ "target": {target} }} }}
+  ],
+  "expect": {{ "observed": "held" }}
+}}
+"#
+    )
+}
+
+/// Returns the line that names the schema for editors, if a folder above contains one.
+fn schema_line(path: &Path) -> String {
+    let mut relative_path = String::new();
+    let Ok(path) = std::path::absolute(path) else { return String::new() };
+    for folder in path.ancestors().skip(1) {
+        if folder.join("scenario.schema.json").exists() {
+            let folder = if relative_path.is_empty() { "./" } else { &relative_path };
+            return format!("\n  \"$schema\": \"{folder}scenario.schema.json\",");
+        }
+        relative_path.push_str("../");
+    }
+    String::new()
+}

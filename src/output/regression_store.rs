@@ -1,0 +1,112 @@
+//! Stores shrunk scenarios of failed runs. They list their faults, so they keep their meaning when the random choice
+//! of faults changes.
+
+use super::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
+use crate::exit::Exit;
+use crate::io::Io;
+use crate::progress::RunProgress;
+use interregnum_reports::ShrunkScenario;
+use interregnum_reports::documents::ReportFile;
+use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run};
+use interregnum_sim::registry::AnySystem;
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+/// The number of digits of the scenario's hash in a file name, and the most characters before them. Many file systems
+/// limit names to 255 bytes.
+const HASH_DIGITS: usize = 8;
+const MAX_NAME_CHARS: usize = 50;
+
+/// The report folder. Shrunk scenarios are stored in its subfolder `regressions`.
+#[derive(Debug)]
+pub(crate) struct RegressionStore {
+    folder: PathBuf,
+    /// The lock on the folder, held until the end.
+    _lock: File,
+    /// The files in the folder that belong to this report.
+    pub(crate) stored_files: Vec<FileEntry>,
+}
+
+impl RegressionStore {
+    /// Opens `folder`, and creates it if necessary.
+    pub(crate) fn open(folder: &Path) -> Result<Self, String> {
+        let lock = claim_folder(folder)?;
+        Ok(Self { folder: folder.to_owned(), _lock: lock, stored_files: Vec::new() })
+    }
+
+    /// If `scenario` is a file that an earlier report stored here, lists it as part of this report, so that it is not
+    /// removed.
+    pub(crate) fn keep_existing(&mut self, scenario: &Path) {
+        let paths = (scenario.canonicalize(), self.folder.join(REGRESSIONS).canonicalize());
+        if let (Ok(scenario), Ok(folder)) = paths
+            && let Ok(name) = scenario.strip_prefix(folder)
+        {
+            self.stored_files
+                .push(FileEntry::permanent(format!("{REGRESSIONS}/{}", name.display())));
+        }
+    }
+
+    /// Stores `shrunk`, to which the run of `scenario` with this seed was shrunk, under a name that begins with
+    /// `name_prefix`. Prints its path on standard error, and returns a summary for the report.
+    pub(crate) fn store(
+        &mut self,
+        shrunk: &ShrunkRun,
+        (scenario, seed): (&Scenario, u64),
+        name_prefix: &str,
+        io: &mut Io,
+    ) -> Option<ShrunkScenario> {
+        let seed = Seed(seed);
+        let text = to_formatted_json(&shrunk.scenario);
+        // Scenarios with equal file names may come from different folders. Their hashes differ.
+        let (name, hash) = (shorten_name(name_prefix), short_hash(scenario));
+        let file = ReportFile { path: format!("{REGRESSIONS}/{name}-{seed}-{hash}.json"), text };
+        match add_files(&self.folder, &[file], io) {
+            Ok(entries) => {
+                let path = self.folder.join(&entries.first()?.path);
+                self.stored_files.extend(entries);
+                let (remaining, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
+                let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
+                let shown_path = path.display();
+                let caveat = if shrunk.gave_up { "; the reduction stopped early" } else { "" };
+                io.print_note_line(&format!(
+                    "{shown_path}: {nodes} nodes, {remaining} of {planned} planned faults, after {runs} runs{caveat}"
+                ));
+                Some(ShrunkScenario::of(&path, shrunk))
+            }
+            Err(error) => {
+                io.fail(Exit::Usage, &error);
+                None
+            }
+        }
+    }
+}
+
+/// Searches for a small run that fails like `failed`. If that is impossible, prints the reason on standard error.
+pub(crate) fn shrink(
+    (system, scenario): (&dyn AnySystem, &Scenario),
+    failed: &Outcome,
+    name: &str,
+    progress: &RunProgress,
+    io: &mut Io,
+) -> Option<ShrunkRun> {
+    let name = format!("{name}, seed {}", Seed(failed.seed));
+    let shrunk = progress
+        .during(io, &format!("reducing {name}"), || shrink_run(system, scenario, failed, progress));
+    shrunk
+        .map_err(|reason| {
+            progress.line.suspend(|| io.print_note_line(&format!("{name}: not reduced: {reason}")))
+        })
+        .ok()
+}
+
+/// Returns a name that can be part of a file name: without control characters, and not too long.
+pub(crate) fn shorten_name(name: &str) -> String {
+    name.chars().filter(|c| !c.is_control()).take(MAX_NAME_CHARS).collect()
+}
+
+/// Returns the first digits of a scenario's hash, for a file name.
+pub(crate) fn short_hash(scenario: &Scenario) -> String {
+    scenario_hash(scenario).to_string()[..HASH_DIGITS].to_owned()
+}

@@ -1,0 +1,132 @@
+//! The results of `run` and `judge`: on standard output, in a folder, or both.
+
+use super::github_summary;
+use super::report_folder::{self, FileEntry};
+use crate::args::ResultFormat;
+use crate::files::{create_folder, temporary_file, write_error};
+use crate::io::Io;
+use interregnum_reports::json::{CommandResults, RunDocument};
+use interregnum_reports::{RunRecord, documents, github, junit};
+use std::io::{self, BufWriter};
+use std::path::{Path, PathBuf};
+use tempfile::NamedTempFile;
+
+/// A report folder that is being written. Each file gets its name when it is complete.
+struct PendingReport {
+    folder: PathBuf,
+    results: RunDocument<BufWriter<NamedTempFile>>,
+}
+
+impl PendingReport {
+    /// Starts the report in `folder`, and creates the folder if necessary.
+    fn begin(folder: &Path, version: &str) -> Result<Self, String> {
+        create_folder(folder)?;
+        let with_path = |error: io::Error| write_error(folder, &error);
+        let file = BufWriter::new(temporary_file(folder).map_err(with_path)?);
+        let results = RunDocument::begin(file, version).map_err(with_path)?;
+        Ok(Self { folder: folder.to_owned(), results })
+    }
+
+    /// Adds a run.
+    fn add_run(&mut self, record: &RunRecord<'_>) -> Result<(), String> {
+        self.results.write_run(record).map_err(|error| write_error(&self.folder, &error))
+    }
+
+    /// Completes the files. Returns the path of the page.
+    fn end(
+        self,
+        results: &CommandResults<'_>,
+        version: &str,
+        stored: &[FileEntry],
+        io: &mut Io,
+    ) -> Result<PathBuf, String> {
+        const FILE_NAME: &str = "results.json";
+        let path = self.folder.join(FILE_NAME);
+        let with_path = |error: io::Error| write_error(&path, &error);
+        let file = self.results.end(results).map_err(with_path)?.into_inner();
+        let file = file.map_err(|error| with_path(error.into_error()))?;
+        let documents = documents::of_run(results, version).map_err(with_path)?;
+        let file = Some((file, FILE_NAME));
+        let written = report_folder::replace_report(&self.folder, file, &documents, stored, io)?;
+        Ok(report_folder::main_page(&self.folder, &written))
+    }
+}
+
+/// All places that receive results.
+pub(crate) struct ResultOutput<'io> {
+    pub(crate) io: &'io mut Io,
+    format: ResultFormat,
+    has_runs: bool,
+    folder: Option<PendingReport>,
+    version: &'io str,
+    /// The reason why the folder could not be written, if that happened.
+    pub(crate) output_error: Option<String>,
+}
+
+impl<'io> ResultOutput<'io> {
+    /// Sends results to the folder `out`, if there is one, and to standard output in this format.
+    pub(crate) fn begin(
+        io: &'io mut Io,
+        format: ResultFormat,
+        out: Option<&Path>,
+        version: &'io str,
+    ) -> Result<Self, String> {
+        let folder = out.map(|out| PendingReport::begin(out, version)).transpose()?;
+        if format == ResultFormat::Json {
+            // `Io` remembers failures of its stream.
+            let _ = RunDocument::begin(&mut *io, version);
+        }
+        Ok(Self { io, format, has_runs: false, folder, version, output_error: None })
+    }
+
+    /// Adds a run.
+    pub(crate) fn add_run(&mut self, record: &RunRecord<'_>) {
+        if self.format == ResultFormat::Json {
+            let _ = RunDocument::resume(&mut *self.io, self.has_runs).write_run(record);
+            self.has_runs = true;
+        }
+        if let Some(folder) = &mut self.folder
+            && let Err(error) = folder.add_run(record)
+        {
+            self.folder = None;
+            self.output_error = Some(error);
+        }
+    }
+
+    /// Returns true if no output is left: standard output can no longer be written, and there is no folder.
+    pub(crate) fn has_no_output(&self) -> bool {
+        self.io.is_stdout_unusable() && self.folder.is_none()
+    }
+
+    /// Prints text, if the format is for people.
+    pub(crate) fn print_text(&mut self, text: &str) {
+        if self.format == ResultFormat::Human {
+            self.io.print(text);
+        }
+    }
+
+    /// Completes all documents. `stored` lists the files that were already written to the folder. Returns the path of
+    /// the folder's page.
+    pub(crate) fn end(
+        &mut self,
+        results: &CommandResults<'_>,
+        stored: &[FileEntry],
+    ) -> Option<PathBuf> {
+        match self.format {
+            ResultFormat::Human => {}
+            ResultFormat::Json => {
+                let _ = RunDocument::resume(&mut *self.io, self.has_runs).end(results);
+            }
+            ResultFormat::Junit => {
+                self.io.print(&junit::of_run(results, self.version).unwrap_or_default())
+            }
+            ResultFormat::Github => {
+                let summary =
+                    |remaining_bytes| github::summary(results, self.version, remaining_bytes);
+                github_summary::publish(self.io, summary, &github::annotations(results));
+            }
+        }
+        let page = self.folder.take()?.end(results, self.version, stored, self.io);
+        page.map_err(|error| self.output_error = Some(error)).ok()
+    }
+}

@@ -1,0 +1,83 @@
+//! The program that runs a command, and the command lines that repeat its runs.
+
+use interregnum_core::Fingerprint;
+use interregnum_reports::{ScenarioInfo, shell_quoted};
+use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
+use std::path::Path;
+
+/// A command: its name, its version and its systems.
+#[derive(Debug)]
+pub struct Program {
+    /// The name, as in help texts and manual pages.
+    pub name: String,
+    /// The beginning of printed command lines: the name, or for example `cargo run --`.
+    pub command: String,
+    /// The version. It must change whenever the same seed could give another run.
+    pub version: String,
+    /// The systems.
+    pub registry: Registry,
+}
+
+/// The separator between the version of another crate and the version of the simulator that it uses.
+pub(crate) const SIMULATOR_SEPARATOR: &str = "/interregnum-";
+
+/// This version of the simulator.
+const SIMULATOR_VERSION: &str =
+    concat!(env!("CARGO_PKG_VERSION"), "+", env!("INTERREGNUM_REVISION"));
+
+/// The number of digits of the scenario's hash in a command line.
+const HASH_DIGITS: usize = 16;
+
+/// The option for a replay of the sound twin.
+pub(crate) const SOUND_OPTION: &str = " --sound";
+
+impl Program {
+    /// Returns the `interregnum` command with these systems and this crate's version. Other crates use [`program!`](crate::program!).
+    #[must_use]
+    pub fn new(registry: Registry) -> Self {
+        let name = "interregnum".to_owned();
+        Self { command: name.clone(), name, version: SIMULATOR_VERSION.to_owned(), registry }
+    }
+
+    /// Returns the command of another crate, with that crate's version; [`program!`](crate::program!) fills in both. Under `cargo run`,
+    /// printed command lines begin with `cargo run`, so that they build the current code first.
+    #[must_use]
+    pub fn of_crate(name: &str, version: &str, registry: Registry) -> Self {
+        let command = match std::env::var_os("CARGO") {
+            None => name,
+            Some(_) if cfg!(debug_assertions) => "cargo run --",
+            Some(_) => "cargo run --release --",
+        };
+        let version = format!("{version}{SIMULATOR_SEPARATOR}{SIMULATOR_VERSION}");
+        Self { name: name.to_owned(), command: command.to_owned(), version, registry }
+    }
+
+    /// Returns true if the version identifies all code of a run: a committed simulator, with only its own systems.
+    pub(crate) fn has_exact_version(&self) -> bool {
+        let has_marker = |marker| self.version.contains(marker);
+        ![SIMULATOR_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
+    }
+
+    /// Returns the command line that repeats a run. It names everything that the run depends on.
+    pub(crate) fn replay_command(
+        &self,
+        path: &Path,
+        loaded: &LoadedScenario,
+        seed: u64,
+        fingerprint: Option<Fingerprint>,
+    ) -> String {
+        let Self { command, version, .. } = self;
+        let (file, hash) = (shell_quoted(path), &loaded.hash.to_string()[..HASH_DIGITS]);
+        let expected = fingerprint.map_or(String::new(), |it| format!(" --fingerprint {it}"));
+        format!(
+            "{command} replay {file} --seed {seed:#x}{expected} --of {version} --scenario {hash}"
+        )
+    }
+
+    /// Describes a scenario for reports, with the notation of its system.
+    pub(crate) fn scenario_info(&self, path: &Path, loaded: &LoadedScenario) -> ScenarioInfo {
+        let notation = self.registry.find(&loaded.scenario.system).map(AnySystem::notation);
+        ScenarioInfo::new(&path.display().to_string(), &loaded.scenario, loaded.hash)
+            .with_notation(notation.unwrap_or_default())
+    }
+}
