@@ -308,7 +308,7 @@ impl AuditResults {
     /// Returns the results as a JSON document.
     ///
     /// # Errors
-    /// Never fails, because all content is valid JSON.
+    /// Returns an error of the JSON serializer.
     pub fn document(&self) -> serde_json::Result<String> {
         let program_version = to_json(&self.of)?;
         // Each planted bug is one line, because it would be too long if it were indented.

@@ -4,6 +4,7 @@
 pub(crate) mod chart;
 pub(crate) mod figure;
 
+use crate::trace_names::fault_number;
 use interregnum_sim::check::{Highlight, HighlightKind};
 use interregnum_sim::run::outcome::Outcome;
 use std::collections::BTreeMap;
@@ -162,12 +163,6 @@ impl FaultSpans {
             bars.push(Bar { kind: HighlightKind::FaultBegan, node: None, from, to, label });
         }
     }
-}
-
-/// Returns the number of a fault: 3 for `fault 3: crash`.
-pub(crate) fn fault_number(label: &str) -> Option<u64> {
-    let (number, _) = label.strip_prefix("fault ")?.split_once(':')?;
-    number.parse().ok()
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 mod pictures;
 
-use crate::documents::ReportFile;
 use crate::formatting::{format_number, format_time};
+use crate::report_file::ReportFile;
 use crate::terminal::{TerminalStyle, table};
 use interregnum_core::Span;
 use interregnum_sim::campaign::compare::{FailedRun, Measurements};

@@ -2,32 +2,21 @@
 //! or later from the stored JSON.
 
 use crate::audit::AuditResults;
-use crate::export::chrome::chrome_trace;
-use crate::export::shiviz::shiviz_log;
-use crate::fuzz::{CampaignResults, Course};
-use crate::json::CommandResults;
-use crate::{KeptRun, github, html, junit, size_limits};
+use crate::explanation::Explanation;
+use crate::fuzz::{CampaignResults, Course, FindingFile};
+use crate::html::{ShownRun, finding_page};
+use crate::json::{CommandResults, FORMAT_VERSION};
+use crate::report_file::trace_files;
+use crate::{github, html, junit, size_limits};
+use serde::Serialize;
 use std::io;
 
-/// A file of a report.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReportFile {
-    /// The path of the file in the report's folder, with `/` as separator.
-    pub path: String,
-    /// The content of the file.
-    pub text: String,
-}
-
-impl ReportFile {
-    pub(crate) fn new(path: impl Into<String>, text: String) -> Self {
-        Self { path: path.into(), text }
-    }
-}
+pub use crate::report_file::ReportFile;
 
 /// Returns the files for the results of `run`. `index.html` comes last.
 ///
 /// # Errors
-/// Never fails, because all content can be written.
+/// Returns an error of the XML serializer.
 pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<ReportFile>> {
     of_scenarios(results, None, version)
 }
@@ -35,7 +24,7 @@ pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<Rep
 /// Returns the files for a campaign. `index.html` comes last.
 ///
 /// # Errors
-/// Never fails, because all content can be written.
+/// Returns an error of the XML serializer.
 pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<ReportFile>> {
     of_campaign((campaign, &Course::default()), version)
 }
@@ -43,7 +32,7 @@ pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<Repo
 /// Like [`of_fuzz`], with the course of the campaign.
 ///
 /// # Errors
-/// Fails only if the XML of JUnit cannot be made.
+/// Returns an error of the XML serializer.
 pub fn of_campaign(
     (campaign, course): (&CampaignResults, &Course),
     version: &str,
@@ -72,7 +61,7 @@ fn of_scenarios(
 /// Returns the files for an audit. `index.html` comes last.
 ///
 /// # Errors
-/// Never fails, because all content can be written.
+/// Returns an error of the XML serializer.
 pub fn of_audit(audit: &AuditResults) -> io::Result<Vec<ReportFile>> {
     let audit = &size_limits::limit_audit(audit);
     let mut files = vec![
@@ -89,16 +78,48 @@ pub fn of_audit(audit: &AuditResults) -> io::Result<Vec<ReportFile>> {
     Ok(files)
 }
 
-/// Returns the traces of a recorded run in the formats of other tools.
-pub(crate) fn trace_files(name: &str, run: &KeptRun) -> Vec<ReportFile> {
-    let Some(recording) = &run.recording else { return Vec::new() };
-    vec![
-        ReportFile::new(
-            format!("traces/{name}.trace.json"),
-            chrome_trace(&recording.lines, &run.outcome),
-        ),
-        ReportFile::new(format!("traces/{name}.shiviz.log"), shiviz_log(&recording.lines)),
-    ]
+impl FindingFile {
+    /// Returns the files that explain the finding. Their folder is two levels below the report.
+    ///
+    /// # Errors
+    /// Returns an error of the JSON serializer.
+    pub fn documents(&self, version: &str) -> serde_json::Result<Vec<ReportFile>> {
+        self.explained_documents(None, version)
+    }
+
+    /// Like [`FindingFile::documents`]. `finding.json` gets the field `explanation`.
+    ///
+    /// # Errors
+    /// Returns an error of the JSON serializer.
+    pub fn explained_documents(
+        &self,
+        explanation: Option<&Explanation>,
+        version: &str,
+    ) -> serde_json::Result<Vec<ReportFile>> {
+        let document = FindingDocument {
+            version: FORMAT_VERSION,
+            command: "fuzz",
+            finding: self,
+            explanation,
+        };
+        let shown = ShownRun { run: &self.run, explanation };
+        let mut files =
+            vec![ReportFile::new("finding.json", serde_json::to_string(&document)? + "\n")];
+        files.extend(trace_files("run", shown.explained()));
+        files.push(ReportFile::new("index.html", finding_page(&self.case, shown, version)));
+        Ok(files)
+    }
+}
+
+/// The JSON document for a finding.
+#[derive(Serialize)]
+struct FindingDocument<'f> {
+    version: u32,
+    command: &'f str,
+    #[serde(flatten)]
+    finding: &'f FindingFile,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<&'f Explanation>,
 }
 
 pub use crate::compat::documents::*;

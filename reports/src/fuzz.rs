@@ -1,10 +1,7 @@
 //! Contains the results of `fuzz` as data. They are stored in the journal of a campaign, and all reports are made from
 //! them. Their size depends on the number of scenarios and findings, not on the number of runs.
 
-use crate::documents::{ReportFile, trace_files};
-use crate::explanation::Explanation;
 use crate::formatting::{format_count, format_number};
-use crate::html::{ShownRun, finding_page};
 use crate::json::{CommandResults, CommandVerdict, FORMAT_VERSION};
 use crate::{KeptRun, RunRecord, ScenarioInfo, ScenarioSummary};
 use interregnum_core::Fingerprint;
@@ -162,39 +159,6 @@ pub struct FindingFile {
     pub case: ScenarioInfo,
     /// The first run that showed the finding.
     pub run: KeptRun,
-}
-
-impl FindingFile {
-    /// Returns the files that explain the finding. Their folder is two levels below the report.
-    ///
-    /// # Errors
-    /// Never fails, because all content is valid JSON.
-    pub fn documents(&self, version: &str) -> serde_json::Result<Vec<ReportFile>> {
-        self.explained_documents(None, version)
-    }
-
-    /// Like [`FindingFile::documents`]. `finding.json` gets the field `explanation`.
-    ///
-    /// # Errors
-    /// Fails only if `serde_json` does.
-    pub fn explained_documents(
-        &self,
-        explanation: Option<&Explanation>,
-        version: &str,
-    ) -> serde_json::Result<Vec<ReportFile>> {
-        let document = FindingDocument {
-            version: FORMAT_VERSION,
-            command: "fuzz",
-            finding: self,
-            explanation,
-        };
-        let shown = ShownRun { run: &self.run, explanation };
-        let mut files =
-            vec![ReportFile::new("finding.json", serde_json::to_string(&document)? + "\n")];
-        files.extend(trace_files("run", shown.explained()));
-        files.push(ReportFile::new("index.html", finding_page(&self.case, shown, version)));
-        Ok(files)
-    }
 }
 
 impl CampaignResults {
@@ -404,7 +368,7 @@ impl CampaignResults {
     /// Returns the results as a JSON document.
     ///
     /// # Errors
-    /// Never fails, because all content is valid JSON.
+    /// Returns an error of the JSON serializer.
     pub fn document(&self) -> serde_json::Result<String> {
         self.document_with_chaos(None)
     }
@@ -412,7 +376,7 @@ impl CampaignResults {
     /// Like [`Self::document`], and adds the events of the scenarios with random faults if their indices are known.
     ///
     /// # Errors
-    /// Never fails, because all content is valid JSON.
+    /// Returns an error of the JSON serializer.
     pub fn document_with_chaos(
         &self,
         chaos_scenarios: Option<&[usize]>,
@@ -423,7 +387,7 @@ impl CampaignResults {
     /// Like [`Self::document_with_chaos`], and adds the field `course`.
     ///
     /// # Errors
-    /// Fails only if `serde_json` does.
+    /// Returns an error of the JSON serializer.
     pub fn document_with_course(
         &self,
         chaos_scenarios: Option<&[usize]>,
@@ -452,17 +416,6 @@ impl CampaignResults {
         };
         serde_json::to_string(&document).map(|text| text + "\n")
     }
-}
-
-/// The JSON document for a finding.
-#[derive(Serialize)]
-struct FindingDocument<'f> {
-    version: u32,
-    command: &'f str,
-    #[serde(flatten)]
-    finding: &'f FindingFile,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    explanation: Option<&'f Explanation>,
 }
 
 /// Returns true if a scenario file is in the folder of the finding `id`.
@@ -541,8 +494,7 @@ mod tests {
     /// With a budget of time, a part can run a high seed of one scenario before a low seed of another.
     #[test]
     fn the_run_that_describes_a_merged_finding_stays_its_first() {
-        let text = r#"{"version": 1, "title": "t", "system": "none"}"#;
-        let scenario = serde_json::from_str(text).unwrap();
+        let scenario = test_data::scenario();
         let part = |index, seeds: &[u64]| {
             let mut part = passed_campaign(&[Shard { index, of: 2 }], None);
             let case = part.scenarios[0].case.clone();

@@ -120,9 +120,8 @@ pub fn audit_summary(audit: &AuditResults, max_bytes: usize) -> String {
         page.add_section_with(|| bug_section(row));
     }
     for exempt in &audit.exempt {
-        let (id, bug, why) =
-            (escape_inline(&exempt.id), escape_inline(&exempt.spec), escape_inline(&exempt.why));
-        page.add_section(&format!("{id} ({bug}) does not apply: {why}\n\n"));
+        let (id, why) = (escape_inline(&exempt.id), escape_inline(&exempt.why));
+        page.add_section(&format!("{id} does not apply: {why}\n\n"));
     }
     page.finish()
 }

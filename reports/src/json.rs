@@ -86,7 +86,12 @@ pub struct CommandResults<'a> {
     pub doubts: &'a [String],
 }
 
-impl CommandResults<'_> {
+impl<'a> CommandResults<'a> {
+    /// Returns the results of a command that ended normally.
+    pub(crate) const fn of(summaries: &'a [ScenarioSummary]) -> Self {
+        Self { summaries, interrupted: false, error: None, doubts: &[] }
+    }
+
     /// Returns the verdict on all scenarios, or None if nothing ran. An incomplete command did not pass.
     #[must_use]
     pub fn verdict(&self) -> Option<Verdict> {
@@ -178,47 +183,3 @@ impl StoredRunResults {
 }
 
 pub use crate::compat::json::*;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{github, html, test_data};
-    use interregnum_sim::run::outcome::Observed;
-
-    /// Returns the texts that name the verdict on all scenarios: the title and heading of the page, and the first line
-    /// of the summary.
-    fn verdict_texts(results: &CommandResults<'_>) -> [String; 3] {
-        let page = html::of_run(results, None, "1.0.0").pop().unwrap().text;
-        let content_of = |tag: &str| {
-            let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
-            rest.split_once(&format!("</{tag}>")).unwrap().0.to_owned()
-        };
-        let summary = github::summary(results, "1.0.0", github::MAX_SUMMARY_BYTES);
-        [content_of("title"), content_of("h1"), summary.lines().next().unwrap().to_owned()]
-    }
-
-    #[test]
-    fn errors_and_missing_runs_did_not_pass() {
-        let held = test_data::outcome(0, Observed::Held, 0);
-        let passed = test_data::summary("t", 1, &[held]);
-        let never_run = test_data::summary("u", 1, &[]);
-        let results =
-            |summaries, error| CommandResults { summaries, interrupted: false, error, doubts: &[] };
-        let (passed_only, with_never_run) = ([passed.clone()], [passed, never_run.clone()]);
-        for (results, word) in [
-            (results(&passed_only, None), "passed"),
-            (results(&passed_only, Some("it broke")), "error"),
-            (results(&with_never_run, None), "inconclusive"),
-            (results(&with_never_run[1..], None), "nothing ran"),
-            (results(&with_never_run[1..], Some("it broke")), "error"),
-            (results(&[], Some("it broke")), "error"),
-        ] {
-            for text in verdict_texts(&results) {
-                let text = text.split(" · ").next().unwrap();
-                assert!(text.contains(word), "{word}: {text}");
-                assert!(word == "passed" || !text.contains("passed"), "{word}: {text}");
-            }
-            assert!(word == "passed" || results.verdict() != Some(Verdict::Passed), "{word}");
-        }
-    }
-}

@@ -30,7 +30,7 @@ use std::io;
 /// Returns the document for the results of a command.
 ///
 /// # Errors
-/// Never fails, because all content is valid XML.
+/// Returns an error of the XML serializer.
 pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<String> {
     let mut report = Report::new("interregnum run");
     report
@@ -43,7 +43,7 @@ pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<String>
 /// twin.
 ///
 /// # Errors
-/// Never fails, because all content is valid XML.
+/// Returns an error of the XML serializer.
 pub fn of_audit(audit: &AuditResults) -> io::Result<String> {
     let mut report = Report::new("interregnum audit");
     let mut suites: Vec<TestSuite> = Vec::new();

@@ -1,7 +1,7 @@
 //! Defines the complete data that is kept of selected runs.
 
-use crate::bars::fault_number;
-use crate::formatting;
+use crate::formatting::{self, format_count, format_number, quoted_bytes, shell_quoted};
+use crate::trace_names::fault_number;
 use interregnum_sim::campaign::odds::FailureOdds;
 use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::campaign::shrink::ShrunkRun;
@@ -12,6 +12,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::Path;
+
+/// Follows the size of a reduced scenario that is perhaps far from the smallest one.
+pub(crate) const STOPPED_AT_BUDGET: &str =
+    " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
 
 /// A run that is kept with all of its data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -65,9 +69,21 @@ impl ShrunkScenario {
         let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
             format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)
         });
-        let shows = shows + if shrunk.gave_up { crate::reasons::STOPPED_AT_BUDGET } else { "" };
+        let shows = shows + if shrunk.gave_up { STOPPED_AT_BUDGET } else { "" };
         let file = path.display().to_string();
         Self { file, faults, targets, shows, planned: shrunk.planned as u64 }
+    }
+
+    /// Describes the size of this scenario beside that of the original run.
+    pub(crate) fn describe_size(&self) -> String {
+        let needed = format_count(self.faults.len() as u64, "fault");
+        let planned = format_number(self.planned);
+        let note = if self.shows.ends_with(STOPPED_AT_BUDGET) {
+            " (the reduction stopped early)"
+        } else {
+            ""
+        };
+        format!("A reduced scenario with this failure has {needed}; this run had {planned}{note}")
     }
 }
 
@@ -83,6 +99,28 @@ impl KeptRun {
     #[must_use]
     pub const fn new(outcome: Outcome, judgement: Judgement, replay: String) -> Self {
         Self { outcome, judgement, replay, recording: None, reduction: None, odds: Vec::new() }
+    }
+
+    /// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.
+    pub(crate) fn shrunk_command(&self, shrunk: &ShrunkScenario) -> String {
+        // A Rust test is repeated with a variable before its command.
+        if let Some((_, test)) =
+            self.replay.strip_prefix("INTERREGNUM_SEED=").and_then(|rest| rest.split_once(' '))
+        {
+            return format!(
+                "INTERREGNUM_SCENARIO={} {test}",
+                shell_quoted(Path::new(&shrunk.file))
+            );
+        }
+        let program =
+            self.replay.split_once(" replay ").map_or("interregnum", |(program, _)| program);
+        // The stored path has this mark in place of bytes that are not UTF-8. Only a pattern can still match them.
+        let parts = shrunk.file.split(char::REPLACEMENT_CHARACTER).enumerate();
+        let quote = |(index, part): (usize, &str)| match index {
+            0 => shell_quoted(Path::new(part)),
+            _ => quoted_bytes(part.as_bytes()),
+        };
+        format!("{program} run {}", parts.map(quote).collect::<Vec<_>>().join("*"))
     }
 
     /// Splits the faults at the time of the failure or shortly before. Those that the smallest scenario needs come first.

@@ -33,6 +33,7 @@ mod kept_run;
 pub mod listing;
 mod model;
 mod reasons;
+mod report_file;
 mod run_record;
 pub mod schema;
 mod size_limits;

@@ -174,7 +174,7 @@ fn folder_table(style: TerminalStyle, listed: &[ListedScenario]) -> String {
 /// Returns the list as a JSON document.
 ///
 /// # Errors
-/// Never fails, because all content is valid JSON.
+/// Returns an error of the JSON serializer.
 pub fn list_document(scenarios: &[ListedScenario]) -> serde_json::Result<String> {
     let document = ListDocument { version: FORMAT_VERSION, command: "scenario list", scenarios };
     Ok(serde_json::to_string_pretty(&document)? + "\n")
@@ -232,7 +232,7 @@ impl CheckedFile {
 /// Returns the checked files as a JSON document.
 ///
 /// # Errors
-/// Never fails, because all content is valid JSON.
+/// Returns an error of the JSON serializer.
 pub fn check_document(files: &[CheckedFile]) -> serde_json::Result<String> {
     #[derive(Serialize)]
     struct CheckDocument<'f> {

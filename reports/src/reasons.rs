@@ -1,16 +1,11 @@
-//! Explains in one line why a scenario or a planted bug did not pass, and names the smallest scenario that shows it.
+//! Explains in one line why a scenario or a planted bug did not pass.
 
 use crate::audit::{AuditedBug, SoundTwin};
-use crate::formatting::{format_count, format_number, quoted_bytes, shell_quoted};
-use crate::{KeptRun, ScenarioSummary, ShrunkScenario};
+use crate::formatting::{format_count, format_number};
+use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::campaign::audit::CatchResult;
 use interregnum_sim::run::outcome::Violation;
 use interregnum_sim::run::verdict::Verdict;
-use std::path::Path;
-
-/// Follows the size of a reduced scenario that is perhaps far from the smallest one.
-pub(crate) const STOPPED_AT_BUDGET: &str =
-    " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
 
 /// Returns the id and the name of the violated property. In a Rust test they are the same.
 pub(crate) fn property_title(violation: &Violation) -> String {
@@ -101,34 +96,4 @@ pub(crate) fn of_twin(twin: &SoundTwin) -> Option<String> {
         let note = if twin.interrupted { ", stopped early" } else { "" };
         format!("{undecided} of {seeds} undecided{note}")
     })
-}
-
-/// Describes the size of the reduced scenario that fails like a run.
-pub(crate) fn shrunk_size(shrunk: &ShrunkScenario) -> String {
-    let needed = format_count(shrunk.faults.len() as u64, "fault");
-    let planned = format_number(shrunk.planned);
-    let note = if shrunk.shows.ends_with(STOPPED_AT_BUDGET) {
-        " (the reduction stopped early)"
-    } else {
-        ""
-    };
-    format!("A reduced scenario with this failure has {needed}; this run had {planned}{note}")
-}
-
-/// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.
-pub(crate) fn shrunk_command(run: &KeptRun, shrunk: &ShrunkScenario) -> String {
-    // A Rust test is repeated with a variable before its command.
-    if let Some((_, test)) =
-        run.replay.strip_prefix("INTERREGNUM_SEED=").and_then(|rest| rest.split_once(' '))
-    {
-        return format!("INTERREGNUM_SCENARIO={} {test}", shell_quoted(Path::new(&shrunk.file)));
-    }
-    let program = run.replay.split_once(" replay ").map_or("interregnum", |(program, _)| program);
-    // The stored path has this mark in place of bytes that are not UTF-8. Only a pattern can still match them.
-    let parts = shrunk.file.split(char::REPLACEMENT_CHARACTER).enumerate();
-    let quote = |(index, part): (usize, &str)| match index {
-        0 => shell_quoted(Path::new(part)),
-        _ => quoted_bytes(part.as_bytes()),
-    };
-    format!("{program} run {}", parts.map(quote).collect::<Vec<_>>().join("*"))
 }

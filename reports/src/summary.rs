@@ -464,49 +464,13 @@ impl ScenarioSummary {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
     use crate::test_data;
-    use interregnum_core::Fingerprint;
     use interregnum_sim::check::Finding;
-    use interregnum_sim::run::verdict::judge;
-
-    /// Returns the summary of a scenario that expects its planted bug to violate a property, with a run for each result.
-    pub(crate) fn planted_bug(observed: &[Observed]) -> ScenarioSummary {
-        let text = r#"{"version": 1, "title": "planted", "system": "none", "mutant": "none/bug",
-            "expect": {"observed": "violated"}}"#;
-        let scenario: Scenario = serde_json::from_str(text).unwrap();
-        let case = ScenarioInfo::new("planted.json", &scenario, Fingerprint(3));
-        let seeds = Seeds { first: 0, count: observed.len() as u64 };
-        let mut summary = ScenarioSummary::new(case.clone(), &scenario, seeds);
-        for (seed, observed) in (0..).zip(observed) {
-            let mut outcome = test_data::outcome(seed, observed.clone(), 1);
-            let is_plain = |finding| matches!(finding, Finding::Held | Finding::Violated);
-            outcome.properties.retain(|property| is_plain(property.verdict));
-            let judgement = judge(&scenario, &outcome);
-            let replay = "interregnum replay planted.json";
-            let record =
-                RunRecord { case: &case, outcome: &outcome, judgement: &judgement, replay };
-            summary.add_run(&record);
-        }
-        summary
-    }
 
     fn outcome(verdict: Finding, exercised: u64, violated: u64) -> PropertyOutcome {
-        PropertyOutcome {
-            id: "Z1".to_owned(),
-            name: "it holds".to_owned(),
-            formula: "always".to_owned(),
-            kind: PropertyKind::Invariant,
-            verdict,
-            undecided: None,
-            checked: exercised,
-            exercised,
-            violated,
-            last_exercised_ns: None,
-            took_ns: None,
-            bound_ns: None,
-        }
+        PropertyOutcome { verdict, exercised, violated, ..test_data::property(Finding::Held) }
     }
 
     /// Counts of runs that did not judge a property must not be mixed with those that did.

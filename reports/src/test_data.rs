@@ -86,19 +86,51 @@ pub(crate) fn outcome(seed: u64, observed: Observed, evidence: usize) -> Outcome
     }
 }
 
+pub(crate) fn scenario() -> Scenario {
+    serde_json::from_str(r#"{"version": 1, "title": "t", "system": "none"}"#).unwrap()
+}
+
 /// Returns the summary of a scenario with these runs, of which `seeds` were requested.
 pub(crate) fn summary(title: &str, seeds: u64, outcomes: &[Outcome]) -> ScenarioSummary {
-    let text = r#"{"version": 1, "title": "t", "system": "none"}"#;
-    let scenario: Scenario = serde_json::from_str(text).unwrap();
-    let mut case = ScenarioInfo::new("folder/a,b:c.json", &scenario, Fingerprint(2));
-    case.title = title.to_owned();
+    summary_of(
+        "folder/a,b:c.json",
+        &Scenario { title: title.to_owned(), ..scenario() },
+        seeds,
+        outcomes,
+    )
+}
+
+/// Returns the summary of a scenario that expects its planted bug to violate a property, with a run for each result.
+pub(crate) fn planted_bug(observed: &[Observed]) -> ScenarioSummary {
+    let text = r#"{"version": 1, "title": "planted", "system": "none", "mutant": "none/bug",
+        "expect": {"observed": "violated"}}"#;
+    let mut outcomes: Vec<_> =
+        (0..).zip(observed).map(|(seed, observed)| outcome(seed, observed.clone(), 1)).collect();
+    for outcome in &mut outcomes {
+        outcome.properties.retain(|it| matches!(it.verdict, Finding::Held | Finding::Violated));
+    }
+    let scenario = serde_json::from_str(text).unwrap();
+    summary_of("planted.json", &scenario, observed.len() as u64, &outcomes)
+}
+
+fn summary_of(
+    path: &str,
+    scenario: &Scenario,
+    seeds: u64,
+    outcomes: &[Outcome],
+) -> ScenarioSummary {
+    let case = ScenarioInfo::new(path, scenario, Fingerprint(2));
     let mut summary =
-        ScenarioSummary::new(case.clone(), &scenario, Seeds { first: 0, count: seeds });
+        ScenarioSummary::new(case.clone(), scenario, Seeds { first: 0, count: seeds });
     for outcome in outcomes {
-        let judgement = judge(&scenario, outcome);
+        let judgement = judge(scenario, outcome);
         let replay = format!("interregnum replay it --seed {:#x}", outcome.seed);
-        let record = RunRecord { case: &case, outcome, judgement: &judgement, replay: &replay };
-        summary.add_run(&record);
+        summary.add_run(&RunRecord {
+            case: &case,
+            outcome,
+            judgement: &judgement,
+            replay: &replay,
+        });
     }
     summary
 }
@@ -151,16 +183,9 @@ pub(crate) fn recording(lines: u64) -> FailureRecording {
 /// Returns a failing run of a planted bug.
 fn failed(seed: u64, evidence: usize, replay: &str) -> KeptRun {
     let judgement = Judgement { verdict: Verdict::Failed, reasons: Vec::new() };
-    let outcome = outcome(seed, Observed::Violated, evidence);
-    let recording = Some(recording(30));
-    KeptRun {
-        outcome,
-        judgement,
-        replay: replay.to_owned(),
-        recording,
-        reduction: None,
-        odds: Vec::new(),
-    }
+    let run =
+        KeptRun::new(outcome(seed, Observed::Violated, evidence), judgement, replay.to_owned());
+    KeptRun { recording: Some(recording(30)), ..run }
 }
 
 /// Returns an audit with a row for each result, an exemption and an error.

@@ -1,4 +1,4 @@
-//! Parses the names of processes and clients in traces.
+//! Parses the names of processes, clients and faults in traces.
 
 use interregnum_sim::run::outcome::TraceLine;
 
@@ -21,4 +21,10 @@ pub(crate) fn line_ends(line: &TraceLine) -> [Option<&str>; 2] {
         "answered" => [peer, None],
         _ => [process, peer],
     }
+}
+
+/// Returns the number of a fault: 3 for `fault 3: crash`.
+pub(crate) fn fault_number(label: &str) -> Option<u64> {
+    let (number, _) = label.strip_prefix("fault ")?.split_once(':')?;
+    number.parse().ok()
 }

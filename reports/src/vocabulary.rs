@@ -141,7 +141,7 @@ impl Vocabulary {
     /// Formats the vocabulary as a JSON document.
     ///
     /// # Errors
-    /// Never fails, because the vocabulary is valid JSON.
+    /// Returns an error of the JSON serializer.
     pub fn document(&self) -> serde_json::Result<String> {
         Ok(serde_json::to_string_pretty(self)? + "\n")
     }

@@ -1,7 +1,7 @@
 //! Describes the faults that came before a failure.
 
 use super::evidence::last_lines;
-use crate::bars::fault_number;
+use crate::trace_names::fault_number;
 use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;

@@ -13,8 +13,8 @@ pub(crate) mod values;
 mod wording;
 
 use crate::formatting::{format_count, format_number};
+use crate::kept_run::{KeptRun, STOPPED_AT_BUDGET};
 use crate::trace_names::node_number;
-use crate::{KeptRun, reasons};
 use evidence::{PlacedEvidence, last_lines};
 use interregnum_sim::campaign::recording::{FailureTrace, record_failure, trace_failure};
 use interregnum_sim::campaign::shrink::{FailingSeeds, ShrunkRun, count_failing_seeds};
@@ -114,7 +114,7 @@ impl Explanation {
             let explanation = Self::of_prepared((&*prepared, scenario), run, monitor);
             return Self { processes: processes.join(", "), ..explanation };
         };
-        let command = run.reduction.as_ref().map(|file| reasons::shrunk_command(run, file));
+        let command = run.reduction.as_ref().map(|file| run.shrunk_command(file));
         let mut small = KeptRun::new(
             shrunk.outcome.clone(),
             run.judgement.clone(),
@@ -229,7 +229,7 @@ impl Explanation {
             format_count(run.outcome.events, "event"),
             format_count(u64::from(*nodes), "node"),
             share.unwrap_or_default(),
-            if *gave_up { reasons::STOPPED_AT_BUDGET } else { "" },
+            if *gave_up { STOPPED_AT_BUDGET } else { "" },
         ))
     }
 }

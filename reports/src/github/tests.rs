@@ -49,7 +49,7 @@ fn a_summary_contains_no_markup_from_scenarios() {
 #[test]
 fn a_planted_bug_that_was_found_is_caught() {
     let summaries = [
-        crate::summary::tests::planted_bug(&[Observed::Violated]),
+        test_data::planted_bug(&[Observed::Violated]),
         test_data::summary("sound", 1, &[test_data::outcome(0, Observed::Held, 0)]),
     ];
     let text = summary(&results(&summaries), "1.0.0", MAX_SUMMARY_BYTES);
@@ -57,7 +57,7 @@ fn a_planted_bug_that_was_found_is_caught() {
         "2 scenarios: 1 passed, 1 caught; 2 runs",
         "✅ 1 of 1 planted bugs caught in 1 scenario",
         "| ✅ caught | planted.json | none/bug | 1 | as expected, ",
-        "| ✅ passed | folder/a,b&#58;c.json | none | 1 | 1 of 2 properties held |\n",
+        "| ✅ passed | folder/a,b&#58;c.json | none | 1 | 1 of 2 properties held (1 not exercised) |\n",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }

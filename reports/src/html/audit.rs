@@ -8,7 +8,8 @@ use crate::{FaultSum, reasons};
 use maud::{Markup, html};
 use std::cmp::Reverse;
 
-pub(super) fn pages(audit: &AuditResults) -> Vec<ReportFile> {
+/// Returns the pages for an audit. `index.html` comes last.
+pub(crate) fn of_audit(audit: &AuditResults) -> Vec<ReportFile> {
     let mut pages: Vec<_> = audit
         .rows
         .iter()
@@ -63,7 +64,7 @@ fn exempt_bugs(audit: &AuditResults) -> Markup {
             section.scenario {
                 h2 { "Bugs that a system cannot have" }
                 dl { @for exempt in &audit.exempt {
-                    dt { (exempt.id) " (" (exempt.spec) ")" } dd { (exempt.why) }
+                    dt { (exempt.id) } dd { (exempt.why) }
                 } }
             }
         }
@@ -86,7 +87,6 @@ fn bug_page(row: &AuditedBug, run: &KeptRun, suffix: &str, version: &str) -> Rep
             p { b { "Planted: " } (row.bug.defect) @if is_sound { " (not planted in this run)" } }
             @if let Some(scenario) = &row.case { p.why { (scenario.title) ": " (scenario.why) } }
             dl {
-                dt { "Spec name" } dd { (row.bug.spec) }
                 dt { "Must be caught by" }
                 dd {
                     (row.bug.expected)

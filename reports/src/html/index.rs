@@ -12,7 +12,7 @@ use maud::{Markup, html};
 use std::path::Path;
 
 /// Returns all pages. `index.html` comes last. Of several scenarios, those that passed have only a row in a table.
-pub(super) fn pages(
+pub(crate) fn of_run(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
     version: &str,
@@ -78,8 +78,7 @@ fn answers(overview: &Overview, campaign: Option<(&CampaignResults, &Course)>) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::summary::tests::planted_bug;
-    use crate::test_data;
+    use crate::test_data::{self, planted_bug};
     use interregnum_sim::run::outcome::Observed;
 
     /// The table tells planted bugs that were caught from scenarios in which everything held.
@@ -87,9 +86,7 @@ mod tests {
     fn a_planted_bug_that_was_found_is_caught() {
         let sound = test_data::summary("sound", 1, &[test_data::outcome(0, Observed::Held, 0)]);
         let page = |summaries: &[ScenarioSummary]| {
-            let results =
-                CommandResults { summaries, interrupted: false, error: None, doubts: &[] };
-            pages(&results, None, "1.0.0").pop().unwrap().text
+            of_run(&CommandResults::of(summaries), None, "1.0.0").pop().unwrap().text
         };
         let text = page(&[planted_bug(&[Observed::Violated]), sound.clone()]);
         assert!(text.contains("<title>passed · 2 scenarios: 1 passed, 1 caught</title>"), "{text}");

@@ -21,12 +21,12 @@ mod spacetime;
 mod table;
 mod timeline;
 
-use crate::documents::{ReportFile, trace_files};
 use crate::explanation::Explanation;
 use crate::formatting::printable;
-use crate::fuzz::{CampaignResults, Course};
-use crate::json::CommandResults;
+use crate::report_file::{ReportFile, trace_files};
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
+pub(crate) use audit::of_audit;
+pub(crate) use index::of_run;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 pub(crate) use timeline::round_times;
 
@@ -56,20 +56,6 @@ impl<'r> ShownRun<'r> {
     pub(crate) fn explained(self) -> &'r KeptRun {
         self.explanation.map_or(self.run, |explanation| explanation.explained(self.run))
     }
-}
-
-/// Returns the pages for the results of a command. `index.html` comes last.
-pub(crate) fn of_run(
-    results: &CommandResults<'_>,
-    campaign: Option<(&CampaignResults, &Course)>,
-    version: &str,
-) -> Vec<ReportFile> {
-    index::pages(results, campaign, version)
-}
-
-/// Returns the pages for an audit. `index.html` comes last.
-pub(crate) fn of_audit(audit: &crate::audit::AuditResults) -> Vec<ReportFile> {
-    audit::pages(audit)
 }
 
 /// Returns the page for a finding. Its folder is two levels below the report.

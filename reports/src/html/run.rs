@@ -80,8 +80,8 @@ pub(super) fn article(
                 p { a href=(address) { "Show the steps that led to the failure" } }
             }
             @if let Some(shrunk) = &run.reduction {
-                @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { reasons::shrunk_size(shrunk) };
-                (command(&heading, &reasons::shrunk_command(run, shrunk)))
+                @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { shrunk.describe_size() };
+                (command(&heading, &run.shrunk_command(shrunk)))
             }
             @if let Some(reduced) = &explanation.reduced {
                 (details(&reduced.run, reduced.nodes, scenario, steps))

@@ -1,22 +1,16 @@
 use super::*;
+use crate::json::CommandResults;
 use crate::{RunRecord, ScenarioInfo, test_data};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{
-    Curve, Finding, Highlight, HighlightKind, HolderTerm, LanePeriod, PropertyKind, ReportTable,
-    RoleLane,
+    Curve, Finding, Highlight, HighlightKind, HolderTerm, LanePeriod, ReportTable, RoleLane,
 };
 use interregnum_sim::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
-use interregnum_sim::run::verdict::judge;
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::run::verdict::{Verdict, judge};
 use std::collections::BTreeSet;
 
 const HOSTILE: &str = "</title></style><script>alert(1)</script>\"'&\u{202e}\u{1b}[31m";
-
-fn scenario() -> Scenario {
-    let text = r#"{"version": 1, "title": "t", "system": "none"}"#;
-    serde_json::from_str(text).unwrap()
-}
 
 /// Returns a violation in which every text is hostile.
 fn violation() -> Violation {
@@ -63,15 +57,8 @@ fn outcome(seed: u64, highlights: u64) -> Outcome {
             id: "A1".to_owned(),
             name: HOSTILE.to_owned(),
             formula: HOSTILE.to_owned(),
-            kind: PropertyKind::Invariant,
-            verdict: Finding::Violated,
-            undecided: None,
             checked: u64::MAX,
-            exercised: 1,
-            violated: 1,
-            last_exercised_ns: None,
-            took_ns: None,
-            bound_ns: None,
+            ..test_data::property(Finding::Violated)
         }],
         counts: [(HOSTILE.to_owned(), u64::MAX), ("served".to_owned(), 1)].into(),
         drawn: vec![(HOSTILE.to_owned(), HOSTILE.to_owned())],
@@ -119,7 +106,7 @@ fn curve() -> Curve {
 }
 
 fn page_of(runs: u64, highlights: u64) -> String {
-    let scenario = scenario();
+    let scenario = test_data::scenario();
     let mut case = ScenarioInfo::new(HOSTILE, &scenario, Fingerprint(0));
     case.title = HOSTILE.to_owned();
     case.why = HOSTILE.to_owned();
@@ -217,9 +204,7 @@ fn no_link_is_broken() {
     let mut summary = test_data::summary("t", 1, &[outcome]);
     summary.kept[0].recording = Some(test_data::recording(10));
     let summaries = vec![summary; MAX_SCENARIOS + 5];
-    let results =
-        CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
-    let files = crate::documents::of_run(&results, "1.0.0").unwrap();
+    let files = crate::documents::of_run(&CommandResults::of(&summaries), "1.0.0").unwrap();
     let index = &files.last().unwrap().text;
     assert!(index.contains("5 more scenarios did not pass"));
     let section = index.split("href=\"#s").skip(1).map(|rest| rest.split('"').next().unwrap());
@@ -238,28 +223,10 @@ fn no_link_is_broken() {
 
 /// Returns the page for runs of a scenario that expects a failure.
 fn page_on(observed: &[Observed], scenarios: usize) -> String {
-    let text = r#"{"version": 1, "title": "t", "system": "none",
-        "expect": {"observed": "violated"}}"#;
-    let scenario: Scenario = serde_json::from_str(text).unwrap();
-    let case = ScenarioInfo::new("t.json", &scenario, Fingerprint(0));
-    let seeds = Seeds { first: 0, count: observed.len() as u64 };
-    let mut summary = ScenarioSummary::new(case.clone(), &scenario, seeds);
-    for (seed, observed) in (0..).zip(observed) {
-        let mut outcome = test_data::outcome(seed, observed.clone(), 1);
-        let is_plain = |finding| matches!(finding, Finding::Held | Finding::Violated);
-        outcome.properties.retain(|property| is_plain(property.verdict));
-        let judgement = judge(&scenario, &outcome);
-        summary.add_run(&RunRecord {
-            case: &case,
-            outcome: &outcome,
-            judgement: &judgement,
-            replay: "r",
-        });
-    }
+    let mut summary = test_data::planted_bug(observed);
+    summary.case.mutant = None;
     let summaries = vec![summary; scenarios];
-    let results =
-        CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
-    of_run(&results, None, "1.0.0").pop().unwrap().text
+    of_run(&CommandResults::of(&summaries), None, "1.0.0").pop().unwrap().text
 }
 
 /// The runs appear in the order of the page, each below its heading.
@@ -298,9 +265,8 @@ fn one_node_is_not_called_nodes() {
     let mut audit = test_data::audit();
     audit.rows.iter_mut().flat_map(|row| &mut row.case).for_each(|case| case.nodes = 1);
     let summaries = vec![summary; MAX_SCENARIOS];
-    let results =
-        CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
-    let files = of_run(&results, None, "1.0.0").into_iter().chain(of_audit(&audit));
+    let files =
+        of_run(&CommandResults::of(&summaries), None, "1.0.0").into_iter().chain(of_audit(&audit));
     for ReportFile { path, text } in files.filter(|file| file.path.ends_with(".html")) {
         assert!(!text.contains("1 nodes"), "{path}");
         if path.starts_with("runs/") {
@@ -321,7 +287,7 @@ fn the_smallest_scenario_comes_first() {
         file: "it's/small.json".to_owned(),
         faults: vec![fault(12), fault(3)],
         targets: vec!["fault 12: crash on {n1}".to_owned(), String::new()],
-        shows: format!("Z5{}", crate::reasons::STOPPED_AT_BUDGET),
+        shows: format!("Z5{}", crate::kept_run::STOPPED_AT_BUDGET),
         planned: 30,
     });
     let page =
@@ -338,4 +304,41 @@ fn the_smallest_scenario_comes_first() {
         assert!(position(command) < position("interregnum replay"));
     }
     assert!(page.contains("Z0, a name"), "the definition mentions this property");
+}
+
+/// Returns the texts that name the verdict on all scenarios: the title and heading of the page, and the first line
+/// of the summary.
+fn verdict_texts(results: &CommandResults<'_>) -> [String; 3] {
+    let page = of_run(results, None, "1.0.0").pop().unwrap().text;
+    let content_of = |tag: &str| {
+        let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
+        rest.split_once(&format!("</{tag}>")).unwrap().0.to_owned()
+    };
+    let summary = crate::github::summary(results, "1.0.0", crate::github::MAX_SUMMARY_BYTES);
+    [content_of("title"), content_of("h1"), summary.lines().next().unwrap().to_owned()]
+}
+
+#[test]
+fn errors_and_missing_runs_did_not_pass() {
+    let held = test_data::outcome(0, Observed::Held, 0);
+    let passed = test_data::summary("t", 1, &[held]);
+    let never_run = test_data::summary("u", 1, &[]);
+    let results =
+        |summaries, error| CommandResults { summaries, interrupted: false, error, doubts: &[] };
+    let (passed_only, with_never_run) = ([passed.clone()], [passed, never_run.clone()]);
+    for (results, word) in [
+        (results(&passed_only, None), "passed"),
+        (results(&passed_only, Some("it broke")), "error"),
+        (results(&with_never_run, None), "inconclusive"),
+        (results(&with_never_run[1..], None), "nothing ran"),
+        (results(&with_never_run[1..], Some("it broke")), "error"),
+        (results(&[], Some("it broke")), "error"),
+    ] {
+        for text in verdict_texts(&results) {
+            let text = text.split(" · ").next().unwrap();
+            assert!(text.contains(word), "{word}: {text}");
+            assert!(word == "passed" || !text.contains("passed"), "{word}: {text}");
+        }
+        assert!(word == "passed" || results.verdict() != Some(Verdict::Passed), "{word}");
+    }
 }

@@ -53,12 +53,7 @@ fn hostile_text_does_not_break_the_document() {
 #[test]
 fn a_failed_case_describes_each_run_with_its_command_line() {
     let summaries = test_data::summaries();
-    let results = CommandResults {
-        summaries: &summaries[1..2],
-        interrupted: false,
-        error: None,
-        doubts: &[],
-    };
+    let results = CommandResults::of(&summaries[1..2]);
     let text = of_run(&results, "1.0.0").unwrap();
     let document = Document::parse(&text).unwrap();
     let (_, _, case) = cases(&document, 0).pop().unwrap();
@@ -88,9 +83,7 @@ fn jenkins_shows_the_folder_as_a_package_and_the_file_as_a_class() {
     ] {
         let mut summary = test_data::summaries().remove(0);
         summary.case.path = path.to_owned();
-        let results =
-            CommandResults { summaries: &[summary], interrupted: false, error: None, doubts: &[] };
-        let text = of_run(&results, "1.0.0").unwrap();
+        let text = of_run(&CommandResults::of(&[summary]), "1.0.0").unwrap();
         let document = Document::parse(&text).unwrap();
         for (_, _, case) in cases(&document, 0) {
             let class_name = case.attribute("classname").unwrap();

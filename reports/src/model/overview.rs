@@ -2,7 +2,7 @@
 
 use super::tables::count_runs;
 use super::{Section, Text, Tone, counted, listed};
-use crate::formatting::{format_count, format_number, format_time, shortened};
+use crate::formatting::{finding_text, format_count, format_number, format_time, shortened};
 use crate::fuzz::{CampaignResults, Course, FoundBug};
 use crate::json::CommandResults;
 use crate::summary::combine_properties;
@@ -177,14 +177,15 @@ fn scenario_row(summary: &ScenarioSummary, link: Option<String>) -> Vec<Text> {
     ]
 }
 
-/// Returns `12 of 14 properties held`.
+/// Returns `12 of 14 properties held (2 not exercised)`.
 pub(crate) fn describe_held(properties: &[PropertySum]) -> String {
-    let held = properties.iter().filter(|sum| sum.total.verdict == Finding::Held).count();
-    format!(
-        "{held} of {} {} held",
-        properties.len(),
-        if properties.len() == 1 { "property" } else { "properties" }
-    )
+    let mut counts = BTreeMap::<_, u64>::new();
+    properties.iter().for_each(|sum| *counts.entry(sum.total.verdict).or_default() += 1);
+    let (held, total) = (counts.remove(&Finding::Held).unwrap_or(0), properties.len());
+    let noun = if total == 1 { "property" } else { "properties" };
+    let others = counted(counts.into_iter().map(|(finding, count)| (count, finding_text(finding))));
+    let others = if others.is_empty() { others } else { format!(" ({others})") };
+    format!("{held} of {total} {noun} held{others}")
 }
 
 fn finding_row(FoundBug { id, what, runs, scenario, seed, known, .. }: &FoundBug) -> Vec<Text> {
@@ -418,8 +419,7 @@ mod tests {
     use interregnum_sim::run::outcome::{Caveat, Observed};
 
     fn systems_of(summaries: &[ScenarioSummary]) -> Overview {
-        let results = CommandResults { summaries, interrupted: false, error: None, doubts: &[] };
-        Overview::of(&results, &|_| None)
+        Overview::of(&CommandResults::of(summaries), &|_| None)
     }
 
     #[test]

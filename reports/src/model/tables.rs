@@ -121,7 +121,6 @@ pub(crate) fn planted_bugs<'b>(
         let link = row.failed.as_ref().and_then(|_| link(row, false));
         vec![
             Text::from(&row.bug.id).with_detail(&row.bug.defect).with_link(link),
-            Text::from(&row.bug.spec),
             Text::toned(Tone::of(row.verdict()), row.result_text()),
             caught_by.into(),
             row.catch.map_or("–".into(), |_| Text::number(row.seeds)),
@@ -129,15 +128,8 @@ pub(crate) fn planted_bugs<'b>(
             twin,
         ]
     });
-    let columns = [
-        "Planted bug",
-        "Spec name",
-        "Verdict",
-        "Caught by",
-        ">Seeds",
-        ">Had effect",
-        "Without the bug",
-    ];
+    let columns =
+        ["Planted bug", "Verdict", "Caught by", ">Seeds", ">Had effect", "Without the bug"];
     Section::new("Planted bugs", &columns, rows)
 }
 

@@ -32,8 +32,8 @@ pub fn audit(style: TerminalStyle, audit: &AuditResults, quiet: bool) -> String 
         write_details(style, row, &mut text);
     }
     for exempt in audit.exempt.iter().filter(|_| !quiet) {
-        let (id, bug) = (style.bold(&exempt.id), &exempt.spec);
-        let _ = writeln!(text, "  {id} ({bug}) does not apply: {}\n", exempt.why);
+        let id = style.bold(&exempt.id);
+        let _ = writeln!(text, "  {id} does not apply: {}\n", exempt.why);
     }
     if !(quiet && audit.verdict() == Some(Verdict::Passed)) {
         let _ = writeln!(text, "{}  {}", style.verdict(audit.verdict()), tables::count_bugs(audit));

@@ -135,11 +135,11 @@ pub(super) fn verdict_and_commands(
     let mut text = format!("{verdict}: {}  {seed}\n", style.printable(&headline));
     text.extend(reasons.map(|reason| format!("  {}\n", style.printable(reason))));
     if let Some(shrunk) = &run.reduction {
-        let command = style.printable(&reasons::shrunk_command(run, shrunk));
+        let command = style.printable(&run.shrunk_command(shrunk));
         let heading = if is_reduced {
             "To repeat the reduced run".to_owned()
         } else {
-            reasons::shrunk_size(shrunk)
+            shrunk.describe_size()
         };
         let _ = writeln!(text, "  {heading}:\n{}", style.cyan(command));
     }

@@ -43,7 +43,7 @@ pub fn overview_parts(
     verdict: Option<Verdict>,
     verbosity: Verbosity,
 ) -> [String; 2] {
-    let results = CommandResults { summaries, interrupted: false, error: None, doubts: &[] };
+    let results = CommandResults::of(summaries);
     let mut overview =
         Overview { verdict: Text::verdict(verdict), ..Overview::of(&results, &|_| None) };
     // Each scenario was printed when it ended.

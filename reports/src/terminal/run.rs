@@ -293,9 +293,8 @@ fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut St
 
 #[cfg(test)]
 mod tests {
-    use crate::summary::tests::planted_bug;
     use crate::terminal::{TerminalStyle, overview, short_summary, summary};
-    use crate::test_data;
+    use crate::test_data::{self, planted_bug};
     use interregnum_sim::run::outcome::{ListedFault, Observed};
     use interregnum_sim::run::verdict::Verdict;
 

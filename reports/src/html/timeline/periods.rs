@@ -3,7 +3,8 @@
 use crate::KeptRun;
 use crate::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
 use crate::bars::figure::{Figure, Paint, Span};
-use crate::bars::{Bar, BarChart, fault_number};
+use crate::bars::{Bar, BarChart};
+use crate::trace_names::fault_number;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use plotters::style::Color;
