@@ -1,18 +1,12 @@
 //! Runs `interregnum audit` on built-in systems: its JSON document, its exit codes, and the scenarios that it stores.
 
-use crate::support;
-use interregnum::{Exit, Program, builtin};
+use crate::fixtures::{Folder, failing, interregnum, json_of};
+use interregnum::Exit;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 const ID: &str = "paxos/ignores-reported-value";
-
-/// Runs the command in this process. Returns the exit code, standard output and standard error.
-fn interregnum(args: &[&str]) -> (Exit, String, String) {
-    let program = Program { version: "1.0.0+test".to_owned(), ..Program::new(builtin()) };
-    support::run(&program, args)
-}
 
 /// Runs a printed command line. Returns the exit code, standard output and standard error.
 fn run_line(line: &str) -> (Exit, String, String) {
@@ -23,7 +17,7 @@ fn run_line(line: &str) -> (Exit, String, String) {
 fn run_for_json(args: &[&str]) -> Value {
     let (exit, text, stderr) = interregnum(args);
     assert_eq!(exit, Exit::Passed, "{text}{stderr}");
-    serde_json::from_str(&text).unwrap()
+    json_of(&text)
 }
 
 #[test]
@@ -47,11 +41,7 @@ fn the_json_document_names_the_property_that_caught_a_bug() {
         assert_eq!(summary[word], count, "{word}");
     }
     let repeated_text = interregnum(&[&args[..], &["--jobs", "1"]].concat()).1;
-    assert_eq!(
-        serde_json::from_str::<Value>(&repeated_text).unwrap(),
-        results,
-        "the result does not depend on --jobs"
-    );
+    assert_eq!(json_of(&repeated_text), results, "the result does not depend on --jobs");
 }
 
 #[test]
@@ -111,8 +101,8 @@ fn shrunk_scenario(out: &Path) -> PathBuf {
 
 #[test]
 fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().join("new/audit");
+    let folder = Folder::new();
+    let out = folder.join("new/audit");
     let path = out.display().to_string();
     let planted = "paxos/host-forges-facts";
     let results = run_for_json(&["audit", "--mutant", planted, "--format", "json", "--out", &path]);
@@ -138,7 +128,7 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
     let planted = "paxos/votes-across-ballots";
     let file = format!("scenarios/audit/{planted}.json");
     let (_, text, _) = interregnum(&["run", &file, "--seed", "1", "--format", "json"]);
-    let results: Value = serde_json::from_str(&text).unwrap();
+    let results = json_of(&text);
     let run = &results["runs"][0];
     let violation = &run["violation"];
     assert!(violation["what"].as_str().unwrap().ends_with("before it was chosen"), "{violation:#}");
@@ -149,14 +139,14 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
 /// Here the planted bug counts as a real failure, because the scenario does not expect it.
 #[test]
 fn a_failed_run_is_stored_as_a_shrunk_scenario() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("storm.json");
+    let folder = Folder::new();
+    let file = folder.join("storm.json");
     let scenario = format!(
         r#"{{ "version": 1, "title": "A storm", "system": "paxos", "mutant": "{ID}",
              "cluster": {{ "nodes": 3 }}, "chaos": {{ "for": "20s" }} }}"#
     );
     fs::write(&file, scenario).unwrap();
-    let (file, out) = (file.display().to_string(), folder.path().join("out"));
+    let (file, out) = (file.display().to_string(), folder.join("out"));
     let args = ["run", &file, "--seeds", "0..40", "--out", &out.display().to_string(), "--quiet"];
     let (exit, text, notes) = interregnum(&args);
     assert_eq!(exit, Exit::Failed, "{text}");
@@ -170,23 +160,21 @@ fn a_failed_run_is_stored_as_a_shrunk_scenario() {
 
 #[test]
 fn failures_of_scenarios_with_equal_file_names_are_stored_separately() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
+    let folder = Folder::new();
     // The longest name that most file systems allow.
     let name = format!("{}.json", "x".repeat(250));
     let planted = include_str!("../scenarios/audit/paxos/host-forges-facts.json");
-    let mut scenario: Value = serde_json::from_str(planted).unwrap();
-    scenario["expect"] = Value::Object(serde_json::Map::new());
+    let mut scenario = failing(planted);
     for duration in ["20s", "30s"] {
         scenario["duration"] = duration.into();
-        fs::create_dir(path_of(duration)).unwrap();
-        fs::write(path_of(&format!("{duration}/{name}")), scenario.to_string()).unwrap();
+        folder.write(&format!("{duration}/{name}"), &scenario);
     }
     for _ in 0..2 {
-        let args = ["run", &path_of("20s"), &path_of("30s"), "--quiet", "--out", &path_of("out")];
+        let args =
+            ["run", &folder.arg("20s"), &folder.arg("30s"), "--quiet", "--out", &folder.arg("out")];
         let (exit, text, _) = interregnum(&args);
         assert_eq!(exit, Exit::Failed, "{text}");
-        let files = fs::read_dir(folder.path().join("out/regressions")).unwrap();
+        let files = fs::read_dir(folder.join("out/regressions")).unwrap();
         assert_eq!(files.count(), 2, "the same failure is stored once");
     }
 }

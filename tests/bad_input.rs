@@ -2,35 +2,34 @@
 //! problem, and leave existing files unchanged.
 #![cfg(unix)]
 
-use crate::process;
-use process::{ENDLESS_SCENARIO, interregnum, result_of, wait_for};
+use crate::fixtures::{ENDLESS, Folder, SHORT, json_of};
+use crate::process::{Ended, piped, wait_for};
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-/// Runs a command that must end soon. Returns the exit code, standard output and standard error.
-fn run(folder: &Path, args: &[&str]) -> (Option<i32>, String, String) {
-    result_of(wait_for(interregnum(folder, args).spawn().unwrap()))
+/// Runs a command that must end soon.
+fn run(folder: &Folder, args: &str) -> Ended {
+    wait_for(folder.spawn(args))
 }
 
 #[test]
 fn pipes_and_devices_are_refused_without_waiting() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name);
-    assert!(Command::new("mkfifo").arg(path_of("pipe.json")).status().unwrap().success());
-    std::os::unix::fs::symlink("/dev/zero", path_of("zero.json")).unwrap();
-    fs::create_dir(path_of("folder.json")).unwrap();
-    File::create(path_of("large.json")).unwrap().set_len(1 << 40).unwrap();
+    let folder = Folder::new();
+    assert!(Command::new("mkfifo").arg(folder.join("pipe.json")).status().unwrap().success());
+    std::os::unix::fs::symlink("/dev/zero", folder.join("zero.json")).unwrap();
+    fs::create_dir(folder.join("folder.json")).unwrap();
+    File::create(folder.join("large.json")).unwrap().set_len(1 << 40).unwrap();
     for (args, expected_error) in [
-        (["scenario", "check", "pipe.json"].as_slice(), "pipe.json: this is not a file"),
-        (&["replay", "zero.json", "--seed", "1"], "zero.json: this is not a file"),
-        (&["run", "."], "./pipe.json: this is not a file"),
-        (&["replay", "folder.json", "--seed", "1"], "folder.json: this is a folder"),
-        (&["run", "large.json"], "the file is larger than"),
+        ("scenario check pipe.json", "pipe.json: this is not a file"),
+        ("replay zero.json --seed 1", "zero.json: this is not a file"),
+        ("run .", "./pipe.json: this is not a file"),
+        ("replay folder.json --seed 1", "folder.json: this is a folder"),
+        ("run large.json", "the file is larger than"),
     ] {
-        let (exit, text, error) = run(folder.path(), args);
+        let (exit, text, error) = run(&folder, args);
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{args:?}");
         assert!(error.contains(expected_error), "{args:?}: {error}");
     }
@@ -38,23 +37,21 @@ fn pipes_and_devices_are_refused_without_waiting() {
 
 #[test]
 fn a_replay_without_a_reader_ends() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
-    let args = ["replay", "endless.json", "--seed", "1"];
-    let mut child = interregnum(folder.path(), &args).spawn().unwrap();
+    let folder = Folder::with("endless.json", ENDLESS);
+    let mut child = folder.spawn("replay endless.json --seed 1");
     drop(child.stdout.take());
-    assert_eq!(result_of(wait_for(child)), (Some(0), String::new(), String::new()));
+    assert_eq!(wait_for(child), (Some(0), String::new(), String::new()));
 }
 
 #[test]
 fn lists_are_not_wrapped_unless_on_a_terminal() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let title = "A long title. ".repeat(20);
     for name in ["one", "two"] {
-        let text = ENDLESS_SCENARIO.replace("\"t\"", &format!("{title:?}"));
-        fs::write(folder.path().join(format!("{name}.json")), text).unwrap();
+        let text = ENDLESS.replace("\"t\"", &format!("{title:?}"));
+        folder.write(&format!("{name}.json"), text);
     }
-    let (exit, text, _) = run(folder.path(), &["scenario", "list", "."]);
+    let (exit, text, _) = run(&folder, "scenario list .");
     let lines: Vec<_> = text.lines().collect();
     assert_eq!((exit, lines.len()), (Some(0), 6), "folder, header, rule and two scenarios: {text}");
     assert!(lines[5].contains(title.trim()), "{text}");
@@ -62,9 +59,9 @@ fn lists_are_not_wrapped_unless_on_a_terminal() {
 
 #[test]
 fn file_names_cannot_send_control_characters_to_the_terminal() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let name = "evil\u{1b}[31m\u{7}.json";
-    let (exit, _, error) = run(folder.path(), &["run", name]);
+    let (exit, _, error) = run(&folder, &format!("run {name}"));
     assert_eq!(
         (exit, error.as_str()),
         (
@@ -73,18 +70,18 @@ fn file_names_cannot_send_control_characters_to_the_terminal() {
              or the id of a planted bug\n"
         )
     );
-    fs::write(folder.path().join(name), ENDLESS_SCENARIO).unwrap();
-    let (exit, text, _) = run(folder.path(), &["scenario", "check", name]);
+    folder.write(name, ENDLESS);
+    let (exit, text, _) = run(&folder, &format!("scenario check {name}"));
     assert_eq!((exit, text.as_str()), (Some(0), "evil·[31m·.json: ok\n"));
 }
 
 #[test]
 fn a_file_in_a_folder_is_skipped_only_if_it_is_json_of_another_program() {
     let check = |name: &str, text: &str| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("good.json"), ENDLESS_SCENARIO).unwrap();
-        fs::write(folder.path().join(name), text).unwrap();
-        let (exit, _, error) = run(folder.path(), &["scenario", "check", "."]);
+        let folder = Folder::new();
+        folder.write("good.json", ENDLESS);
+        folder.write(name, text);
+        let (exit, _, error) = run(&folder, "scenario check .");
         (exit, error)
     };
     for (text, position) in [
@@ -113,30 +110,26 @@ fn a_file_in_a_folder_is_skipped_only_if_it_is_json_of_another_program() {
 
 #[test]
 fn a_replay_takes_its_seed_from_the_option_or_the_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let short = ENDLESS_SCENARIO.replace("30000h", "1s");
-    let seeded = short.replacen('{', r#"{ "seed": "0x2a","#, 1);
-    fs::write(folder.path().join("seeded.json"), seeded).unwrap();
-    fs::write(folder.path().join("short.json"), short).unwrap();
-    let replay = |args: &[&str]| run(folder.path(), &[&["replay", "--quiet"], args].concat());
-    assert!(replay(&["seeded.json"]).1.contains("seed 0x2a"));
-    assert!(replay(&["seeded.json", "--seed", "7"]).1.contains("seed 0x7"));
+    let folder = Folder::new();
+    let seeded = SHORT.replacen('{', r#"{ "seed": "0x2a","#, 1);
+    folder.write("seeded.json", seeded);
+    folder.write("short.json", SHORT);
+    let replay = |args: &str| run(&folder, &format!("replay --quiet {args}"));
+    assert!(replay("seeded.json").1.contains("seed 0x2a"));
+    assert!(replay("seeded.json --seed 7").1.contains("seed 0x7"));
     let error = "error: short.json: the file has no `seed`; name the run with --seed N\n";
-    assert_eq!(replay(&["short.json"]), (Some(2), String::new(), error.to_owned()));
+    assert_eq!(replay("short.json"), (Some(2), String::new(), error.to_owned()));
 }
 
 /// A scenario named `results.json` is still run.
 #[test]
 fn reports_beside_scenarios_are_not_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let short = ENDLESS_SCENARIO.replace("30000h", "1s");
-    fs::write(folder.path().join("short.json"), &short).unwrap();
+    let folder = Folder::with("short.json", SHORT);
     for _ in 0..2 {
-        assert_eq!(run(folder.path(), &["run", ".", "--out", "out", "--quiet"]).0, Some(0));
+        assert_eq!(run(&folder, "run . --out out --quiet").0, Some(0));
     }
-    fs::create_dir(folder.path().join("mine")).unwrap();
-    fs::write(folder.path().join("mine/results.json"), &short).unwrap();
-    let (exit, text, error) = run(folder.path(), &["scenario", "check", "."]);
+    folder.write("mine/results.json", SHORT);
+    let (exit, text, error) = run(&folder, "scenario check .");
     let lines: Vec<_> = text.lines().collect();
     assert_eq!(
         (exit, lines),
@@ -147,28 +140,26 @@ fn reports_beside_scenarios_are_not_run() {
 
 #[test]
 fn a_file_name_that_looks_like_an_option_is_quoted() {
-    let folder = tempfile::tempdir().unwrap();
-    let (exit, _, note) = run(folder.path(), &["scenario", "new", "--", "-my file.json"]);
+    let folder = Folder::new();
+    let (exit, _, note) = run(&folder, "scenario new -- '-my file.json'");
     let line = note.lines().next().unwrap().rsplit_once("now try: ").unwrap().1;
     assert_eq!((exit, line), (Some(0), "interregnum run './-my file.json'"));
-    let words = shlex::split(line).unwrap();
-    assert_eq!(run(folder.path(), &[&words[1], &words[2]]).0, Some(0));
+    assert_eq!(run(&folder, line.trim_start_matches("interregnum ")).0, Some(0));
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn write_errors_are_explained() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("short.json"), ENDLESS_SCENARIO.replace("30000h", "1s")).unwrap();
-    let mut full = interregnum(folder.path(), &["run", "short.json"]);
+    let folder = Folder::with("short.json", SHORT);
+    let mut full = folder.command("run short.json");
     full.stdout(File::options().write(true).open("/dev/full").unwrap());
-    let (exit, _, error) = result_of(wait_for(full.spawn().unwrap()));
+    let (exit, _, error) = wait_for(full.spawn().unwrap());
     assert_eq!(exit, Some(2));
     assert_eq!(
         error,
         "error: cannot write the results: No space left on device; write to another place, or use --out\n"
     );
-    let (exit, _, error) = run(folder.path(), &["run", "short.json", "--out", "short.json/out"]);
+    let (exit, _, error) = run(&folder, "run short.json --out short.json/out");
     assert_eq!(
         (exit, error.as_str()),
         (
@@ -182,10 +173,10 @@ fn write_errors_are_explained() {
 /// A link to a parent folder would otherwise make the search endless.
 #[test]
 fn a_folder_with_a_link_to_itself_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("around")).unwrap();
-    std::os::unix::fs::symlink(".", folder.path().join("around/again")).unwrap();
-    let (exit, text, error) = run(folder.path(), &["scenario", "list", "around"]);
+    let folder = Folder::new();
+    fs::create_dir(folder.join("around")).unwrap();
+    std::os::unix::fs::symlink(".", folder.join("around/again")).unwrap();
+    let (exit, text, error) = run(&folder, "scenario list around");
     assert_eq!((exit, text.as_str()), (Some(2), ""));
     assert!(error.starts_with("error: around/again/again/again/"), "{error}");
     assert!(
@@ -199,14 +190,14 @@ fn a_folder_with_a_link_to_itself_is_refused() {
 
 #[test]
 fn a_file_with_too_many_faults_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let fault = r#"{ "at": "1s" }"#;
     let text = format!(
         "{{ \"version\": 1, \"title\": \"t\", \"system\": \"paxos\",\n  \"faults\": [{}] }}",
         vec![fault; 10_001].join(",")
     );
-    fs::write(folder.path().join("many.json"), text).unwrap();
-    let (exit, _, error) = run(folder.path(), &["run", "many.json"]);
+    folder.write("many.json", text);
+    let (exit, _, error) = run(&folder, "run many.json");
     assert_eq!(exit, Some(2));
     assert!(
         error.starts_with("  × 10001 faults, expected at most 10000\n   ╭─[many.json:2:13]"),
@@ -221,14 +212,12 @@ fn a_file_with_too_many_faults_is_refused() {
 /// The JSON document contains errors that have no position in the file.
 #[test]
 fn the_json_document_lists_unreadable_files() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(
-        Command::new("mkfifo").arg(folder.path().join("pipe.json")).status().unwrap().success()
-    );
-    let args = ["scenario", "check", "pipe.json", "--format", "json"];
-    let (exit, text, error) = run(folder.path(), &args);
+    let folder = Folder::new();
+    assert!(Command::new("mkfifo").arg(folder.join("pipe.json")).status().unwrap().success());
+    let args = "scenario check pipe.json --format json";
+    let (exit, text, error) = run(&folder, args);
     assert_eq!((exit, error.as_str()), (Some(2), ""));
-    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert_eq!(
         document["files"][0]["problems"][0]["message"],
         "this is not a file, but a pipe or a device; expected a scenario file that can be read"
@@ -238,17 +227,16 @@ fn the_json_document_lists_unreadable_files() {
 /// The error appears at the end of the run, after the results.
 #[test]
 fn a_folder_in_place_of_a_result_file_is_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("short.json"), ENDLESS_SCENARIO.replace("30000h", "1s")).unwrap();
+    let folder = Folder::with("short.json", SHORT);
     // The first run creates the folder, because the command refuses folders with other files.
     let replace_by_folder = |result: &str| {
-        let result = folder.path().join(result);
+        let result = folder.join(result);
         fs::remove_file(&result).unwrap();
         fs::create_dir(&result).unwrap();
     };
-    assert_eq!(run(folder.path(), &["run", "short.json", "--out", "out"]).0, Some(0));
+    assert_eq!(run(&folder, "run short.json --out out").0, Some(0));
     replace_by_folder("out/results.json");
-    let (exit, text, error) = run(folder.path(), &["run", "short.json", "--out", "out"]);
+    let (exit, text, error) = run(&folder, "run short.json --out out");
     assert_eq!(exit, Some(2));
     assert!(text.starts_with("✔ passed"), "the results are still printed: {text}");
     assert_eq!(
@@ -256,10 +244,10 @@ fn a_folder_in_place_of_a_result_file_is_reported() {
         "error: out/results.json: this is a folder, not a file; --out needs a writable folder, and creates it if it \
          does not exist\n"
     );
-    let args = ["audit", "--mutant", "paxos/duels", "--seeds", "1", "--out", "audit", "--quiet"];
-    run(folder.path(), &args);
+    let args = "audit --mutant paxos/duels --seeds 1 --out audit --quiet";
+    run(&folder, args);
     replace_by_folder("audit/audit.json");
-    let (_, _, error) = run(folder.path(), &args);
+    let (_, _, error) = run(&folder, args);
     assert!(
         error.contains("error: audit/audit.json: this is a folder, not a file; --out needs"),
         "{error}"
@@ -267,22 +255,21 @@ fn a_folder_in_place_of_a_result_file_is_reported() {
 }
 
 /// Returns the command as an unprivileged user. If the tests run as root, it runs as `nobody`.
-fn as_nobody(folder: &Path, args: &[&str]) -> Command {
+fn as_nobody(folder: &Folder, args: &str) -> Command {
     const NOBODY: u32 = 65_534;
-    let path_of = |name: &str| folder.join(name);
-    if !path_of("command").exists() {
+    if !folder.join("command").exists() {
         let here = env!("CARGO_BIN_EXE_interregnum");
-        let linked = fs::hard_link(here, path_of("command"));
-        linked.or_else(|_| fs::copy(here, path_of("command")).map(drop)).unwrap();
-        fs::write(path_of("secret.json"), ENDLESS_SCENARIO).unwrap();
-        set_mode(&path_of("secret.json"), 0);
-        set_mode(folder, 0o755);
+        let linked = fs::hard_link(here, folder.join("command"));
+        linked.or_else(|_| fs::copy(here, folder.join("command")).map(drop)).unwrap();
+        folder.write("secret.json", ENDLESS);
+        set_mode(&folder.join("secret.json"), 0);
+        set_mode(folder.path(), 0o755);
     }
     // The shell sets the limit, and then becomes the command.
-    let mut command = Command::new("sh");
-    command.current_dir(folder).args(["-c", "eval \"$LIMIT\"; exec ./command \"$@\"", "sh"]);
-    command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    if fs::read(path_of("secret.json")).is_ok() {
+    let mut command = piped("sh");
+    command.current_dir(folder.path()).args(["-c", "eval \"$LIMIT\"; exec ./command \"$@\"", "sh"]);
+    command.args(args.split(' '));
+    if fs::read(folder.join("secret.json")).is_ok() {
         command.gid(NOBODY).uid(NOBODY);
     }
     command
@@ -294,14 +281,12 @@ fn set_mode(path: &Path, mode: u32) {
 
 #[test]
 fn too_many_jobs_are_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("short.json"), ENDLESS_SCENARIO.replace("30000h", "1s")).unwrap();
-    for args in [["run", "short.json"], ["audit", "paxos"]] {
-        let args = [args.as_slice(), &["--jobs", "1024"]].concat();
-        let mut command = as_nobody(folder.path(), &args);
+    let folder = Folder::with("short.json", SHORT);
+    for args in ["run short.json", "audit paxos"] {
+        let mut command = as_nobody(&folder, &format!("{args} --jobs 1024"));
         // Shells use different letters for this limit.
         command.env("LIMIT", "ulimit -u 8 2>/dev/null || ulimit -p 8");
-        let (exit, text, error) = result_of(wait_for(command.spawn().unwrap()));
+        let (exit, text, error) = wait_for(command.spawn().unwrap());
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{error}");
         assert_eq!(
             error,
@@ -312,54 +297,46 @@ fn too_many_jobs_are_reported() {
 
 #[test]
 fn missing_permissions_are_reported_with_advice() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name);
-    fs::write(path_of("short.json"), ENDLESS_SCENARIO.replace("30000h", "1s")).unwrap();
+    let folder = Folder::with("short.json", SHORT);
     for (name, mode) in [("shut", 0), ("bare", 0o555)] {
-        fs::create_dir(path_of(name)).unwrap();
-        set_mode(&path_of(name), mode);
+        fs::create_dir(folder.join(name)).unwrap();
+        set_mode(&folder.join(name), mode);
     }
-    let hint = "--out needs a writable folder, and creates it if it does not exist";
-    for (args, expected_error) in [
+    let unreadable = "expected a scenario file that can be read";
+    let unwritable = "--out needs a writable folder, and creates it if it does not exist";
+    for (args, path, hint) in [
+        ("run secret.json", "secret.json", unreadable),
         (
-            ["run", "secret.json"].as_slice(),
-            "secret.json: permission denied; expected a scenario file that can be read".to_owned(),
+            "scenario list shut",
+            "shut",
+            "name the files themselves, or make the whole folder readable",
         ),
+        ("replay shut/short.json --seed 1", "shut/short.json", unreadable),
+        ("run short.json --out bare", "bare", unwritable),
+        ("audit --out bare/out", "bare/out", unwritable),
+        ("man --out bare", "bare/interregnum.1", unwritable),
         (
-            &["scenario", "list", "shut"],
-            "shut: permission denied; name the files themselves, or make the whole folder readable"
-                .to_owned(),
-        ),
-        (
-            &["replay", "shut/short.json", "--seed", "1"],
-            "shut/short.json: permission denied; expected a scenario file that can be read"
-                .to_owned(),
-        ),
-        (&["run", "short.json", "--out", "bare"], format!("bare: permission denied; {hint}")),
-        (&["audit", "--out", "bare/out"], format!("bare/out: permission denied; {hint}")),
-        (&["man", "--out", "bare"], format!("bare/interregnum.1: permission denied; {hint}")),
-        (
-            &["scenario", "new", "bare/mine.json"],
-            "bare/mine.json: permission denied; name a file in a folder that can be written"
-                .to_owned(),
+            "scenario new bare/mine.json",
+            "bare/mine.json",
+            "name a file in a folder that can be written",
         ),
     ] {
-        let child = as_nobody(folder.path(), args).spawn().unwrap();
-        let (exit, text, error) = result_of(wait_for(child));
+        let child = as_nobody(&folder, args).spawn().unwrap();
+        let (exit, text, error) = wait_for(child);
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{args:?}: {error}");
-        assert_eq!(error, format!("error: {expected_error}\n"), "{args:?}");
+        assert_eq!(error, format!("error: {path}: permission denied; {hint}\n"), "{args:?}");
     }
     // The temporary folder could not be removed otherwise.
-    set_mode(&path_of("shut"), 0o755);
+    set_mode(&folder.join("shut"), 0o755);
 }
 
 #[test]
 fn a_run_prints_the_warnings_about_its_file() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let scenario = r#"{ "version": 1, "title": "t", "system": "paxos", "duration": "2s", "chaos": { "for": "30s" } }"#;
-    fs::write(folder.path().join("short.json"), scenario).unwrap();
-    let (exit, _, warnings) = run(folder.path(), &["run", "short.json"]);
+    folder.write("short.json", scenario);
+    let (exit, _, warnings) = run(&folder, "run short.json");
     assert_eq!(exit, Some(0));
     assert!(warnings.contains("`chaos.for` lasts until 30s, but `duration`"), "{warnings}");
-    assert_eq!(run(folder.path(), &["run", "short.json", "--quiet"]).2, "");
+    assert_eq!(run(&folder, "run short.json --quiet").2, "");
 }

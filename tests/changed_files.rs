@@ -1,21 +1,11 @@
 //! Tests that each command keeps the files of a report that were changed after it wrote them.
 
-use crate::report::read_files;
-use crate::{support, toy_system};
-use interregnum::{Exit, Program, builtin};
+use crate::fixtures::{interregnum, read_files, toy_scenario};
 use std::fs;
 
 /// The files that commands need for themselves.
 const STATE_FILES: [&str; 4] =
     [".interregnum-files", ".interregnum-lock", "journal", "finding.json"];
-
-fn scenario(name: &str) -> String {
-    format!("{}/tests/transcripts/run.in/{name}.json", env!("CARGO_MANIFEST_DIR"))
-}
-
-fn interregnum(args: &[&str]) -> (Exit, String, String) {
-    support::run(&Program::new(builtin().with(Box::new(toy_system::Toy))), args)
-}
 
 /// Lets a command write a report, changes all its files, and repeats the command twice.
 fn check_kept(args: &[&str]) {
@@ -46,20 +36,20 @@ fn check_kept(args: &[&str]) {
 
 #[test]
 fn run_and_audit_keep_changed_files() {
-    check_kept(&["run", &scenario("found")]);
+    check_kept(&["run", &toy_scenario("found")]);
     check_kept(&["audit", "--mutant", "toy/two-leaders"]);
 }
 
 #[test]
 fn compare_keeps_changed_files() {
-    check_kept(&["compare", &scenario("deposed"), &scenario("found"), "--seeds", "0..2"]);
+    check_kept(&["compare", &toy_scenario("deposed"), &toy_scenario("found"), "--seeds", "0..2"]);
 }
 
 #[test]
 fn fuzz_and_report_keep_changed_files() {
-    let fuzz = ["fuzz", &scenario("found"), "--seeds", "4"];
+    let fuzz = ["fuzz", &toy_scenario("found"), "--seeds", "4"];
     check_kept(&fuzz);
-    for args in [&fuzz[..], &["run", &scenario("found")]] {
+    for args in [&fuzz[..], &["run", &toy_scenario("found")]] {
         let folder = tempfile::tempdir().unwrap();
         let source = folder.path().to_str().unwrap();
         interregnum(&[args, &["--out", source]].concat());
@@ -70,7 +60,7 @@ fn fuzz_and_report_keep_changed_files() {
 #[test]
 fn a_deleted_file_gets_its_usual_name_back() {
     let folder = tempfile::tempdir().unwrap();
-    let run = ["run", &scenario("deposed"), "--out", folder.path().to_str().unwrap()];
+    let run = ["run", &toy_scenario("deposed"), "--out", folder.path().to_str().unwrap()];
     interregnum(&run);
     let (first, summary) = (read_files(folder.path()), folder.path().join("summary.md"));
     fs::write(&summary, "mine").unwrap();

@@ -1,14 +1,16 @@
 //! Tests of the command that transcripts cannot express: files, pipes, signals, environment variables and `--jobs`.
 
+use crate::fixtures::{Folder, interregnum, toy_scenario};
+use crate::process::{self, Ended, wait_for};
 use crate::support;
 use crate::toy_system;
 use interregnum::{Exit, Program};
 use interregnum_sim::registry::Registry;
 use serde_json::Value;
+use std::ffi::OsStr;
 use std::fs;
 use std::io::Read;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// Runs the command in this process. Returns the exit code, standard output and standard error.
 fn run_toy(args: &[&str]) -> (Exit, String, String) {
@@ -19,44 +21,23 @@ fn run_toy(args: &[&str]) -> (Exit, String, String) {
     support::run(&program, args)
 }
 
-/// Returns the same command as a separate process.
-fn toy_process() -> Command {
-    let mut path = std::env::current_exe().unwrap();
-    path.pop();
-    path.pop();
-    let mut command = Command::new(path.join("examples").join("toy"));
-    command.env_remove("INTERREGNUM_SEED").stdin(Stdio::null());
+/// Returns the same command as a separate process, with a subcommand for a scenario that passes, and these options.
+fn toy_process(subcommand: &str, options: &str) -> Command {
+    let mut command = process::piped(process::toy_path());
+    command.args([subcommand, &toy_scenario("deposed")]).args(options.split_whitespace());
     command
 }
 
-fn scenario_path(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts/run.in");
-    folder.join(name).display().to_string()
-}
-
-fn report_folder() -> (tempfile::TempDir, PathBuf) {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().join("new/report");
-    (folder, out)
+/// Runs that scenario with this seed in the environment.
+fn run_with_variable(seed: impl AsRef<OsStr>, options: &str) -> Ended {
+    process::run(toy_process("run", options).env("INTERREGNUM_SEED", seed))
 }
 
 #[test]
 fn results_do_not_depend_on_the_number_of_jobs() {
-    let (failing_scenario, planted) = (scenario_path("found.json"), scenario_path("planted.json"));
-    let run = |jobs: &str, form: &str| {
-        let args = [
-            "run",
-            &failing_scenario,
-            &planted,
-            "--seeds",
-            "0..300",
-            "--jobs",
-            jobs,
-            "--format",
-            form,
-        ];
-        run_toy(&args)
-    };
+    let (failing_scenario, planted) = (toy_scenario("found"), toy_scenario("planted"));
+    let args = ["run", &failing_scenario, &planted, "--seeds", "0..300"];
+    let run = |jobs, form| run_toy(&[&args[..], &["--jobs", jobs, "--format", form]].concat());
     for form in ["json", "human"] {
         let (exit, text, _) = run("1", form);
         assert_eq!(exit, Exit::Failed);
@@ -72,17 +53,15 @@ fn results_do_not_depend_on_the_number_of_jobs() {
 
 #[test]
 fn the_report_folder_contains_the_printed_document_and_a_page() {
-    let (_keep, out) = report_folder();
-    let failing_scenario = scenario_path("found.json");
-    let path = out.display().to_string();
+    let (folder, scenario) = (Folder::new(), toy_scenario("found"));
+    let out = folder.arg("new/report");
+    let run =
+        |form| run_toy(&["run", &scenario, "--seeds", "0..20", "--format", form, "--out", &out]);
     for _ in 0..2 {
-        let args =
-            ["run", &failing_scenario, "--seeds", "0..20", "--format", "json", "--out", &path];
-        let (exit, text, _) = run_toy(&args);
-        assert_eq!(exit, Exit::Failed);
-        assert_eq!(fs::read_to_string(out.join("results.json")).unwrap(), text);
+        let (exit, text, _) = run("json");
+        assert_eq!((exit, text), (Exit::Failed, folder.read("new/report/results.json")));
     }
-    let page = fs::read_to_string(out.join("index.html")).unwrap();
+    let page = folder.read("new/report/index.html");
     assert!(page.contains("A deposed leader wakes up") && page.contains("<svg"));
     assert!(!page.contains("http:") && !page.contains("https:"));
     let mut names: Vec<_> =
@@ -91,22 +70,12 @@ fn the_report_folder_contains_the_printed_document_and_a_page() {
     let expected =
         [".interregnum-files", "index.html", "junit.xml", "results.json", "summary.md", "traces"];
     assert_eq!(names, expected, "no temporary files are left");
-    let (_, junit, _) = run_toy(&[
-        "run",
-        &failing_scenario,
-        "--seeds",
-        "0..20",
-        "--format",
-        "junit",
-        "--out",
-        &path,
-    ]);
-    assert_eq!(fs::read_to_string(out.join("junit.xml")).unwrap(), junit);
+    assert_eq!(run("junit").1, folder.read("new/report/junit.xml"));
 }
 
 #[test]
 fn the_printed_command_line_repeats_the_run() {
-    let (_, text, _) = run_toy(&["run", &scenario_path("found.json"), "--quiet"]);
+    let (_, text, _) = run_toy(&["run", &toy_scenario("found"), "--quiet"]);
     let line = text.lines().last().unwrap();
     let words = shlex::split(line).unwrap();
     let words: Vec<_> = words.iter().skip(1).map(String::as_str).collect();
@@ -117,32 +86,22 @@ fn the_printed_command_line_repeats_the_run() {
 
 #[test]
 fn the_seed_option_overrides_the_environment() {
-    let run = |seed: &str, args: &[&str]| {
-        let mut command = toy_process();
-        command
-            .args(["run", &scenario_path("deposed.json")])
-            .args(args)
-            .env("INTERREGNUM_SEED", seed);
-        let output = command.output().unwrap();
-        (output.status.code(), String::from_utf8(output.stdout).unwrap())
-    };
-    assert!(run("0x2a", &[]).1.contains("seed 0x2a"));
-    assert!(run("0x2a", &["--seed", "7"]).1.contains("seed 0x7"));
-    assert!(run("0x2a", &["--seeds", "1..3"]).1.contains("2 seeds 0x1..0x3"));
-    assert_eq!(run("forty", &[]).0, Some(2));
-    assert!(run("", &[]).1.contains("seed 0x1"), "an empty variable counts as unset");
+    assert!(run_with_variable("0x2a", "").1.contains("seed 0x2a"));
+    assert!(run_with_variable("0x2a", "--seed 7").1.contains("seed 0x7"));
+    assert!(run_with_variable("0x2a", "--seeds 1..3").1.contains("2 seeds 0x1..0x3"));
+    assert!(run_with_variable("", "").1.contains("seed 0x1"), "an empty variable counts as unset");
 }
 
 #[test]
 fn the_seed_in_a_file_overrides_the_environment() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("regression.json");
-    let text = fs::read_to_string(scenario_path("deposed.json")).unwrap();
+    let folder = Folder::new();
+    let path = folder.join("regression.json");
+    let text = fs::read_to_string(toy_scenario("deposed")).unwrap();
     fs::write(&path, text.replacen('{', "{ \"seed\": \"0x5\",", 1)).unwrap();
     let run = |args: &[&str]| {
-        let mut command = toy_process();
+        let mut command = process::piped(process::toy_path());
         command.arg("run").arg(&path).args(args).env("INTERREGNUM_SEED", "0x2a");
-        String::from_utf8(command.output().unwrap().stdout).unwrap()
+        process::run(&mut command).1
     };
     assert!(run(&[]).contains("seed 0x5"));
     assert!(run(&["--seed", "7"]).contains("seed 0x7"));
@@ -150,52 +109,32 @@ fn the_seed_in_a_file_overrides_the_environment() {
 
 #[test]
 fn a_replay_passes_if_its_reader_closes_the_pipe() {
-    let mut command = toy_process();
-    command.args(["replay", &scenario_path("deposed.json"), "--seed", "1"]);
-    command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().unwrap();
+    let mut child = toy_process("replay", "--seed 1").spawn().unwrap();
     drop(child.stdout.take());
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(0));
-    assert_eq!(String::from_utf8(output.stderr).unwrap(), "");
+    assert_eq!(wait_for(child), (Some(0), String::new(), String::new()));
 }
 
 #[test]
 fn a_run_without_a_reader_stops_without_an_error() {
-    let mut command = toy_process();
-    command.args(["run", &scenario_path("deposed.json"), "--format", "json", "--seeds"]);
-    command.arg("0..100000000").stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().unwrap();
-    let mut some = [0; 64];
-    child.stdout.take().unwrap().read_exact(&mut some).unwrap();
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(3), "not all seeds were run");
-    assert_eq!(String::from_utf8(output.stderr).unwrap(), "");
+    let mut child = toy_process("run", "--format json --seeds 0..100000000").spawn().unwrap();
+    child.stdout.take().unwrap().read_exact(&mut [0; 64]).unwrap();
+    assert_eq!(wait_for(child), (Some(3), String::new(), String::new()), "not all seeds were run");
 }
 
 #[cfg(unix)]
 #[test]
 fn an_interrupted_run_keeps_its_results() {
-    let (_keep, out) = report_folder();
-    let mut command = toy_process();
-    command.args([
-        "run",
-        &scenario_path("deposed.json"),
-        "--seeds",
-        "0..100000000",
-        "--format",
-        "json",
-    ]);
-    command.arg("--out").arg(&out).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().unwrap();
+    let folder = Folder::new();
+    let out = folder.join("new/report");
+    let mut command = toy_process("run", "--seeds 0..100000000 --format json --out");
+    let mut child = command.arg(&out).spawn().unwrap();
     let mut stdout = child.stdout.take().unwrap();
     let mut text = vec![0; 4096];
     stdout.read_exact(&mut text).unwrap();
     let kill = Command::new("kill").arg("-INT").arg(child.id().to_string()).status().unwrap();
     assert!(kill.success());
     stdout.read_to_end(&mut text).unwrap();
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(3));
+    assert_eq!(wait_for(child).0, Some(3));
     let document: Value = serde_json::from_slice(&text).unwrap();
     assert_eq!(document["interrupted"], true);
     assert!(!document["runs"].as_array().unwrap().is_empty());
@@ -205,8 +144,8 @@ fn an_interrupted_run_keeps_its_results() {
 
 #[test]
 fn scenario_new_never_replaces_a_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("mine.json").display().to_string();
+    let folder = Folder::new();
+    let path = folder.arg("mine.json");
     assert_eq!(run_toy(&["scenario", "new", &path]).0, Exit::Passed);
     assert_eq!(run_toy(&["run", &path, "--verify"]).0, Exit::Passed);
     fs::write(&path, "mine").unwrap();
@@ -217,8 +156,8 @@ fn scenario_new_never_replaces_a_file() {
 /// Checks the error messages of a built-in system: the position, the expected value and the advice.
 #[test]
 fn all_mistakes_in_settings_are_reported_at_once() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("wrong.json");
+    let folder = Folder::new();
+    let path = folder.join("wrong.json");
     let text = r#"{ "version": 1, "title": "t", "system": "paxos",
         "settings": { "batch": 0, "window": 0, "snapshot_every": 0, "abdication_rounds": 1 } }"#;
     let load = r#"{ "version": 1, "title": "t", "system": "paxos",
@@ -228,8 +167,7 @@ fn all_mistakes_in_settings_are_reported_at_once() {
         (load, ["found `2000`, expected at most 1000", "help: make it at least", "workload.keys"]),
     ] {
         fs::write(&path, text).unwrap();
-        let args = ["scenario", "check", &path.display().to_string()];
-        let (exit, _, message) = support::run(&Program::new(interregnum::builtin()), &args);
+        let (exit, _, message) = interregnum(&["scenario", "check", &path.display().to_string()]);
         assert_eq!(exit, Exit::Usage, "{message}");
         for words in expected {
             assert!(message.contains(words), "{words}: {message}");
@@ -240,8 +178,8 @@ fn all_mistakes_in_settings_are_reported_at_once() {
 /// Checks the reason and the advice that are printed with an inconclusive run.
 #[test]
 fn an_inconclusive_run_says_what_to_change() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("vain.json");
+    let folder = Folder::new();
+    let path = folder.join("vain.json");
     let lost_write =
         r#""faults": [{ "at": "1s", "lost_write": { "target": "all", "ratio": "100%" } }]"#;
     let few_crashes = r#""duration": "1s", "expect": { "at_least": { "crashed": 1 } }"#;
@@ -256,8 +194,7 @@ fn an_inconclusive_run_says_what_to_change() {
     ] {
         let text = format!(r#"{{ "version": 1, "title": "t", "system": "paxos", {fields} }}"#);
         fs::write(&path, text).unwrap();
-        let args = ["run", &path.display().to_string()];
-        let (exit, message, _) = support::run(&Program::new(interregnum::builtin()), &args);
+        let (exit, message, _) = interregnum(&["run", &path.display().to_string()]);
         assert_eq!(exit as i32, expected, "{message}");
         for words in words {
             assert!(message.contains(words), "{words}: {message}");
@@ -267,9 +204,8 @@ fn an_inconclusive_run_says_what_to_change() {
 
 #[test]
 fn a_wrong_seed_in_the_environment_is_an_error() {
-    let mut command = toy_process();
-    command.args(["run", &scenario_path("deposed.json")]).env("INTERREGNUM_SEED", "forty");
-    let error = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    let (exit, _, error) = run_with_variable("forty", "");
+    assert_eq!(exit, Some(2));
     assert_eq!(
         error,
         "error: INTERREGNUM_SEED=forty: a seed is a decimal number, 0x and up to 16 hex digits, or a \
@@ -280,14 +216,9 @@ fn a_wrong_seed_in_the_environment_is_an_error() {
 /// The variable is not used then.
 #[test]
 fn a_seed_option_hides_a_wrong_seed_in_the_environment() {
-    for args in [["--seed", "7"], ["--seeds", "1..3"]] {
-        let mut command = toy_process();
-        command
-            .args(["run", &scenario_path("deposed.json")])
-            .args(args)
-            .env("INTERREGNUM_SEED", "forty");
-        let output = command.output().unwrap();
-        assert_eq!((output.status.code(), output.stderr.as_slice()), (Some(0), b"".as_slice()));
+    for options in ["--seed 7", "--seeds 1..3"] {
+        let (exit, _, error) = run_with_variable("forty", options);
+        assert_eq!((exit, error.as_str()), (Some(0), ""));
     }
 }
 
@@ -296,36 +227,28 @@ fn a_seed_option_hides_a_wrong_seed_in_the_environment() {
 fn arguments_that_are_not_unicode_are_reported() {
     use std::os::unix::ffi::OsStrExt;
 
-    let bytes = std::ffi::OsStr::from_bytes(b"forty\xff");
-    let message = |command: &mut Command| {
-        let output = command.output().unwrap();
-        assert_eq!(output.status.code(), Some(2));
-        String::from_utf8(output.stderr).unwrap()
+    let bytes = OsStr::from_bytes(b"forty\xff");
+    let message = |(exit, _, error): Ended| {
+        assert_eq!(exit, Some(2));
+        error
     };
-    let mut command = toy_process();
-    command.args(["run", &scenario_path("deposed.json")]).env("INTERREGNUM_SEED", bytes);
     assert_eq!(
-        message(&mut command),
+        message(run_with_variable(bytes, "")),
         "error: INTERREGNUM_SEED: environment variable was not valid unicode: \"forty\\xFF\"; unset it, or use \
          --seed\n"
     );
-    let mut command = toy_process();
-    command.args(["run", &scenario_path("deposed.json"), "--seed"]).arg(bytes);
-    assert!(
-        message(&mut command)
-            .starts_with("error: invalid UTF-8 was detected in one or more arguments\n")
-    );
-    let mut command = toy_process();
+    let error = message(process::run(toy_process("run", "--seed").arg(bytes)));
+    assert!(error.starts_with("error: invalid UTF-8 was detected in one or more arguments\n"));
     let expected = "error: forty\u{fffd}: no such file or folder; expected a scenario file, a folder with \
                     scenarios, or the id of a planted bug\n";
-    assert_eq!(message(command.arg("run").arg(bytes)), expected);
+    assert_eq!(message(process::run(toy_process("run", "").arg(bytes))), expected);
 }
 
 #[test]
 fn a_failure_that_cannot_be_shrunk_is_still_reported() {
-    let (_keep, out) = report_folder();
-    let out = out.display().to_string();
-    let (exit, _, note) = run_toy(&["run", &scenario_path("found.json"), "--out", &out]);
+    let folder = Folder::new();
+    let out = folder.arg("new/report");
+    let (exit, _, note) = run_toy(&["run", &toy_scenario("found"), "--out", &out]);
     assert_eq!(exit, Exit::Failed);
     let expected_text = "found, seed 0x1: not reduced: its faults cannot be listed\n";
     assert_eq!(note, format!("{expected_text}report: {out}/index.html\n"));

@@ -1,74 +1,26 @@
 //! Mistakes that the author of a new system can make, and that no built-in system can show: unusable scenarios for
 //! planted bugs, too many shared disks, too many clients.
 
+use crate::fixtures::{ChangedToy, Folder, toy_scenario};
 use crate::support;
 use crate::toy_system;
 use interregnum::{Exit, Program, builtin};
 use interregnum_sim::prelude::*;
-use interregnum_sim::registry::{PreparedScenario, Registry, load_scenario};
-use interregnum_sim::scenario::Scenario;
-use schemars::{JsonSchema, Schema};
+use interregnum_sim::registry::{Registry, load_scenario};
+use schemars::JsonSchema;
 use serde::Deserialize;
-use std::fs;
 
 /// Runs the command with these systems. Returns the exit code, standard output and standard error.
 fn run(registry: Registry, args: &[&str]) -> (Exit, String, String) {
-    run_as(&Program::new(registry), args)
-}
-
-fn run_as(program: &Program, args: &[&str]) -> (Exit, String, String) {
-    support::run(program, args)
+    support::run(&Program::new(registry), args)
 }
 
 /// Returns the error message for a scenario that cannot be run.
 fn error_message(registry: Registry, scenario: &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("wrong.json");
-    fs::write(&path, scenario).unwrap();
-    let (exit, text, stderr) = run(registry, &["run", &path.display().to_string()]);
+    let folder = Folder::with("wrong.json", scenario);
+    let (exit, text, stderr) = run(registry, &["run", &folder.arg("wrong.json")]);
     assert_eq!((exit, text.as_str()), (Exit::Usage, ""), "{stderr}");
     stderr
-}
-
-/// The toy system with other planted bugs.
-struct OtherBugs(&'static [PlantedBug]);
-
-impl AnySystem for OtherBugs {
-    fn id(&self) -> &'static str {
-        "toy"
-    }
-
-    fn about(&self) -> &'static str {
-        toy_system::Toy.about()
-    }
-
-    fn settings_schema(&self) -> Schema {
-        toy_system::Toy.settings_schema()
-    }
-
-    fn workload_schema(&self) -> Schema {
-        toy_system::Toy.workload_schema()
-    }
-
-    fn target_words(&self) -> &'static [&'static str] {
-        toy_system::Toy.target_words()
-    }
-
-    fn mutants(&self) -> &'static [PlantedBug] {
-        self.0
-    }
-
-    fn properties(&self) -> Vec<Property> {
-        toy_system::Toy.properties()
-    }
-
-    fn counters(&self) -> &'static [&'static str] {
-        toy_system::Toy.counters()
-    }
-
-    fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
-        toy_system::Toy.prepare(scenario)
-    }
 }
 
 #[test]
@@ -85,7 +37,7 @@ fn an_audit_refuses_unusable_scenarios_of_planted_bugs() {
         ("{", "  × this is not JSON: EOF while parsing an object\n   ╭─[toy/two-leaders:1:1]\n"),
     ] {
         let mutant = PlantedBug { scenario: Some(scenario), ..toy_system::Toy.mutants()[0] };
-        let toy = OtherBugs(vec![mutant].leak());
+        let toy = ChangedToy { bugs: vec![mutant].leak(), wrap: |prepared| prepared };
         let (exit, text, stderr) = run(Registry::new().with(Box::new(toy)), &["audit"]);
         assert_eq!((exit, text.as_str()), (Exit::Usage, ""), "{stderr}");
         assert!(stderr.starts_with(error), "{stderr}");
@@ -253,14 +205,14 @@ fn a_crate_repeats_runs_with_its_own_command_and_version() {
         let registry = Registry::new().with(Box::new(toy_system::Toy));
         Program { command: "ring".to_owned(), ..Program::of_crate("ring", version, registry) }
     };
-    let scenario = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/transcripts/run.in/found.json");
-    let (exit, text, _) = run_as(&program("1.2.0"), &["run", scenario]);
+    let scenario = &toy_scenario("found");
+    let (exit, text, _) = support::run(&program("1.2.0"), &["run", scenario]);
     assert_eq!(exit, Exit::Failed);
     let line = text.lines().find_map(|line| line.strip_prefix("ring replay ")).expect(&text);
     assert!(line.contains(" --of 1.2.0/interregnum-"), "{line}");
     let replay = |version, line: &str| {
         let words = ["replay", "--quiet"].into_iter().chain(line.split(' ')).collect::<Vec<_>>();
-        let (exit, _, stderr) = run_as(&program(version), &words);
+        let (exit, _, stderr) = support::run(&program(version), &words);
         (exit, stderr)
     };
     assert_eq!(replay("1.2.0", line), (Exit::Failed, String::new()));

@@ -1,12 +1,13 @@
 //! Runs the commands in the examples for long campaigns on one or many machines, for two seconds each.
 #![cfg(unix)]
 
-use serde_json::Value;
+use crate::fixtures::{Folder, failing};
+use crate::process::{self, Ended};
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Command;
 
 /// A replacement for GitHub's command. It lists the titles of issues, or opens one: it writes its arguments and input to
 /// a file. The first attempt fails.
@@ -34,12 +35,10 @@ fi
 "#;
 
 /// Creates a folder with the command, a scenario with a planted bug, and the replacements for other commands.
-fn example_folder() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("scenarios")).unwrap();
+fn example_folder() -> Folder {
     let planted = include_str!("../scenarios/audit/paxos-lease/own-lease-is-open.json");
-    write_planted(folder.path(), "planted", planted);
-    let bin = folder.path().join("bin");
+    let folder = Folder::with("scenarios/planted.json", failing(planted));
+    let bin = folder.join("bin");
     fs::create_dir(&bin).unwrap();
     symlink(env!("CARGO_BIN_EXE_interregnum"), bin.join("interregnum")).unwrap();
     for (name, script) in [("gh", GH), ("sbatch", SBATCH)] {
@@ -49,23 +48,12 @@ fn example_folder() -> tempfile::TempDir {
     folder
 }
 
-/// Writes a scenario with a planted bug that it does not expect.
-fn write_planted(folder: &Path, name: &str, text: &str) {
-    let mut scenario: Value = serde_json::from_str(text).unwrap();
-    scenario.as_object_mut().unwrap().remove("expect");
-    fs::write(folder.join(format!("scenarios/{name}.json")), scenario.to_string()).unwrap();
-}
-
-fn bash(folder: &Path, args: &[&str], variables: &[(&str, &str)]) -> Output {
+fn bash(folder: &Path, args: &[&str], variables: &[(&str, &str)]) -> Ended {
     let path = format!("{}/bin:{}", folder.display(), std::env::var("PATH").unwrap());
     let mut command = Command::new("bash");
     command.current_dir(folder).args(args).env("PATH", path).env_remove("INTERREGNUM_SEED");
     command.env("SCENARIOS", "scenarios").env("FOR", "2s").envs(variables.iter().copied());
-    command.output().unwrap()
-}
-
-fn text(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).unwrap()
+    process::run(&mut command)
 }
 
 /// Returns the shell commands of a page, one string for each block.
@@ -77,27 +65,26 @@ fn shell_blocks(page: &str) -> Vec<String> {
 #[test]
 fn the_campaigns_in_the_readme_find_a_bug() {
     let folder = example_folder();
-    fs::create_dir(folder.path().join("docs")).unwrap();
+    fs::create_dir(folder.join("docs")).unwrap();
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples");
-    symlink(examples, folder.path().join("docs/examples")).unwrap();
+    symlink(examples, folder.join("docs/examples")).unwrap();
     let mut blocks =
         shell_blocks(include_str!("../README.md").split_once("## Campaigns").unwrap().1);
     let manual = shell_blocks(include_str!("../docs/fuzzing.md"));
     blocks.extend(manual.into_iter().filter(|block| block.contains("sbatch --parsable")));
     assert_eq!(blocks.len(), 2, "one block for one machine, one for many");
     for block in blocks {
-        let output = bash(folder.path(), &["-c", &block], &[]);
-        let (out, error) = (text(&output.stdout), text(&output.stderr));
-        assert_eq!(output.status.code(), Some(1), "{out}{error}");
+        let (exit, out, error) = bash(folder.path(), &["-c", &block], &[]);
+        assert_eq!(exit, Some(1), "{out}{error}");
         assert!(out.contains("interregnum replay scenarios/planted.json --seed"), "{out}");
     }
-    let tasks = fs::read_to_string(folder.path().join("slurm.txt")).unwrap();
+    let tasks = folder.read("slurm.txt");
     for task in
         ["part 0/20, chosen by SLURM_ARRAY_TASK_ID", "part 19/20, chosen by SLURM_ARRAY_TASK_ID"]
     {
         assert!(tasks.contains(task), "{tasks}");
     }
-    assert!(folder.path().join("fuzz-report/index.html").exists());
+    assert!(folder.join("fuzz-report/index.html").exists());
 }
 
 /// A task of Slurm gets one processor, unless it asks for more.
@@ -127,39 +114,38 @@ fn script_of(page: &str, name: &str) -> String {
 fn the_example_workflow_opens_one_issue_for_each_bug() {
     let folder = example_folder();
     let second = include_str!("../scenarios/audit/paxos-lease/amnesiac-asks.json");
-    write_planted(folder.path(), "second", second);
+    folder.write("scenarios/second.json", failing(second));
     let workflow = include_str!("../docs/examples/fuzz.yml");
-    let path_of = |name: &str| folder.path().join(name);
     let run_step = |name: &str, run: &str| {
         let script = script_of(workflow, name).replace("${{ matrix.part }}", "3");
         let script = script.replace("--for \"$FOR\"", "--seeds 16");
         let variables = [("GITHUB_RUN_ID", run), ("GITHUB_STEP_SUMMARY", "summary.md")];
-        let output = bash(folder.path(), &["-eo", "pipefail", "-c", &script], &variables);
-        assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
+        let (exit, _, error) = bash(folder.path(), &["-eo", "pipefail", "-c", &script], &variables);
+        assert_eq!(exit, Some(1), "{error}");
     };
-    fs::create_dir(path_of("parts")).unwrap();
+    fs::create_dir(folder.join("parts")).unwrap();
     let titles = ["4712", "4713"].map(|run| {
         run_step("fuzz", run);
-        fs::rename(path_of("fuzz"), path_of("parts/3")).unwrap();
+        fs::rename(folder.join("fuzz"), folder.join("parts/3")).unwrap();
         run_step("report", run);
         // The cache has what the night before has found.
-        fs::rename(path_of("parts/3"), path_of("fuzz")).unwrap();
-        fs::remove_dir_all(path_of("report")).unwrap();
-        let issues = fs::read_to_string(path_of("issues.txt")).unwrap();
+        fs::rename(folder.join("parts/3"), folder.join("fuzz")).unwrap();
+        fs::remove_dir_all(folder.join("report")).unwrap();
+        let issues = folder.read("issues.txt");
         let titles = issues.split("issue\ncreate\n--title\n").skip(1);
         titles.map(|issue| issue.lines().next().unwrap().to_owned()).collect::<Vec<_>>()
     });
-    let failed = fs::read_to_string(path_of("failed.txt")).unwrap();
+    let failed = folder.read("failed.txt");
     let failed = failed.trim_end().to_owned();
     let [first, second] = titles;
     assert!(!first.is_empty() && !first.contains(&failed), "{failed}: {first:?}");
     assert!(second.starts_with(&first) && second.contains(&failed), "{failed}: {second:?}");
     assert_eq!(second.iter().collect::<BTreeSet<_>>().len(), second.len(), "{second:?}");
-    let issues = fs::read_to_string(path_of("issues.txt")).unwrap();
+    let issues = folder.read("issues.txt");
     for expected in ["interregnum replay scenarios/", "\"mutant\": \"paxos-lease/"] {
         assert!(issues.contains(expected), "{expected}: {issues}");
     }
-    assert!(fs::read_to_string(path_of("summary.md")).unwrap().contains("❌ failed"));
+    assert!(folder.read("summary.md").contains("❌ failed"));
 }
 
 /// The exit code of a found bug, for which Kubernetes must not start another pod.
@@ -177,16 +163,16 @@ fn the_example_for_kubernetes_finds_a_bug() {
     let run = |container: &str, index: &str| {
         let variables = [("JOB_COMPLETION_INDEX", index), ("JOB", "fuzz-29384720")];
         let script = script_of(manifest, container).replace("--for \"$FOR\"", "--seeds 100");
-        let output = bash(folder.path(), &["-c", &script], &variables);
-        assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
-        text(&output.stdout).to_owned()
+        let (exit, out, error) = bash(folder.path(), &["-c", &script], &variables);
+        assert_eq!(exit, Some(1), "{error}");
+        out
     };
     run("fuzz", "0");
     run("fuzz", "19");
     let report = run("report", "");
     assert!(report.contains("interregnum replay scenarios/planted.json --seed"), "{report}");
     assert!(report.contains("missing parts: 1/20, 2/20") && !report.contains("19/20"), "{report}");
-    assert!(folder.path().join("report/index.html").exists());
+    assert!(folder.join("report/index.html").exists());
 }
 
 /// GitHub ends the support of old versions of its actions. All workflows use the same ones.

@@ -1,7 +1,6 @@
 //! Checks that the counts required by `expect.at_least` are not reached without faults.
 
-use crate::support;
-use interregnum::{Program, builtin};
+use crate::fixtures::interregnum;
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -9,7 +8,7 @@ use std::path::Path;
 /// Runs all scenarios in this folder, and returns the results.
 fn run(folder: &Path, seeds: &str) -> Value {
     let args = ["run", folder.to_str().unwrap(), "--seeds", seeds, "--format", "json"];
-    let (_, results, _) = support::run(&Program::new(builtin()), &args);
+    let (_, results, _) = interregnum(&args);
     serde_json::from_str(&results).unwrap()
 }
 

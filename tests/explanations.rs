@@ -1,34 +1,31 @@
 //! Tests of the way from a failure under random faults to its explanation.
 
-use crate::support;
-use interregnum::{Exit, Program, builtin};
-use serde_json::Value;
-use std::fs;
+use crate::fixtures::{Folder, interregnum};
+use interregnum::Exit;
 
 const RANDOM_FAILURE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/docs/examples/random-failure.json");
 
 fn output(args: &[&str], expected: Exit) -> String {
-    let (exit, text, error) = support::run(&Program::new(builtin()), args);
+    let (exit, text, error) = interregnum(args);
     assert_eq!(exit, expected, "{text}{error}");
     text
 }
 
 #[test]
 fn terminal_replay_and_page_explain_the_same_reduced_run() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let out = folder.path().display().to_string();
     let text = output(&["run", RANDOM_FAILURE, "--out", &out], Exit::Failed);
     assert!(text.lines().count() <= 40 && !text.contains("Exercised"), "{text}");
     let steps = output(&["replay", RANDOM_FAILURE, "--steps"], Exit::Failed);
     assert!(steps.contains("Reduced from") && text.contains(&steps), "{steps}");
 
-    let results: Value =
-        serde_json::from_slice(&fs::read(folder.path().join("results.json")).unwrap()).unwrap();
+    let results = folder.read_json("results.json");
     let explanation = &results["scenarios"][0]["explanations"][0];
     let reduced = &explanation["reduced"]["run"];
     assert!(reduced["outcome"]["events"].as_u64() < results["runs"][0]["events"].as_u64());
-    let page = fs::read_to_string(folder.path().join("index.html")).unwrap();
+    let page = folder.read("index.html");
     let step_count = explanation["steps"].as_array().unwrap().len();
     assert_eq!(page.matches(" id=\"step").count(), step_count);
 

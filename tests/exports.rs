@@ -1,7 +1,7 @@
 //! Tests of the trace formats for other tools: Chrome trace events and ShiViz logs.
 
-use crate::support;
-use interregnum::{Exit, Program, builtin};
+use crate::fixtures::interregnum;
+use interregnum::Exit;
 use interregnum_sim::run::outcome::TraceLine;
 use regex_lite::Regex;
 use serde::Deserialize;
@@ -9,14 +9,9 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the trace of a run with crashes, power failures, pauses and partitions, which ends with a failure.
-fn replay(form: &str) -> String {
-    replay_of(form, &[])
-}
-
-/// Returns the same trace with further options.
-fn replay_of(form: &str, more: &[&str]) -> String {
+fn replay(form: &str, more: &[&str]) -> String {
     let args = ["replay", "paxos/accepted-not-durable", "--seed", "1", "--format", form];
-    let (exit, text, _) = support::run(&Program::new(builtin()), &[&args, more].concat());
+    let (exit, text, _) = interregnum(&[&args, more].concat());
     assert!(matches!(exit, Exit::Passed | Exit::Failed), "{exit:?}");
     text
 }
@@ -24,23 +19,18 @@ fn replay_of(form: &str, more: &[&str]) -> String {
 /// Traces are for readers who do not know the Rust types behind them.
 #[test]
 fn traces_contain_no_rust_types() {
-    let program = Program::new(builtin());
     let systems = ["disk-paxos", "leadership", "paxos", "paxos-lease", "recovery", "register"];
     for system in systems {
         let scenario = format!("scenarios/{system}/swarm.json");
-        let (_, text, _) = support::run(&program, &["replay", &scenario, "--seed", "2"]);
+        let (_, text, _) = interregnum(&["replay", &scenario, "--seed", "2"]);
         assert!(text.lines().count() > 100, "{scenario}: {text}");
         let line = text.lines().find(|line| line.contains("Phantom") || line.contains("Map {"));
         assert_eq!(line, None, "{scenario}");
     }
 }
 
-fn trace_lines() -> Vec<TraceLine> {
-    trace_lines_with(&[])
-}
-
-fn trace_lines_with(more: &[&str]) -> Vec<TraceLine> {
-    let text = replay_of("json", more);
+fn trace_lines(more: &[&str]) -> Vec<TraceLine> {
+    let text = replay("json", more);
     let count = text.lines().count() - 1;
     text.lines().take(count).map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -77,9 +67,9 @@ struct Trace {
 
 #[test]
 fn chrome_traces_follow_the_format() {
-    let trace: Trace = serde_json::from_str(&replay("chrome")).unwrap();
+    let trace: Trace = serde_json::from_str(&replay("chrome", &[])).unwrap();
     assert_eq!(trace.display_time_unit, "ns");
-    let lines = trace_lines();
+    let lines = trace_lines(&[]);
     let events_of = |ph: char| trace.trace_events.iter().filter(move |event| event.ph == ph);
     assert!(trace.trace_events.iter().all(|event| "MXisfbe".contains(event.ph)));
     let named: BTreeSet<_> =
@@ -147,8 +137,8 @@ fn arrows_in_perfetto(trace: &Trace) -> Vec<(u64, u64)> {
 /// Many messages are sent at the same moment, so their slices begin at the same time.
 #[test]
 fn perfetto_draws_each_arrow_from_the_cause_to_its_consequence() {
-    let trace: Trace = serde_json::from_str(&replay("chrome")).unwrap();
-    let lines = trace_lines();
+    let trace: Trace = serde_json::from_str(&replay("chrome", &[])).unwrap();
+    let lines = trace_lines(&[]);
     let track = |line: &TraceLine| match line.kind.as_str() {
         "asked" | "answered" => line.peer.clone(),
         _ => line.process.clone(),
@@ -167,7 +157,7 @@ fn perfetto_draws_each_arrow_from_the_cause_to_its_consequence() {
 #[test]
 fn shiviz_clocks_order_events_like_the_trace() {
     const MAX_EVENTS: usize = 1_500;
-    let log = replay("shiviz");
+    let log = replay("shiviz", &[]);
     let mut log = log.lines();
     // ShiViz and Rust use the same syntax for named groups.
     let expression = Regex::new(&format!("^{}$", log.next().unwrap())).unwrap();
@@ -179,7 +169,7 @@ fn shiviz_clocks_order_events_like_the_trace() {
             (captures["host"].to_owned(), serde_json::from_str(&captures["clock"]).unwrap())
         })
         .collect();
-    let lines = trace_lines();
+    let lines = trace_lines(&[]);
     assert_eq!(events.len(), lines.len());
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for (host, clock) in &events {
@@ -215,7 +205,7 @@ fn shiviz_clocks_order_events_like_the_trace() {
 /// Answers to clients count for the node that replied.
 #[test]
 fn the_node_option_selects_events_of_that_node() {
-    let all = trace_lines();
+    let all = trace_lines(&[]);
     let find_line = |number: u64| all.iter().find(|line| line.line == number).unwrap();
     let is = |end: &Option<String>| end.as_deref() == Some("n2");
     let is_selected = |line: &&TraceLine| match line.kind.as_str() {
@@ -228,14 +218,14 @@ fn the_node_option_selects_events_of_that_node() {
         (1..answered(&all)).contains(&answered(&selected)),
         "clients receive answers from several nodes"
     );
-    assert_eq!(trace_lines_with(&["--node", "n2"]), selected);
+    assert_eq!(trace_lines(&["--node", "n2"]), selected);
 }
 
 /// The spans of other nodes are left out, and no span continues after `--until`.
 #[test]
 fn chrome_spans_follow_the_filter_options() {
     let spans = |more: &[&str]| -> Vec<Event> {
-        let trace: Trace = serde_json::from_str(&replay_of("chrome", more)).unwrap();
+        let trace: Trace = serde_json::from_str(&replay("chrome", more)).unwrap();
         trace.trace_events.into_iter().filter(|event| event.ph != 'M').collect()
     };
     let of_states = |events: &[Event]| -> BTreeSet<u64> {

@@ -1,8 +1,9 @@
 //! Tests with unusual file names and titles. They must not forge lines of a log, and printed command lines must work.
 #![cfg(target_os = "linux")]
 
-use crate::process::{interregnum, result_of};
-use serde_json::{Value, json};
+use crate::fixtures::{Folder, PLANTED, failing};
+use crate::process;
+use serde_json::json;
 use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
@@ -45,28 +46,19 @@ const REFUSED: [&str; 13] = [
     "new %",
 ];
 
-const PLANTED: &str = include_str!("../scenarios/audit/paxos/ignores-reported-value.json");
-
-/// Returns a scenario with a planted bug that it does not expect.
-fn failing(text: &str) -> Value {
-    let mut scenario: Value = serde_json::from_str(text).unwrap();
-    scenario.as_object_mut().unwrap().remove("expect");
-    scenario
-}
-
 /// Pastes a line into bash. Returns the exit code and all output.
 fn paste(folder: &Path, line: &str) -> (Option<i32>, String) {
     let programs = Path::new(env!("CARGO_BIN_EXE_interregnum")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let mut bash = Command::new("bash");
     bash.args(["-c", line]).current_dir(folder).env("PATH", path).env_remove("INTERREGNUM_SEED");
-    let (exit, text, error) = result_of(bash.output().unwrap());
+    let (exit, text, error) = process::run(&mut bash);
     (exit, text + &error)
 }
 
 #[test]
 fn no_command_prints_a_line_that_a_name_or_title_has_forged() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let mut model = failing(include_str!("../scenarios/audit/explore/paxos/minority-quorum.json"));
     model.as_object_mut().unwrap().remove("choices");
     let short = json!({ "version": 1, "system": "paxos", "duration": "1s" });
@@ -78,13 +70,11 @@ fn no_command_prints_a_line_that_a_name_or_title_has_forged() {
         ("%wrong", json!({ "version": 1, "system": FORGED, FORGED: 1 })),
     ] {
         (scenario["title"], scenario["why"]) = (FORGED.into(), FORGED.into());
-        fs::write(folder.path().join(name(file)), scenario.to_string()).unwrap();
+        folder.write(&name(file), scenario);
     }
     let accepted = ACCEPTED.map(|line| (line, false));
     for (line, is_refused) in accepted.into_iter().chain(REFUSED.map(|line| (line, true))) {
-        let mut command = interregnum(folder.path(), &[]);
-        command.args(line.split(' ').map(name)).env_remove("GITHUB_STEP_SUMMARY");
-        let (exit, text, error) = result_of(command.output().unwrap());
+        let (exit, text, error) = process::run(folder.command("").args(line.split(' ').map(name)));
         let output = text + &error;
         assert_eq!(exit == Some(2), is_refused, "{line}: {output}");
         for printed in output.split('\n').map(str::trim_start) {
@@ -106,12 +96,11 @@ fn printed_command_lines_work_in_bash() {
         "it's größe *".as_bytes(),
         b"$a \"b\"",
     ] {
-        let (folder, name) = (tempfile::tempdir().unwrap(), OsStr::from_bytes(name));
+        let (folder, name) = (Folder::new(), OsStr::from_bytes(name));
         fs::write(folder.path().join(name), failing(PLANTED).to_string()).unwrap();
         let mut out = OsStr::new("--out=out").to_owned();
         out.push(name);
-        let mut run = interregnum(folder.path(), &["run"]);
-        let (_, text, _) = result_of(run.arg(out).arg("--").arg(name).output().unwrap());
+        let (_, text, _) = process::run(folder.command("run").arg(out).arg("--").arg(name));
         let lines: Vec<_> = text.lines().filter(|line| line.starts_with("interregnum ")).collect();
         assert_eq!(lines.len(), 2, "one for the smallest scenario, one for the run: {text}");
         for line in lines {
@@ -125,13 +114,11 @@ fn printed_command_lines_work_in_bash() {
 
 #[test]
 fn a_campaign_works_in_a_folder_whose_name_is_not_utf8() {
-    let folder = tempfile::tempdir().unwrap();
-    let toy = Path::new(env!("CARGO_BIN_EXE_interregnum")).with_file_name("examples/toy");
-    fs::write(folder.path().join("found.json"), include_str!("transcripts/run.in/found.json"))
-        .unwrap();
+    let folder = Folder::with("found.json", include_str!("transcripts/run.in/found.json"));
     let fuzz = r"fuzz found.json --seeds 4 --out $'caf\351'";
     for args in [fuzz, fuzz, &format!("{fuzz} --resume"), r"report $'caf\351' --out merged"] {
-        let (exit, output) = paste(folder.path(), &format!("'{}' {args}", toy.display()));
+        let (exit, output) =
+            paste(folder.path(), &format!("'{}' {args}", process::toy_path().display()));
         assert!(exit == Some(1) && !output.contains("can no longer be read"), "{args}: {output}");
     }
 }

@@ -1,60 +1,17 @@
 //! Campaigns with more findings than pages.
 
+use crate::fixtures::{ChangedToy, Folder, failing};
 use crate::support;
-use crate::toy_system;
+use crate::toy_system::Toy;
 use interregnum::{Exit, Program};
-use interregnum_sim::check::{PlantedBug, Property};
 use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::trace::Recorder;
-use interregnum_sim::scenario::{Mistake, Scenario};
-use schemars::Schema;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
-use toy_system::Toy;
 
-/// The toy system with a different failure message for each seed, so that each failure is a new finding.
-struct DistinctToy;
-
-impl AnySystem for DistinctToy {
-    fn id(&self) -> &'static str {
-        Toy.id()
-    }
-
-    fn about(&self) -> &'static str {
-        Toy.about()
-    }
-
-    fn settings_schema(&self) -> Schema {
-        Toy.settings_schema()
-    }
-
-    fn workload_schema(&self) -> Schema {
-        Toy.workload_schema()
-    }
-
-    fn target_words(&self) -> &'static [&'static str] {
-        Toy.target_words()
-    }
-
-    fn mutants(&self) -> &'static [PlantedBug] {
-        Toy.mutants()
-    }
-
-    fn properties(&self) -> Vec<Property> {
-        Toy.properties()
-    }
-
-    fn counters(&self) -> &'static [&'static str] {
-        Toy.counters()
-    }
-
-    fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
-        Ok(Box::new(DistinctFailures(Toy.prepare(scenario)?)))
-    }
-}
-
+/// Runs with a different failure message for each seed, so that each failure is a new finding.
 struct DistinctFailures(Box<dyn PreparedScenario>);
 
 impl PreparedScenario for DistinctFailures {
@@ -77,17 +34,13 @@ impl PreparedScenario for DistinctFailures {
 /// Two machines find more than 100 bugs each. Each of them, and the merged report, has 100 pages and lists the rest.
 #[test]
 fn every_finding_is_listed_with_its_scenario_and_seed() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
-    let planted = include_str!("transcripts/run.in/found.json");
-    let mut scenario: Value = serde_json::from_str(planted).unwrap();
-    scenario.as_object_mut().unwrap().remove("expect");
-    fs::write(path_of("found.json"), scenario.to_string()).unwrap();
-    let program = Program::new(Registry::new().with(Box::new(DistinctToy)));
-    let (one, other, whole) = (path_of("one"), path_of("other"), path_of("whole"));
+    let folder = Folder::with("found.json", failing(include_str!("transcripts/run.in/found.json")));
+    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(DistinctFailures(runs)) };
+    let program = Program::new(Registry::new().with(Box::new(toy)));
+    let (one, other, whole) = (folder.arg("one"), folder.arg("other"), folder.arg("whole"));
     for (shard, out) in [("0/2", &one), ("1/2", &other)] {
         let args =
-            ["fuzz", &path_of("found.json"), "--seeds", "400", "--shard", shard, "--out", out];
+            ["fuzz", &folder.arg("found.json"), "--seeds", "400", "--shard", shard, "--out", out];
         assert_eq!(support::run(&program, &args).0, Exit::Failed);
     }
     let args = ["report", &one, &other, "--out", &whole];
@@ -104,7 +57,7 @@ fn every_finding_is_listed_with_its_scenario_and_seed() {
         let list = read(file);
         let listed: Vec<Value> =
             list.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        assert!(listed.iter().all(|further| further["scenario"] == path_of("found.json")));
+        assert!(listed.iter().all(|further| further["scenario"] == folder.arg("found.json")));
         let seeds = listed.iter().chain(findings).map(|finding| finding["seed"].as_str().unwrap());
         let seeds: BTreeSet<_> = seeds.collect();
         assert_eq!((seeds.len() as u64, findings.len()), (failed, 100), "one for each failed run");

@@ -1,56 +1,42 @@
 //! Tests of campaigns: they continue after a crash, store findings at once, and never change other files.
 #![cfg(unix)]
 
-use crate::process;
+use crate::fixtures::{ENDLESS, Folder, PLANTED, SHORT, failing, json_of, read_files};
+use crate::process::{self, Ended, wait_for};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, ScenarioProgress, Shard};
 use interregnum_sim::registry::load_scenario;
 use interregnum_sim::run::verdict::{Verdict, judge};
-use process::{ENDLESS_SCENARIO, interregnum, result_of, wait_for};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Writes two scenarios with planted bugs that they do not expect: a bug of the machine and a bug of the host.
-fn write_scenarios(folder: &Path) {
-    let paxos = include_str!("../scenarios/audit/paxos/ignores-reported-value.json");
+/// Returns a folder with two scenarios that do not expect their planted bugs.
+fn failing_scenarios() -> Folder {
     let lease = include_str!("../scenarios/audit/paxos-lease/own-lease-is-open.json");
-    fs::create_dir(folder.join("found")).unwrap();
-    for (name, text) in [("paxos", paxos), ("lease", lease)] {
-        let mut scenario: Value = serde_json::from_str(text).unwrap();
-        scenario.as_object_mut().unwrap().remove("expect");
-        fs::write(folder.join(format!("found/{name}.json")), scenario.to_string()).unwrap();
-    }
+    let folder = Folder::with("found/paxos.json", failing(PLANTED));
+    folder.write("found/lease.json", failing(lease));
+    folder
 }
 
 /// Returns the files of a campaign, except its journal and the lists with hashes of earlier contents. Whatever depends
 /// on real time is removed.
 fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
-    let (mut pending_folders, mut files) = (vec![folder.to_owned()], BTreeMap::new());
-    while let Some(subfolder) = pending_folders.pop() {
-        for entry in fs::read_dir(&subfolder).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                pending_folders.push(path);
-                continue;
-            }
-            let name = path.strip_prefix(folder).unwrap().display().to_string();
-            let mut text = fs::read_to_string(&path).unwrap();
-            if name == "fuzz.json" {
-                let mut document: Value = serde_json::from_str(&text).unwrap();
-                assert!(document.as_object_mut().unwrap().remove("seconds").is_some());
-                let course = document["course"].as_object_mut().unwrap();
-                course.remove("runs");
-                let firsts = course.values_mut().flat_map(|it| it.as_object_mut().unwrap());
-                firsts.for_each(|(_, second)| *second = Value::Null);
-                text = document.to_string();
-            } else if let Some((start, rest)) = text.split_once("The last new thing") {
-                text = start.to_owned() + &rest[rest.find("Properties").unwrap()..];
-            }
-            files.insert(name, text);
+    let mut files = read_files(folder);
+    for (name, text) in &mut files {
+        if name == "fuzz.json" {
+            let mut document = json_of(text);
+            assert!(document.as_object_mut().unwrap().remove("seconds").is_some());
+            let course = document["course"].as_object_mut().unwrap();
+            course.remove("runs");
+            let firsts = course.values_mut().flat_map(|it| it.as_object_mut().unwrap());
+            firsts.for_each(|(_, second)| *second = Value::Null);
+            *text = document.to_string();
+        } else if let Some((start, rest)) = text.split_once("The last new thing") {
+            *text = start.to_owned() + &rest[rest.find("Properties").unwrap()..];
         }
     }
     assert!(files.remove("journal").is_some());
@@ -59,11 +45,10 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
 }
 
 /// Runs a campaign repeatedly, and ends each process with a signal. Returns the number of interrupted processes.
-fn run_with_signals(folder: &Path, args: &[&str], kills: u64) -> u64 {
+fn run_with_signals(folder: &Folder, args: &str, kills: u64) -> u64 {
     let (mut random, mut killed) = (kills, 0);
     while killed < kills {
-        let mut child = interregnum(folder, args);
-        let mut child = child.stdout(Stdio::null()).spawn().unwrap();
+        let mut child = folder.command(args).stdout(Stdio::null()).spawn().unwrap();
         random =
             random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         std::thread::sleep(Duration::from_millis(random >> 55));
@@ -82,27 +67,21 @@ fn run_with_signals(folder: &Path, args: &[&str], kills: u64) -> u64 {
 /// Findings, pages and counts must be the same as without signals.
 #[test]
 fn a_campaign_survives_being_killed() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenarios(folder.path());
+    let folder = failing_scenarios();
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(8, |kills| kills.parse().unwrap());
-    let seeds = (kills * 10).to_string();
-    let args = ["fuzz", "found", "--seeds", &seeds, "--quiet", "--format", "json", "--out"];
-    let whole = interregnum(folder.path(), &[&args[..], &["whole", "--jobs", "1"]].concat());
-    let (exit, text, error) = result_of({ whole }.output().unwrap());
+    let args = format!("fuzz found --seeds {} --quiet --format json", kills * 10);
+    let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));
     assert_eq!(exit, Some(1), "{error}");
-    let document: Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert_eq!(document["seeds"], kills * 20);
     assert!(document["findings"].as_array().unwrap().len() >= 2, "{text}");
 
-    let resumed = [&args[..], &["killed", "--resume", "--jobs", "2"]].concat();
-    let killed = run_with_signals(folder.path(), &resumed, kills);
+    let resumed = format!("{args} --out killed --resume --jobs 2");
+    let killed = run_with_signals(&folder, &resumed, kills);
     assert!(killed > kills / 2, "the campaign was complete after {killed} signals");
-    let (exit, _, error) = result_of(interregnum(folder.path(), &resumed).output().unwrap());
+    let (exit, _, error) = folder.run(&resumed);
     assert_eq!(exit, Some(1), "{error}");
-    let (whole, killed) = (
-        campaign_files(&folder.path().join("whole")),
-        campaign_files(&folder.path().join("killed")),
-    );
+    let [whole, killed] = ["whole", "killed"].map(|out| campaign_files(&folder.join(out)));
     let names = |files: &BTreeMap<String, String>| files.keys().cloned().collect::<Vec<_>>();
     assert_eq!(names(&whole), names(&killed));
     for (name, text) in &whole {
@@ -116,52 +95,42 @@ fn a_campaign_survives_being_killed() {
                 "{finding_folder}/{file}"
             );
         }
-        // The shrunk scenario fails, too.
-        let smallest = format!("killed/{finding_folder}/smallest.json");
-        let (exit, text, error) =
-            result_of(interregnum(folder.path(), &["run", &smallest]).output().unwrap());
-        assert_eq!(exit, Some(1), "{error}");
-        assert!(text.contains(finding["invariant"].as_str().unwrap()), "{text}");
-        // So does the printed command line.
-        let replay = finding["replay"].as_str().unwrap().split(' ').skip(1).collect::<Vec<_>>();
-        let mut replay_process = interregnum(folder.path(), &[&replay[..], &["--quiet"]].concat());
-        let (exit, text, error) = result_of(replay_process.output().unwrap());
-        assert_eq!(exit, Some(1), "{error}");
-        assert!(text.contains(finding["invariant"].as_str().unwrap()), "{text}");
+        // The shrunk scenario fails, too, and so does the printed command line.
+        let replay = finding["replay"].as_str().unwrap().trim_start_matches("interregnum ");
+        for args in
+            [format!("run killed/{finding_folder}/smallest.json"), format!("{replay} --quiet")]
+        {
+            let (exit, text, error) = folder.run(&args);
+            assert_eq!(exit, Some(1), "{error}");
+            assert!(text.contains(finding["invariant"].as_str().unwrap()), "{text}");
+        }
     }
 }
 
 #[test]
 fn a_folder_belongs_to_one_campaign() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
-    fs::create_dir(folder.path().join("mine")).unwrap();
-    fs::write(folder.path().join("mine/index.html"), "my page").unwrap();
-    let args = ["fuzz", "endless.json", "--for", "1h", "--out"];
+    let folder = Folder::with("endless.json", ENDLESS);
+    folder.write("mine/index.html", "my page");
+    let args = |out: &str| format!("fuzz endless.json --for 1h --out {out}");
     let refused = |out: &str| {
-        let output = interregnum(folder.path(), &[&args[..], &[out]].concat()).output().unwrap();
-        let (exit, text, error) = result_of(output);
+        let (exit, text, error) = folder.run(&args(out));
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{error}");
         error
     };
     assert!(refused("mine").contains("this folder contains other files"));
-    assert_eq!(fs::read_dir(folder.path().join("mine")).unwrap().count(), 1);
+    assert_eq!(fs::read_dir(folder.join("mine")).unwrap().count(), 1);
 
     // Reports and campaigns do not replace each other.
-    let run = |out: &str| {
-        let args = ["run", "short.json", "--quiet", "--out", out];
-        result_of(interregnum(folder.path(), &args).output().unwrap())
-    };
-    let short = r#"{ "version": 1, "title": "t", "system": "paxos", "duration": "1s" }"#;
-    fs::write(folder.path().join("short.json"), short).unwrap();
+    let run = |out: &str| folder.run(&format!("run short.json --quiet --out {out}"));
+    folder.write("short.json", SHORT);
     let (exit, _, error) = run("mine");
     assert_eq!(exit, Some(2));
     assert!(error.contains("the file index.html does not come from a report"), "{error}");
     assert_eq!(run("report").0, Some(0));
     assert!(refused("report").contains("this folder contains other files"));
 
-    let mut first = interregnum(folder.path(), &[&args[..], &["ours"]].concat()).spawn().unwrap();
-    while !folder.path().join("ours/journal").exists() {
+    let mut first = folder.spawn(&args("ours"));
+    while !folder.join("ours/journal").exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
     assert!(refused("ours").contains("another command is writing to this folder"));
@@ -169,9 +138,8 @@ fn a_folder_belongs_to_one_campaign() {
     first.kill().unwrap();
     first.wait().unwrap();
     // The killed process no longer locks the folder.
-    let short = ["fuzz", "endless.json", "--for", "1ms", "--out", "ours"];
-    let (exit, text, error) =
-        result_of(wait_for(interregnum(folder.path(), &short).spawn().unwrap()));
+    let short = "fuzz endless.json --for 1ms --out ours";
+    let (exit, text, error) = wait_for(folder.spawn(short));
     assert_eq!(exit, Some(4), "{text}{error}");
 }
 
@@ -180,43 +148,38 @@ const PASSING: &str = r#"{ "version": 1, "title": "t", "system": "paxos-lease", 
     "duration": "5s", "chaos": { "for": "5s" } }"#;
 
 /// Runs the command with a limit on the size of files, in blocks of 512 bytes. This simulates a full disk.
-fn run_with_file_limit(folder: &Path, blocks: u32, args: &[&str]) -> Output {
-    let mut command = Command::new("sh");
-    command.args(["-c", &format!("ulimit -f {blocks}; exec \"$0\" \"$@\"")]);
-    command.arg(env!("CARGO_BIN_EXE_interregnum")).args(args).env_remove("GITHUB_STEP_SUMMARY");
-    command.current_dir(folder).stdin(Stdio::null()).output().unwrap()
+fn run_with_file_limit(folder: &Folder, blocks: u32, args: &str) -> Ended {
+    let script = format!("ulimit -f {blocks}; exec \"$0\" {args}");
+    let shell_args = ["-c", &script, env!("CARGO_BIN_EXE_interregnum")];
+    process::run(process::piped("sh").args(shell_args).current_dir(folder.path()))
 }
 
 /// The journal is small at first, but soon one line exceeds the limit.
 #[test]
 fn a_campaign_that_cannot_write_its_journal_is_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("passing.json"), PASSING).unwrap();
-    let args = ["fuzz", "passing.json", "--quiet", "--out", "out", "--seeds"];
-    let run = |more: &[&str]| {
-        result_of(interregnum(folder.path(), &[&args[..], more].concat()).output().unwrap())
-    };
-    assert_eq!(run(&["1"]).0, Some(0));
+    let folder = Folder::with("passing.json", PASSING);
+    let args = "fuzz passing.json --quiet --out out --seeds";
+    assert_eq!(folder.run(&format!("{args} 1")).0, Some(0));
     let why = "File too large";
     for format in ["json", "human", "junit", "github"] {
-        let args = [&args[..], &["1000000", "--format", format]].concat();
-        let (exit, text, error) = result_of(run_with_file_limit(folder.path(), 4, &args));
+        let args = format!("{args} 1000000 --format {format}");
+        let (exit, text, error) = run_with_file_limit(&folder, 4, &args);
         assert_eq!(exit, Some(3), "{text}{error}");
         assert!(text.contains("the campaign stopped after ") && text.contains(why), "{text}");
         assert!(error.contains(" of 1,000,000 runs: ") && error.contains(why), "{error}");
         if format == "json" {
-            let document: Value = serde_json::from_str(&text).unwrap();
+            let document = json_of(&text);
             assert_eq!(document["verdict"], "inconclusive");
             assert_eq!(document["interrupted"], true);
             assert!(document["doubts"][0].as_str().unwrap().contains(why), "{text}");
         }
-        let report = folder.path().join("out/fuzz.json");
+        let report = folder.join("out/fuzz.json");
         assert!(
             !report.exists(),
             "the report of an earlier campaign must not look like the result of this one"
         );
     }
-    let (exit, _, error) = run(&["3", "--resume"]);
+    let (exit, _, error) = folder.run(&format!("{args} 3 --resume"));
     assert_eq!(exit, Some(0), "{error}");
 }
 
@@ -228,12 +191,10 @@ fn journal_line(text: &str) -> String {
 /// The campaign continues from the last intact line.
 #[test]
 fn a_damaged_journal_is_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("passing.json"), PASSING).unwrap();
-    let args = ["fuzz", "passing.json", "--quiet", "--out", "out", "--seeds", "9", "--resume"];
-    let resume = || result_of(interregnum(folder.path(), &args).output().unwrap());
+    let folder = Folder::with("passing.json", PASSING);
+    let resume = || folder.run("fuzz passing.json --quiet --out out --seeds 9 --resume");
     assert_eq!(resume(), (Some(0), String::new(), String::new()), "there is no journal yet");
-    let path = folder.path().join("out/journal");
+    let path = folder.join("out/journal");
     let whole = fs::read_to_string(&path).unwrap();
     let (before, last) = whole.trim_end().rsplit_once('\n').unwrap();
     // A journal by an older version, without some fields.
@@ -266,12 +227,11 @@ fn a_damaged_journal_is_reported() {
         assert_eq!(error.is_empty(), expected.is_empty(), "{error}");
         assert!(expected.is_empty() || error.starts_with("out/journal: the journal is damaged: "));
         assert!(expected.iter().all(|expected| error.contains(expected)), "{error}: {expected:?}");
-        let document = fs::read_to_string(folder.path().join("out/fuzz.json")).unwrap();
+        let document = folder.read("out/fuzz.json");
         assert!(document.contains("\"seeds\":9,"), "{document}");
     }
     fs::write(&path, "").unwrap();
-    let (exit, _, error) =
-        result_of(interregnum(folder.path(), &["report", "out"]).output().unwrap());
+    let (exit, _, error) = folder.run("report out");
     assert_eq!(exit, Some(2), "{error}");
     assert!(error.contains("out/journal: the journal is damaged: it is empty"), "{error}");
 }
@@ -279,32 +239,28 @@ fn a_damaged_journal_is_reported() {
 /// A merged report passes only if it has all parts of the campaign, and if each part is complete.
 #[test]
 fn a_merged_report_names_missing_and_unfinished_parts() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name);
-    fs::write(path_of("passing.json"), PASSING).unwrap();
-    let run = |args: &[&str]| result_of(interregnum(folder.path(), args).output().unwrap());
+    let folder = Folder::with("passing.json", PASSING);
     let fuzz = |seeds: &str, shard: &str, out: &str| {
-        let args = ["fuzz", "passing.json", "--quiet", "--seeds", seeds, "--shard", shard];
-        run(&[&args[..], &["--out", out]].concat()).0
+        folder
+            .run(&format!("fuzz passing.json --quiet --seeds {seeds} --shard {shard} --out {out}"))
+            .0
     };
     for part in ["0", "1", "2"] {
         assert_eq!(fuzz("6", &format!("{part}/3"), part), Some(0));
         let few = format!("few{part}");
         assert_eq!(fuzz("2", &format!("{part}/3"), &few), Some(if part == "2" { 4 } else { 0 }));
     }
-    let journal = fs::read_to_string(path_of("1/journal")).unwrap();
+    let journal = folder.read("1/journal");
     for (name, text) in [
         ("copy", &*journal),
         ("killed", journal.split_inclusive('\n').next().unwrap()),
         ("empty", ""),
     ] {
-        fs::create_dir(path_of(name)).unwrap();
-        fs::write(path_of(name).join("journal"), text).unwrap();
-        fs::write(path_of(name).join(".interregnum-lock"), "").unwrap();
+        folder.write(&format!("{name}/journal"), text);
+        folder.write(&format!("{name}/.interregnum-lock"), "");
     }
-    fs::create_dir(path_of("begun")).unwrap();
-    fs::write(path_of("begun/.interregnum-lock"), "").unwrap();
-    for (parts, expected) in [
+    folder.write("begun/.interregnum-lock", "");
+    let merges = [
         ("0 1 2", None),
         ("0", Some("missing parts: 1/3, 2/3")),
         ("2", Some("missing parts: 0/3, 1/3")),
@@ -319,28 +275,20 @@ fn a_merged_report_names_missing_and_unfinished_parts() {
         ("out0 0", None),
         ("out4 1", None),
         ("out4 2", Some("missing parts: 1/3")),
-    ]
-    .into_iter()
-    .enumerate()
-    .map(|(number, (parts, expected))| ((number, parts), expected))
-    {
-        let (number, parts) = parts;
-        let out = format!("out{number}");
-        let paths: Vec<_> = parts.split(' ').collect();
-        let (exit, text, error) = run(&[&["report"], &paths[..], &["--out", &out]].concat());
+    ];
+    for (number, (parts, expected)) in merges.into_iter().enumerate() {
+        let (exit, text, error) = folder.run(&format!("report {parts} --out out{number}"));
         assert_eq!(exit, Some(if expected.is_some() { 3 } else { 0 }), "{parts}: {text}{error}");
         assert!(expected.is_none_or(|expected| text.contains(expected)), "{parts}: {text}");
-        let document: Value =
-            serde_json::from_slice(&fs::read(path_of(&out).join("fuzz.json")).unwrap()).unwrap();
+        let document = folder.read_json(&format!("out{number}/fuzz.json"));
         assert_eq!(document["doubts"].as_array().unwrap().len(), usize::from(expected.is_some()));
     }
-    assert_eq!(run(&["report", "0", "nowhere", "--out", "none"]).0, Some(2));
+    assert_eq!(folder.run("report 0 nowhere --out none").0, Some(2));
 }
 
 /// Returns the results of a campaign without the fields that depend on how it was run.
-fn comparable_results(out: &Path) -> Value {
-    let mut document: Value =
-        serde_json::from_slice(&fs::read(out.join("fuzz.json")).unwrap()).unwrap();
+fn comparable_results(folder: &Folder, out: &str) -> Value {
+    let mut document = folder.read_json(&format!("{out}/fuzz.json"));
     for name in ["seconds", "shards", "proofs"] {
         assert!(document.as_object_mut().unwrap().remove(name).is_some(), "{name}");
     }
@@ -349,28 +297,20 @@ fn comparable_results(out: &Path) -> Value {
 
 #[test]
 fn merged_parts_equal_the_whole_campaign() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenarios(folder.path());
-    let run = |args: &[&str]| result_of(interregnum(folder.path(), args).output().unwrap());
-    let args = ["fuzz", "found", "--seeds", "7", "--quiet", "--out"];
-    assert_eq!(run(&[&args[..], &["whole"]].concat()).0, Some(1));
+    let folder = failing_scenarios();
+    let args = "fuzz found --seeds 7 --quiet --out";
+    assert_eq!(folder.run(&format!("{args} whole")).0, Some(1));
     for part in ["0", "1", "2"] {
-        let shard = format!("{part}/3");
-        assert_eq!(run(&[&args[..], &[part, "--shard", &shard]].concat()).0, Some(1));
+        assert_eq!(folder.run(&format!("{args} {part} --shard {part}/3")).0, Some(1));
     }
-    fs::create_dir(folder.path().join("copy")).unwrap();
     for file in ["journal", ".interregnum-lock"] {
-        fs::copy(folder.path().join("1").join(file), folder.path().join("copy").join(file))
-            .unwrap();
+        folder.write(&format!("copy/{file}"), folder.read(&format!("1/{file}")));
     }
-    let (exit, text, error) = run(&["report", "2", "copy", "0", "1", "--out", "merged"]);
+    let (exit, text, error) = folder.run("report 2 copy 0 1 --out merged");
     assert_eq!(exit, Some(1), "{error}");
     assert!(error.contains("copy: left out, because another folder has the same part"), "{error}");
     assert!(!text.contains("missing"), "{text}");
-    let (whole, merged) = (
-        comparable_results(&folder.path().join("whole")),
-        comparable_results(&folder.path().join("merged")),
-    );
+    let [whole, merged] = ["whole", "merged"].map(|out| comparable_results(&folder, out));
     assert_eq!(whole["seeds"], 14);
     for name in ["seeds", "verified", "campaign", "never_exercised", "further", "verdict"] {
         assert_eq!(whole[name], merged[name], "{name}");
@@ -390,26 +330,26 @@ fn merged_parts_equal_the_whole_campaign() {
         }
     }
 
-    let (exit, text, _) = run(&["report", "0", "2", "--out", "part"]);
+    let (exit, text, _) = folder.run("report 0 2 --out part");
     assert_eq!(exit, Some(1));
     assert!(text.contains("missing parts: 1/3"), "{text}");
 }
 
 /// Runs a campaign until the journal in `out` counts this many runs, and kills it. Returns the journal's state.
-fn kill_after_runs(folder: &Path, args: &[&str], out: &str, runs: u64) -> Value {
+fn kill_after_runs(folder: &Folder, args: &str, out: &str, runs: u64) -> Value {
     let read_state = || {
         let journal = fs::read_to_string(folder.join(out).join("journal")).ok()?;
         let line = journal.rsplit_once('\n')?.0.lines().last()?;
         serde_json::from_str::<Value>(line.split_once(' ')?.1).ok()
     };
-    let mut child = interregnum(folder, &[args, &["--out", out]].concat()).spawn().unwrap();
+    let mut child = folder.spawn(&format!("{args} --out {out}"));
     let began = Instant::now();
     let is_reached = || read_state().is_some_and(|state| state["seeds"].as_u64() >= Some(runs));
     while !is_reached() && began.elapsed().as_secs() < 60 {
         std::thread::sleep(Duration::from_millis(5));
     }
     child.kill().unwrap();
-    let (_, _, error) = result_of(wait_for(child));
+    let (_, _, error) = wait_for(child);
     assert!(is_reached(), "{error}");
     read_state().unwrap()
 }
@@ -437,21 +377,21 @@ fn first_runs_by_events(texts: &[String], shard: Shard, runs: u64) -> Vec<Scenar
 
 #[test]
 fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let chaos = |time| format!(r#""duration": "{time}", "chaos": {{ "for": "{time}" }}"#);
     let texts = [chaos("2s"), chaos("1s"), r#""duration": "1s""#.to_owned()].map(|rest| {
         format!(r#"{{ "version": 1, "title": "t", "system": "paxos-lease", {rest} }}"#)
     });
     for (index, text) in texts.iter().enumerate() {
-        fs::write(folder.path().join(format!("{index}.json")), text).unwrap();
+        folder.write(&format!("{index}.json"), text);
     }
-    let files = ["fuzz", "0.json", "1.json", "2.json", "--quiet", "--resume"];
+    let files = "fuzz 0.json 1.json 2.json --quiet --resume";
     let mut events = [0; 3];
     for (index, out, kills) in [(0, "a", 5), (1, "b", 1)] {
         let (shard, mut state) = (Shard { index, of: 2 }, Value::Null);
         for (kill, jobs) in (1..=kills).zip(["2", "1"].iter().cycle()) {
-            let more = ["--for", "1h", "--jobs", jobs, "--shard", &shard.to_string()];
-            state = kill_after_runs(folder.path(), &[&files[..], &more].concat(), out, kill * 20);
+            let args = format!("{files} --for 1h --jobs {jobs} --shard {shard}");
+            state = kill_after_runs(&folder, &args, out, kill * 20);
         }
         let expected = first_runs_by_events(&texts, shard, state["seeds"].as_u64().unwrap());
         for (number, expected) in expected.iter().enumerate() {
@@ -460,10 +400,9 @@ fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
             events[number] += expected.events;
         }
     }
-    let report = interregnum(folder.path(), &["report", "a", "b", "--out", "all"]).output();
-    assert_eq!(report.unwrap().status.code(), Some(3));
+    assert_eq!(folder.run("report a b --out all").0, Some(3));
     let chaos_events = events[0] + events[1];
-    let merged = comparable_results(&folder.path().join("all"));
+    let merged = comparable_results(&folder, "all");
     assert_eq!(merged["chaos_events"], serde_json::json!({ "paxos-lease": chaos_events }));
     assert!((85..=95).contains(&(100 * chaos_events / (chaos_events + events[2]))), "{events:?}");
 }
@@ -471,25 +410,23 @@ fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
 /// A machine that never started has left the part of the night before in its folder.
 #[test]
 fn a_report_leaves_parts_of_other_campaigns_out() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("passing.json"), PASSING).unwrap();
-    let run = |args: &[&str]| result_of(interregnum(folder.path(), args).output().unwrap());
+    let folder = Folder::with("passing.json", PASSING);
     let fuzz = |night: &str, shard: &str, out: &str| {
-        let args = ["fuzz", "passing.json", "--quiet", "--seeds", "4", "--seed", night];
-        assert_eq!(run(&[&args[..], &["--shard", shard, "--out", out]].concat()).0, Some(0));
+        let args = format!("--quiet --seeds 4 --seed {night} --shard {shard} --out {out}");
+        assert_eq!(folder.run(&format!("fuzz passing.json {args}")).0, Some(0));
     };
     fuzz("1", "1/3", "parts-1");
     fuzz("3", "0/2", "parts-3");
     for part in ["0", "2"] {
         fuzz("2", &format!("{part}/3"), &format!("parts-{part}"));
     }
-    let report = |parts: &[&str]| run(&[&["report"], parts, &["--out", "report"]].concat());
+    let report = |parts: &str| folder.run(&format!("report {parts} --out report"));
     let left_out = |part: &str| format!("{part}: left out, because it has another campaign");
-    let (exit, text, error) = report(&["parts-0", "parts-1", "parts-2"]);
+    let (exit, text, error) = report("parts-0 parts-1 parts-2");
     assert_eq!(exit, Some(3), "{text}{error}");
     assert!(text.contains("missing parts: 1/3") && error.contains(&left_out("parts-1")), "{error}");
     assert_eq!(
-        run(&["report", "report"]).0,
+        folder.run("report report").0,
         Some(3),
         "a report on this report has the same result"
     );
@@ -497,28 +434,27 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
     // One newer part does not replace a campaign with more parts.
     fuzz("2", "1/3", "parts-1");
     fuzz("3", "1/2", "parts-3");
-    let (exit, text, error) = report(&["parts-0", "parts-1", "parts-2", "parts-3"]);
+    let (exit, text, error) = report("parts-0 parts-1 parts-2 parts-3");
     assert_eq!(exit, Some(0), "{text}{error}");
     assert!(!text.contains("missing parts") && error.contains(&left_out("parts-3")), "{error}");
 }
 
 #[test]
 fn earlier_findings_are_tried_first() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenarios(folder.path());
-    let run = |args: &[&str]| result_of(interregnum(folder.path(), args).output().unwrap());
-    let night = ["fuzz", "found/lease.json", "--seeds", "3", "--out", "nights", "--seed"];
-    let (exit, text, error) = run(&[&night[..], &["20261217"]].concat());
+    let folder = failing_scenarios();
+    let night =
+        |seed| folder.run(&format!("fuzz found/lease.json --seeds 3 --out nights --seed {seed}"));
+    let (exit, text, error) = night("20261217");
     assert_eq!(exit, Some(1), "{error}");
     assert!(!text.contains("(known)"), "{text}");
     let first = || {
-        let mut files = campaign_files(&folder.path().join("nights"));
+        let mut files = campaign_files(&folder.join("nights"));
         files.retain(|name, _| name.starts_with("findings/") && name.ends_with("/scenario.json"));
         files
     };
     let evidence = first();
     assert!(!error.contains("--resume"), "{error}");
-    let (exit, text, error) = run(&[&night[..], &["20261218"]].concat());
+    let (exit, text, error) = night("20261218");
     assert_eq!(exit, Some(1), "{error}");
     assert!(text.contains("(known)") && !text.contains("Fixed"), "{text}");
     assert_eq!(first(), evidence, "the original scenario of a finding does not change");
@@ -526,22 +462,22 @@ fn earlier_findings_are_tried_first() {
     assert!(error.contains("use --resume"), "{error}");
 
     // Fix the bug.
-    let findings = fs::read_dir(folder.path().join("nights/findings")).unwrap();
+    let findings = fs::read_dir(folder.join("nights/findings")).unwrap();
     let mut files =
         findings.map(|entry| entry.unwrap().path().join("smallest.json")).collect::<Vec<_>>();
-    files.push(folder.path().join("found/lease.json"));
+    files.push(folder.join("found/lease.json"));
     for file in &files {
         let mut scenario: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
         assert!(scenario.as_object_mut().unwrap().remove("mutant").is_some());
         fs::write(file, scenario.to_string()).unwrap();
     }
-    let (exit, text, error) = run(&[&night[..], &["20261219"]].concat());
+    let (exit, text, error) = night("20261219");
     assert_eq!(exit, Some(0), "{text}{error}");
     assert_eq!(text.matches("Fixed: nights/findings/").count(), files.len() - 1, "{text}");
 
     // The output suggests to move this file. The campaign must continue without it.
     fs::remove_file(&files[0]).unwrap();
-    let (exit, _, error) = run(&[&night[..], &["20261219", "--resume"]].concat());
+    let (exit, _, error) = night("20261219 --resume");
     assert_eq!(exit, Some(0), "{error}");
     assert!(error.contains("smallest.json: this earlier finding can no longer be read"), "{error}");
 }
@@ -549,17 +485,12 @@ fn earlier_findings_are_tried_first() {
 /// Each finding has a link, even in the second campaign, where it is already known.
 #[test]
 fn the_page_of_a_campaign_links_to_its_findings() {
-    let folder = tempfile::tempdir().unwrap();
-    write_scenarios(folder.path());
-    let run = |seed: &str| {
-        let args = ["fuzz", "found/lease.json", "--seeds", "3", "--out", "out", "--seed", seed];
-        result_of(interregnum(folder.path(), &args).output().unwrap())
-    };
+    let folder = failing_scenarios();
     for (night, seed) in ["20261217", "20261218"].into_iter().enumerate() {
-        let (_, text, error) = run(seed);
-        let read = |name: &str| fs::read_to_string(folder.path().join("out").join(name)).unwrap();
-        let (page, summary) = (read("index.html"), read("summary.md"));
-        let document: Value = serde_json::from_str(&read("fuzz.json")).unwrap();
+        let (_, text, error) =
+            folder.run(&format!("fuzz found/lease.json --seeds 3 --out out --seed {seed}"));
+        let (page, summary) = (folder.read("out/index.html"), folder.read("out/summary.md"));
+        let document = folder.read_json("out/fuzz.json");
         let findings = document["findings"].as_array().unwrap();
         assert!(!findings.is_empty(), "{error}");
         for finding in findings {
@@ -569,7 +500,7 @@ fn the_page_of_a_campaign_links_to_its_findings() {
             let smallest = link.replace("index.html", "smallest.json: ");
             let pasted = text.lines().find(|line| line.contains(&smallest)).unwrap();
             let path = pasted.trim().split(':').next().unwrap();
-            assert!(folder.path().join(path).is_file(), "{path}");
+            assert!(folder.join(path).is_file(), "{path}");
         }
         assert!(
             page.contains("found a planted one in 1 of 1 system") && page.contains("fuzz.json")
@@ -581,12 +512,11 @@ fn the_page_of_a_campaign_links_to_its_findings() {
 /// No planted bug can be found in this scenario, so the campaign proves nothing.
 #[test]
 fn a_campaign_that_would_find_nothing_is_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let idle = r#"{ "version": 1, "title": "t", "system": "paxos-lease", "duration": "1s",
         "max_events": 10 }"#;
-    fs::write(folder.path().join("idle.json"), idle).unwrap();
-    let args = ["fuzz", "idle.json", "--seeds", "2", "--out", "out"];
-    let (exit, text, error) = result_of(interregnum(folder.path(), &args).output().unwrap());
+    folder.write("idle.json", idle);
+    let (exit, text, error) = folder.run("fuzz idle.json --seeds 2 --out out");
     assert_eq!(exit, Some(3), "{text}{error}");
     assert!(text.contains("planted bugs of paxos-lease was found in these scenarios"), "{text}");
 }

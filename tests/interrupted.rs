@@ -1,16 +1,18 @@
 //! Tests of signals: the results so far are kept, and marked as incomplete.
 #![cfg(target_os = "linux")]
 
-use crate::process;
-use process::{ENDLESS_SCENARIO, interregnum, result_of, wait_for};
+use crate::fixtures::{ENDLESS, Folder, PLANTED, failing, json_of};
+use crate::process::{Ended, piped, wait_for};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// Sends the signal of Ctrl-C.
-fn interrupt(child: &Child) {
-    signal(child, "-INT");
+/// Starts the command, sends it the signal of Ctrl-C, and waits for its end.
+fn run_interrupted(folder: &Folder, args: &str) -> Ended {
+    let child = folder.spawn(args);
+    signal(&child, "-INT");
+    wait_for(child)
 }
 
 /// Sends a signal after the process has installed its handlers and started the run.
@@ -36,23 +38,18 @@ fn wait_for_run(pid: &str) {
 
 #[test]
 fn an_endless_run_can_be_interrupted() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
-    let args = ["run", "endless.json", "--out", "out", "--format", "json", "--verify"];
-    let child = interregnum(folder.path(), &args).spawn().unwrap();
-    interrupt(&child);
-    let (exit, text, error) = result_of(wait_for(child));
+    let folder = Folder::with("endless.json", ENDLESS);
+    let args = "run endless.json --out out --format json --verify";
+    let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!(exit, Some(3), "{error}");
     assert!(error.contains("interrupted; the results so far are kept"), "{error}");
-    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert_eq!(document["interrupted"], true);
     assert_eq!(document["runs"].as_array().map(Vec::len), Some(0));
-    assert_eq!(fs::read_to_string(folder.path().join("out/results.json")).unwrap(), text);
+    assert_eq!(folder.read("out/results.json"), text);
 
-    let args = ["replay", "endless.json", "--seed", "1", "--quiet"];
-    let child = interregnum(folder.path(), &args).spawn().unwrap();
-    interrupt(&child);
-    let (exit, text, error) = result_of(wait_for(child));
+    let args = "replay endless.json --seed 1 --quiet";
+    let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!((exit, text.as_str()), (Some(3), ""), "{error}");
     assert!(error.contains("interrupted at") && error.contains("events"), "{error}");
 }
@@ -67,8 +64,7 @@ done"#;
 /// ended the command, too.
 #[test]
 fn ctrl_c_ends_a_shell_loop() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
+    let folder = Folder::with("endless.json", ENDLESS);
     // A test that runs in the background inherits an ignored SIGINT, which a shell cannot change.
     let default_signal = ["env", "--default-signal=INT"];
     let shell = ["bash", "-c", LOOP, env!("CARGO_BIN_EXE_interregnum")];
@@ -78,14 +74,14 @@ fn ctrl_c_ends_a_shell_loop() {
     command.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
     command.current_dir(folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    let read_pid = || fs::read_to_string(folder.path().join("pid")).unwrap_or_default();
+    let read_pid = || fs::read_to_string(folder.join("pid")).unwrap_or_default();
     while !read_pid().ends_with('\n') {
         std::thread::sleep(Duration::from_millis(5));
     }
     wait_for_run(read_pid().trim());
     let mut keyboard = child.stdin.take().unwrap();
     keyboard.write_all(b"\x03").unwrap();
-    let (exit, text, _) = result_of(wait_for(child));
+    let (exit, text, _) = wait_for(child);
     assert!(text.contains("interrupted; the results so far are kept"), "{text}");
     assert!(!text.contains("the loop goes on"), "{text}");
     assert_eq!(exit, Some(130), "{text}");
@@ -94,15 +90,11 @@ fn ctrl_c_ends_a_shell_loop() {
 /// The campaign would take days, and almost every run fails.
 #[test]
 fn failures_are_printed_before_a_campaign_is_killed() {
-    let folder = tempfile::tempdir().unwrap();
-    let planted = include_str!("../scenarios/audit/paxos/ignores-reported-value.json");
-    let mut scenario: serde_json::Value = serde_json::from_str(planted).unwrap();
-    scenario.as_object_mut().unwrap().remove("expect");
-    fs::write(folder.path().join("found.json"), scenario.to_string()).unwrap();
+    let folder = Folder::with("found.json", failing(PLANTED));
     for (signal, form) in [("-TERM", "human"), ("-HUP", "json")] {
-        let results = folder.path().join(form);
-        let args = ["run", "found.json", "--seeds", "0..100000000", "--format", form];
-        let mut command = interregnum(folder.path(), &args);
+        let results = folder.join(form);
+        let mut command =
+            folder.command(&format!("run found.json --seeds 0..100000000 --format {form}"));
         let mut child = command.stdout(File::create(&results).unwrap()).spawn().unwrap();
         let mut stderr = BufReader::new(child.stderr.take().unwrap());
         let (mut failure, mut replay) = (String::new(), String::new());
@@ -113,7 +105,7 @@ fn failures_are_printed_before_a_campaign_is_killed() {
         // `timeout` sends the signal to the command and to its process group, so it arrives twice.
         let pid = child.id().to_string();
         assert!(Command::new("kill").args([signal, &pid, &pid]).status().unwrap().success());
-        assert_eq!(wait_for(child).status.code(), Some(1), "{signal}");
+        assert_eq!(wait_for(child).0, Some(1), "{signal}");
         let mut error = String::new();
         stderr.read_to_string(&mut error).unwrap();
         assert!(error.contains("interrupted; the results so far are kept"), "{error}");
@@ -124,7 +116,7 @@ fn failures_are_printed_before_a_campaign_is_killed() {
         let results = fs::read_to_string(results).unwrap();
         assert!(results.contains(replay.trim_end()), "{results}");
         if form == "json" {
-            let document: serde_json::Value = serde_json::from_str(&results).unwrap();
+            let document = json_of(&results);
             assert_eq!(document["interrupted"], true);
         }
     }
@@ -133,17 +125,15 @@ fn failures_are_printed_before_a_campaign_is_killed() {
 /// `nohup` makes the process ignore SIGHUP.
 #[test]
 fn under_nohup_a_run_continues_after_sighup() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
-    let mut command = Command::new("nohup");
+    let folder = Folder::with("endless.json", ENDLESS);
+    let mut command = piped("nohup");
     command.arg(env!("CARGO_BIN_EXE_interregnum")).args(["run", "endless.json"]);
-    command.current_dir(folder.path()).stdin(Stdio::null());
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = command.current_dir(folder.path()).spawn().unwrap();
     signal(&child, "-HUP");
     std::thread::sleep(Duration::from_millis(300));
     assert!(child.try_wait().unwrap().is_none(), "{:?}", child.wait_with_output());
     signal(&child, "-TERM");
-    let (exit, _, error) = result_of(wait_for(child));
+    let (exit, _, error) = wait_for(child);
     assert_eq!(exit, Some(3), "{error}");
 }
 
@@ -151,28 +141,26 @@ fn under_nohup_a_run_continues_after_sighup() {
 /// one would take days.
 #[test]
 fn an_interrupt_during_the_recording_is_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    let planted = include_str!("../scenarios/audit/paxos/ignores-reported-value.json");
-    let mut scenario: serde_json::Value = serde_json::from_str(planted).unwrap();
+    let folder = Folder::new();
+    let mut scenario = json_of(PLANTED);
     scenario["duration"] = "30000h".into();
     scenario["max_events"] = u64::MAX.into();
-    fs::write(folder.path().join("planted.json"), scenario.to_string()).unwrap();
-    let args = ["run", "planted.json", "--out", "out", "--quiet"];
+    folder.write("planted.json", scenario);
+    let args = "run planted.json --out out --quiet";
     // The time until the run fails depends on the machine.
     let waits = [1, 5, 25].map(Duration::from_secs).into_iter();
     let mut attempts = waits.map(|wait| {
-        let child = interregnum(folder.path(), &args).spawn().unwrap();
+        let child = folder.spawn(args);
         std::thread::sleep(wait);
-        interrupt(&child);
-        let (exit, _, error) = result_of(wait_for(child));
-        let results = fs::read(folder.path().join("out/results.json")).unwrap();
-        (exit, serde_json::from_slice::<serde_json::Value>(&results).unwrap(), error)
+        signal(&child, "-INT");
+        let (exit, _, error) = wait_for(child);
+        (exit, folder.read_json("out/results.json"), error)
     });
     let ran = |document: &serde_json::Value| document["runs"].as_array().unwrap().len() == 1;
     let (exit, document, error) = attempts.find(|(_, document, _)| ran(document)).unwrap();
     assert_eq!((exit, &document["interrupted"]), (Some(3), &true.into()), "{error}");
     assert!(error.ends_with("error: interrupted; the results so far are kept\n"), "{error}");
-    let page = fs::read_to_string(folder.path().join("out/index.html")).unwrap();
+    let page = folder.read("out/index.html");
     assert!(!page.contains("No similar run"), "the search was not complete");
     assert!(page.contains("The search for a similar run that did not fail was interrupted."));
 }
@@ -180,45 +168,38 @@ fn an_interrupt_during_the_recording_is_reported() {
 /// The filter keeps the output short, so that the process never waits for a reader.
 #[test]
 fn the_trace_of_an_interrupted_run_is_valid_json() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("endless.json"), ENDLESS_SCENARIO).unwrap();
-    let args = ["replay", "endless.json", "--seed", "1", "--format", "chrome", "--grep", "booted"];
-    let child = interregnum(folder.path(), &args).spawn().unwrap();
-    interrupt(&child);
-    let (exit, text, error) = result_of(wait_for(child));
+    let folder = Folder::with("endless.json", ENDLESS);
+    let args = "replay endless.json --seed 1 --format chrome --grep booted";
+    let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!(exit, Some(3), "{error}");
-    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert!(!document["traceEvents"].as_array().unwrap().is_empty(), "{text}");
 }
 
 #[test]
 fn an_interrupted_audit_keeps_its_results() {
-    let folder = tempfile::tempdir().unwrap();
-    let args = ["audit", "--seeds", "1000000", "--format", "json", "--out", "out"];
-    let child = interregnum(folder.path(), &args).spawn().unwrap();
-    interrupt(&child);
-    let (exit, text, error) = result_of(wait_for(child));
+    let folder = Folder::new();
+    let args = "audit --seeds 1000000 --format json --out out";
+    let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!(exit, Some(3), "{error}");
     assert!(error.ends_with("error: interrupted; the results so far are kept\n"), "{error}");
-    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert_eq!(document["interrupted"], true);
-    assert_eq!(fs::read_to_string(folder.path().join("out/audit.json")).unwrap(), text);
+    assert_eq!(folder.read("out/audit.json"), text);
 }
 
 #[test]
 fn an_interrupted_comparison_is_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let short = r#"{ "version": 1, "title": "t", "system": "paxos-lease", "duration": "5s" }"#;
     for name in ["one.json", "other.json"] {
-        fs::write(folder.path().join(name), short).unwrap();
+        folder.write(name, short);
     }
-    let args = ["compare", "one.json", "other.json", "--seeds", "0..100000000", "--format", "json"];
-    let child = interregnum(folder.path(), &args).spawn().unwrap();
-    interrupt(&child);
-    let (exit, text, error) = result_of(wait_for(child));
+    let args = "compare one.json other.json --seeds 0..100000000 --format json";
+    let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!(exit, Some(3), "{error}");
     assert!(error.contains("interrupted; the results cover only the seeds that"), "{error}");
-    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let document = json_of(&text);
     assert_eq!(document["verdict"], "inconclusive");
     assert_eq!(document["interrupted"], true);
 }

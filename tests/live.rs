@@ -1,24 +1,14 @@
 //! Tests with real processes: their recordings are checked like simulated runs, and changed recordings are detected.
 #![cfg(target_os = "linux")]
 
+use crate::fixtures::{Folder, json_of};
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
-/// Runs the command in a folder. Returns the exit code, standard output and standard error.
-fn interregnum(folder: &Path, args: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
-    let output = command.current_dir(folder).args(args).output().unwrap();
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    (output.status.code(), text(output.stdout), text(output.stderr))
-}
-
 /// Runs a scenario with real processes. Returns the exit code and the results.
-fn run_live(folder: &Path, scenario: &str) -> (Option<i32>, serde_json::Value) {
-    fs::write(folder.join("scenario.json"), scenario).unwrap();
-    let args = ["live", "scenario.json", "--out", "cluster", "--format", "json"];
-    let (exit, text, error) = interregnum(folder, &args);
+fn run_live(folder: &Folder, scenario: &str) -> (Option<i32>, serde_json::Value) {
+    folder.write("scenario.json", scenario);
+    let (exit, text, error) = folder.run("live scenario.json --out cluster --format json");
     assert!(error.is_empty() || exit != Some(2), "{error}");
     (exit, serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}\n{error}")))
 }
@@ -60,43 +50,36 @@ fn crash_scenario(system: &str, more: &str, kills: u64) -> String {
 
 #[test]
 fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
-    let folder = tempfile::tempdir().unwrap();
-    let (exit, results) = run_live(folder.path(), &crash_scenario("paxos", "", crash_count()));
+    let folder = Folder::new();
+    let (exit, results) = run_live(&folder, &crash_scenario("paxos", "", crash_count()));
     assert_eq!(exit, Some(0), "{results:#}");
     assert!(event_count(&results, "crashed") >= crash_count(), "{results:#}");
     assert!(event_count(&results, "served") > 0);
-    let page = fs::read_to_string(folder.path().join("cluster/report/index.html")).unwrap();
+    let page = folder.read("cluster/report/index.html");
     assert!(page.contains("no acknowledged write is lost"));
     assert!(page.contains("of real time") && !page.contains("virtual"));
 
     // The same recording gives the same fingerprint. A changed recording is refused.
-    let judge = |args: &[&str]| {
-        let all = [&["judge", "cluster", "--format", "json"], args].concat();
-        interregnum(folder.path(), &all)
-    };
-    let fingerprint = |text: &str| {
-        let results: serde_json::Value = serde_json::from_str(text).unwrap();
-        results["runs"][0]["fingerprint"].clone()
-    };
-    assert_eq!(fingerprint(&judge(&[]).1), results["runs"][0]["fingerprint"]);
-    let path = folder.path().join("cluster/n1/recording/00000001");
+    let judge = || folder.run("judge cluster --format json");
+    assert_eq!(json_of(&judge().1)["runs"][0]["fingerprint"], results["runs"][0]["fingerprint"]);
+    let path = folder.join("cluster/n1/recording/00000001");
     let recorded = fs::read(&path).unwrap();
     let mut changed = recorded.clone();
     changed[recorded.len() / 2] ^= 1;
     fs::write(&path, &changed).unwrap();
-    let (exit, _, error) = judge(&[]);
+    let (exit, _, error) = judge();
     assert_eq!(exit, Some(2));
     assert!(error.contains("00000001: damaged at byte "), "{error}");
     // A recording may end early. But here, other nodes have received messages that the cut node did not record sending.
     fs::write(&path, &recorded[..recorded.len() / 2]).unwrap();
-    let (exit, text, _) = judge(&[]);
+    let (exit, text, _) = judge();
     assert_eq!(exit, Some(1), "{text}");
     assert!(text.contains("repeatable"), "{text}");
     // The processes of an earlier version may really have behaved like that.
-    let path = folder.path().join("cluster/cluster.json");
+    let path = folder.join("cluster/cluster.json");
     let settings = fs::read_to_string(&path).unwrap();
     fs::write(&path, settings.replace(r#""protocol_revision": 1,"#, "")).unwrap();
-    let (exit, text, _) = judge(&[]);
+    let (exit, text, _) = judge();
     assert_eq!(exit, Some(3), "{text}");
     assert!(text.contains("an earlier version made this recording"), "{text}");
 }
@@ -132,7 +115,7 @@ fn assert_held(exit: Option<i32>, results: &serde_json::Value) {
 /// a busy computer, no process may have the targeted role by then.
 fn run_until_hit(scenario: &str, number: usize, at: Duration) -> serde_json::Value {
     let run = |_| {
-        let (exit, results) = run_live(tempfile::tempdir().unwrap().path(), scenario);
+        let (exit, results) = run_live(&Folder::new(), scenario);
         assert_held(exit, &results);
         results
     };
@@ -154,7 +137,7 @@ fn listed_faults(results: &serde_json::Value) -> Vec<(&str, &str)> {
 
 #[test]
 fn paxos_survives_partitions_and_pauses() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let scenario = fault_scenario(
         "paxos",
         &[
@@ -165,7 +148,7 @@ fn paxos_survives_partitions_and_pauses() {
             ("4s", "1s", r#""partition": { "shape": "chained" }"#),
         ],
     );
-    let (exit, results) = run_live(folder.path(), &scenario);
+    let (exit, results) = run_live(&folder, &scenario);
     assert_held(exit, &results);
     assert!(event_count(&results, "crashed") >= 1, "{results:#}");
     let faults = listed_faults(&results);
@@ -185,7 +168,7 @@ fn paxos_survives_partitions_and_pauses() {
 
 #[test]
 fn register_survives_lost_messages_and_bad_disks() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let delay = r#""extra": { "min": "1ms", "mean": "20ms" }"#;
     let scenario = fault_scenario(
         "register",
@@ -200,7 +183,7 @@ fn register_survives_lost_messages_and_bad_disks() {
             ("4500ms", "500ms", &format!(r#""slow_disk": {{ "target": "all", {delay} }}"#)),
         ],
     );
-    let (exit, results) = run_live(folder.path(), &scenario);
+    let (exit, results) = run_live(&folder, &scenario);
     assert_held(exit, &results);
     // Only the failing disk ends a process, which then starts again.
     assert!(event_count(&results, "crashed") >= 1, "{results:#}");
@@ -282,8 +265,8 @@ fn planted_bugs_are_caught_by_their_properties() {
         let expect = format!(
             r#"{settings} "mutant": "{bug}", "expect": {{ "observed": "violated", "invariant": "{property}" }},"#
         );
-        let folder = tempfile::tempdir().unwrap();
-        let (exit, results) = run_live(folder.path(), &crash_scenario(system, &expect, 8));
+        let folder = Folder::new();
+        let (exit, results) = run_live(&folder, &crash_scenario(system, &expect, 8));
         assert_eq!(exit, Some(0), "{bug}: {:#}", results["runs"][0]["reasons"]);
         assert_eq!(results["runs"][0]["violation"]["invariant"], *property, "{bug}");
     }
@@ -291,7 +274,7 @@ fn planted_bugs_are_caught_by_their_properties() {
 
 #[test]
 fn scenarios_for_the_simulator_only_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     for (system, second_fault, expected) in [
         (
             "paxos",
@@ -316,11 +299,10 @@ fn scenarios_for_the_simulator_only_are_refused() {
     ] {
         let faults = [("1s", "1s", r#""pause": { "target": "all" }"#), ("2s", "1s", second_fault)];
         let scenario = fault_scenario(system, &faults);
-        fs::write(folder.path().join("scenario.json"), scenario).unwrap();
-        let args = ["live", "scenario.json", "--out", "cluster"];
-        let (exit, _, error) = interregnum(folder.path(), &args);
+        folder.write("scenario.json", scenario);
+        let (exit, _, error) = folder.run("live scenario.json --out cluster");
         assert_eq!(exit, Some(2), "{error}");
         assert!(error.contains(expected), "{error}");
-        assert!(!folder.path().join("cluster").exists());
+        assert!(!folder.join("cluster").exists());
     }
 }

@@ -14,6 +14,7 @@ mod exports;
 mod file_names;
 mod findings;
 mod first_scenario;
+mod fixtures;
 mod fuzz;
 mod installed;
 mod interrupted;

@@ -2,35 +2,23 @@
 
 #![cfg(target_os = "linux")]
 
+use crate::fixtures::Folder;
+use crate::process;
 use serde_json::{Value, json};
-use std::fs;
-use std::process::{Command, Stdio};
+use std::fs::File;
+use std::process::Stdio;
 
 /// Runs a command on a scenario that must pass. Returns the peak memory of the process in bytes, and its JSON result.
 fn peak_bytes(command: &str, scenario: &Value) -> (u64, Value) {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, result) = (folder.path().join("scenario.json"), folder.path().join("result"));
-    fs::write(&path, scenario.to_string()).unwrap();
-    let mut child = Command::new(env!("CARGO_BIN_EXE_interregnum"))
-        .args([command, "--jobs", "1", "--format", "json"])
-        .arg(path)
-        .env_remove("INTERREGNUM_SEED")
-        // Huge pages would make the process grow in steps of 2 MiB.
-        .env("MIMALLOC_ALLOW_THP", "0")
-        .stdout(fs::File::create(&result).unwrap())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    // Linux keeps the peak, but only while the process lives.
-    let mut peak_kib = 0;
-    while child.try_wait().unwrap().is_none() {
-        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
-        peak_kib = peak.map_or(peak_kib, |kib| kib.trim().parse::<u64>().unwrap());
-        std::thread::sleep(std::time::Duration::from_millis(1));
-    }
+    let folder = Folder::with("scenario.json", scenario);
+    let mut command = folder.command(&format!("{command} scenario.json --jobs 1 --format json"));
+    // Huge pages would make the process grow in steps of 2 MiB.
+    command.env("MIMALLOC_ALLOW_THP", "0");
+    command.stdout(File::create(folder.join("result")).unwrap()).stderr(Stdio::null());
+    let mut child = command.spawn().unwrap();
+    let peak = process::peak_bytes(&mut child, u64::MAX);
     assert!(child.wait().unwrap().success(), "{scenario}");
-    (peak_kib << 10, serde_json::from_slice(&fs::read(result).unwrap()).unwrap())
+    (peak, folder.read_json("result"))
 }
 
 #[test]

@@ -1,37 +1,10 @@
 //! Tests of `interregnum new`. The example `my-protocol` compiles the template itself.
 
+use crate::fixtures::{Folder, read_files};
+use crate::process;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
-
-/// Runs the command in a folder.
-fn run_new(folder: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
-    command.arg("new").args(args).current_dir(folder).output().unwrap()
-}
-
-fn stderr_of(output: &Output) -> String {
-    String::from_utf8(output.stderr.clone()).unwrap()
-}
-
-/// Returns all files below a folder, with their relative paths.
-fn read_files(folder: &Path) -> Vec<(String, String)> {
-    let mut files = Vec::new();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(inner) = folders.pop() {
-        for entry in fs::read_dir(inner).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                folders.push(path);
-            } else {
-                let name = path.strip_prefix(folder).unwrap().display().to_string();
-                files.push((name, fs::read_to_string(path).unwrap()));
-            }
-        }
-    }
-    files.sort();
-    files
-}
+use std::process::Command;
 
 /// Returns the files that the command should write for a template, with their paths in the crate.
 fn template_files(template: &str) -> Vec<(String, String)> {
@@ -65,18 +38,18 @@ fn template_files(template: &str) -> Vec<(String, String)> {
 fn the_crate_is_the_template_with_another_name() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     for template in ["short", "leader", "register"] {
-        let folder = tempfile::tempdir().unwrap();
-        let output = run_new(folder.path(), &["ring-leader", "--template", template]);
-        assert!(output.status.success(), "{}", stderr_of(&output));
+        let folder = Folder::new();
+        let (exit, _, error) = folder.run(&format!("new ring-leader --template {template}"));
+        assert_eq!(exit, Some(0), "{error}");
         let expected =
             "wrote ring-leader; to try it:\n  cd ring-leader\n  cargo run -- run scenarios\n";
-        assert!(stderr_of(&output).starts_with(expected), "{}", stderr_of(&output));
-        let written = read_files(&folder.path().join("ring-leader"));
+        assert!(error.starts_with(expected), "{error}");
+        let written = read_files(&folder.join("ring-leader"));
         for (path, text) in template_files(template) {
             let path = path.replace("my-protocol", "ring-leader");
             let text = text.replace("my-protocol", "ring-leader");
             let text = text.replace("path = \"..", &format!("path = \"{}", root.display()));
-            assert!(written.contains(&(path.clone(), text)), "{path} is missing or differs");
+            assert!(written.get(&path) == Some(&text), "{path} is missing or differs");
         }
         // These are files of the project: `Cargo.lock`, `rust-toolchain.toml` and `rustfmt.toml`.
         assert_eq!(written.len(), template_files(template).len() + 3);
@@ -99,9 +72,9 @@ fn the_rules_for_machines_are_those_of_the_simulator() {
 fn packages_of_the_command_contain_the_templates() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let arguments = ["package", "--list", "--allow-dirty", "--offline", "--package", "interregnum"];
-    let output = Command::new(env!("CARGO")).args(arguments).current_dir(root).output().unwrap();
-    assert!(output.status.success(), "{}", stderr_of(&output));
-    let packed = String::from_utf8(output.stdout).unwrap();
+    let (exit, packed, error) =
+        process::run(Command::new(env!("CARGO")).args(arguments).current_dir(root));
+    assert_eq!(exit, Some(0), "{error}");
     for (path, _) in read_files(&root.join("template")) {
         let path = format!("template/{path}");
         assert!(packed.lines().any(|packed| packed == path), "{path} is missing");
@@ -110,10 +83,9 @@ fn packages_of_the_command_contain_the_templates() {
 
 #[test]
 fn the_workflow_tests_the_crate_and_keeps_the_report() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(run_new(folder.path(), &["night-watch"]).status.success());
-    let workflow = folder.path().join("night-watch/.github/workflows/test.yml");
-    let workflow = fs::read_to_string(workflow).unwrap();
+    let folder = Folder::new();
+    assert_eq!(folder.run("new night-watch").0, Some(0));
+    let workflow = folder.read("night-watch/.github/workflows/test.yml");
     for part in ["- run: cargo test\n", " --seeds 0..1000 --out report\n", "path: report\n"] {
         assert!(workflow.contains(part), "{part}");
     }
@@ -121,43 +93,34 @@ fn the_workflow_tests_the_crate_and_keeps_the_report() {
 
 #[test]
 fn missing_parent_folders_are_created() {
-    let folder = tempfile::tempdir().unwrap();
-    let output = run_new(folder.path(), &["my/own/good"]);
-    assert!(output.status.success(), "{}", stderr_of(&output));
-    assert!(folder.path().join("my/own/good/src/main.rs").is_file());
+    let folder = Folder::new();
+    let (exit, _, error) = folder.run("new my/own/good");
+    assert_eq!(exit, Some(0), "{error}");
+    assert!(folder.join("my/own/good/src/main.rs").is_file());
 }
 
 #[test]
 fn existing_files_are_not_changed_and_errors_leave_no_files() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let here = folder.path();
     fs::create_dir(here.join("there")).unwrap();
     fs::write(here.join("file"), "mine").unwrap();
     for (args, expected) in [
+        ("there", "error: there: this exists already and was not changed; choose another folder\n"),
+        ("file", "error: file: this exists already and was not changed; choose another folder\n"),
         (
-            &["there"][..],
-            "error: there: this exists already and was not changed; choose another folder\n",
-        ),
-        (
-            &["file"],
-            "error: file: this exists already and was not changed; choose another folder\n",
-        ),
-        (
-            &["file/good"],
+            "file/good",
             "error: file/good: a part of this path is a file, not a folder; choose a folder that can be written\n",
         ),
-        (&["register"], "error: register: the name `register` is taken; choose another one\n"),
-        (&["My_Protocol"], "error: My_Protocol: `My_Protocol` cannot be the name of a protocol: "),
-        (
-            &["good", "--source", "there"],
-            "error: good: there does not contain the source of Interregnum, ",
-        ),
+        ("register", "error: register: the name `register` is taken; choose another one\n"),
+        ("My_Protocol", "error: My_Protocol: `My_Protocol` cannot be the name of a protocol: "),
+        ("good --source there", "error: good: there does not contain the source of Interregnum, "),
     ] {
-        let output = run_new(here, args);
-        assert_eq!(output.status.code(), Some(2), "{args:?}");
-        assert!(stderr_of(&output).starts_with(expected), "{}", stderr_of(&output));
+        let (exit, _, error) = folder.run(&format!("new {args}"));
+        assert_eq!(exit, Some(2), "{args:?}");
+        assert!(error.starts_with(expected), "{error}");
     }
-    assert_eq!(read_files(here), [("file".to_owned(), "mine".to_owned())]);
+    assert_eq!(read_files(here), [("file".to_owned(), "mine".to_owned())].into());
 }
 
 /// Creates a git repository with empty crates that have the names of Interregnum's. Returns its URL.
@@ -186,23 +149,23 @@ fn create_repository(folder: &Path) -> String {
     let commit =
         ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-qm", "test"];
     for args in [&["init", "-q"][..], &["add", "."], &commit] {
-        let output = Command::new("git").args(args).current_dir(folder).output().unwrap();
-        assert!(output.status.success(), "{args:?}: {}", stderr_of(&output));
+        let (exit, _, error) = process::run(Command::new("git").args(args).current_dir(folder));
+        assert_eq!(exit, Some(0), "{args:?}: {error}");
     }
     format!("file://{}", folder.display())
 }
 
 #[test]
 fn the_source_can_be_a_git_repository() {
-    let folder = tempfile::tempdir().unwrap();
-    let repository = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
+    let repository = Folder::new();
     let url = create_repository(repository.path());
-    let output = run_new(folder.path(), &["good", "--source", &url]);
-    assert!(output.status.success(), "{}", stderr_of(&output));
+    let (exit, _, error) = folder.run(&format!("new good --source '{url}'"));
+    assert_eq!(exit, Some(0), "{error}");
     let advice = "add --source and the URL";
-    assert!(!stderr_of(&output).contains(advice), "{}", stderr_of(&output));
+    assert!(!error.contains(advice), "{error}");
     // Cargo finds all crates there. Dependencies from the registry are not needed for this.
-    let manifest = folder.path().join("good/Cargo.toml");
+    let manifest = folder.join("good/Cargo.toml");
     let text = fs::read_to_string(&manifest).unwrap();
     let own: String = text
         .lines()
@@ -210,14 +173,14 @@ fn the_source_can_be_a_git_repository() {
         .map(|line| format!("{line}\n"))
         .collect();
     fs::write(&manifest, own.replace(", default-features = false", "")).unwrap();
-    fs::remove_file(folder.path().join("good/Cargo.lock")).unwrap();
+    fs::remove_file(folder.join("good/Cargo.lock")).unwrap();
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.arg("generate-lockfile").env("CARGO_HOME", folder.path().join("home"));
-    let output = cargo.current_dir(folder.path().join("good")).output().unwrap();
-    assert!(output.status.success(), "{}", stderr_of(&output));
-    let lock = fs::read_to_string(folder.path().join("good/Cargo.lock")).unwrap();
+    cargo.arg("generate-lockfile").env("CARGO_HOME", folder.join("home"));
+    let (exit, _, error) = process::run(cargo.current_dir(folder.join("good")));
+    assert_eq!(exit, Some(0), "{error}");
+    let lock = folder.read("good/Cargo.lock");
     assert_eq!(lock.matches(&format!("source = \"git+{url}#")).count(), 5, "{lock}");
     // A crate that depends on a folder cannot be built elsewhere, so the command names the option.
-    let output = run_new(folder.path(), &["local"]);
-    assert!(stderr_of(&output).contains(advice), "{}", stderr_of(&output));
+    let (_, _, error) = folder.run("new local");
+    assert!(error.contains(advice), "{error}");
 }

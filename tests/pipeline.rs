@@ -1,47 +1,37 @@
 //! Tests of output for other programs: summaries for GitHub Actions, shell completions and manual pages.
 #![cfg(unix)]
 
+use crate::fixtures::{Folder, SHORT, json_of};
+use crate::process;
 use std::fs;
 use std::io::Write;
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 
 const COMMANDS: [&str; 6] = ["run", "replay", "audit", "scenario", "completions", "man"];
 
-fn interregnum(folder: &Path, args: &[&str], summary: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
-    command.current_dir(folder).args(args).env_remove("INTERREGNUM_SEED");
-    command.env("GITHUB_STEP_SUMMARY", summary).output().unwrap()
-}
-
-fn text(bytes: Vec<u8>) -> String {
-    String::from_utf8(bytes).unwrap()
-}
-
-const SHORT: &str = r#"{ "version": 1, "title": "t", "system": "paxos", "duration": "1s" }"#;
-
 #[test]
 fn the_github_summary_is_appended_to() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name);
-    fs::write(path_of("short.json"), SHORT).unwrap();
-    let args = ["run", "short.json", "--format", "github"];
+    let folder = Folder::with("short.json", SHORT);
+    let run = |summary: &str| {
+        process::run(
+            folder.command("run short.json --format github").env("GITHUB_STEP_SUMMARY", summary),
+        )
+    };
     for _ in 0..2 {
-        let output = interregnum(folder.path(), &args, "summary.md");
-        assert_eq!((output.status.code(), text(output.stdout)), (Some(0), String::new()));
+        let (exit, text, _) = run("summary.md");
+        assert_eq!((exit, text.as_str()), (Some(0), ""));
     }
-    let summary = fs::read_to_string(path_of("summary.md")).unwrap();
+    let summary = folder.read("summary.md");
     assert_eq!(summary.matches("## Interregnum run: ✅ passed").count(), 2, "{summary}");
 
     // Earlier content counts towards the size limit.
-    fs::write(path_of("summary.md"), "x".repeat(999_500)).unwrap();
-    assert_eq!(interregnum(folder.path(), &args, "summary.md").status.code(), Some(0));
-    let summary = fs::read_to_string(path_of("summary.md")).unwrap();
+    folder.write("summary.md", "x".repeat(999_500));
+    assert_eq!(run("summary.md").0, Some(0));
+    let summary = folder.read("summary.md");
     assert!(summary.len() < 1_000_000 && summary.contains("did not fit"), "{}", summary.len());
 
-    let output = interregnum(folder.path(), &args, "nowhere/summary.md");
-    let error = text(output.stderr);
-    assert_eq!(output.status.code(), Some(2));
+    let (exit, _, error) = run("nowhere/summary.md");
+    assert_eq!(exit, Some(2));
     assert_eq!(
         error,
         "error: nowhere/summary.md: no such file or folder; GITHUB_STEP_SUMMARY must name a writable file, or be \
@@ -51,23 +41,20 @@ fn the_github_summary_is_appended_to() {
 
 #[test]
 fn an_audit_writes_all_its_documents() {
-    let folder = tempfile::tempdir().unwrap();
-    let args = ["audit", "--mutant", "paxos/ignores-reported-value", "--out", "out", "--format"];
-    let junit = interregnum(folder.path(), &[&args[..], &["junit"]].concat(), "");
-    assert_eq!(junit.status.code(), Some(0));
-    let stored = fs::read(folder.path().join("out/junit.xml")).unwrap();
-    assert_eq!(stored, junit.stdout);
-    let summary = fs::read_to_string(folder.path().join("out/summary.md")).unwrap();
+    let folder = Folder::new();
+    let (exit, junit, _) =
+        folder.run("audit --mutant paxos/ignores-reported-value --out out --format junit");
+    assert_eq!((exit, junit), (Some(0), folder.read("out/junit.xml")));
+    let summary = folder.read("out/summary.md");
     assert!(summary.starts_with("## Interregnum audit: ✅ passed"), "{summary}");
-    assert!(folder.path().join("out/audit.json").exists());
+    assert!(folder.join("out/audit.json").exists());
 }
 
 #[test]
 fn completions_contain_every_subcommand() {
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
-        let output = interregnum(Path::new("."), &["completions", shell], "");
-        let script = text(output.stdout);
-        assert_eq!(output.status.code(), Some(0), "{shell}");
+        let (exit, script, _) = Folder::new().run(&format!("completions {shell}"));
+        assert_eq!(exit, Some(0), "{shell}");
         for name in COMMANDS.iter().chain(&["junit", "schema"]) {
             assert!(script.contains(name), "{shell}: {name}");
         }
@@ -76,9 +63,9 @@ fn completions_contain_every_subcommand() {
 
 /// Lets the shell check the syntax of its completion script.
 fn check_completions(shell: &str) {
-    let script = interregnum(Path::new("."), &["completions", shell], "").stdout;
+    let (_, script, _) = Folder::new().run(&format!("completions {shell}"));
     let mut child = Command::new(shell).arg("-n").stdin(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(&script).unwrap();
+    child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
     assert!(child.wait().unwrap().success(), "{shell}");
 }
 
@@ -95,13 +82,12 @@ fn zsh_accepts_its_completions() {
 
 #[test]
 fn every_subcommand_has_a_manual_page() {
-    let folder = tempfile::tempdir().unwrap();
-    let main = text(interregnum(folder.path(), &["man"], "").stdout);
-    let output = interregnum(folder.path(), &["man", "--out", "pages"], "");
-    assert_eq!(output.status.code(), Some(0));
-    let note = text(output.stderr);
+    let folder = Folder::new();
+    let (_, main, _) = folder.run("man");
+    let (exit, _, note) = folder.run("man --out pages");
+    assert_eq!(exit, Some(0));
     assert!(note.contains("to read one: man -l pages/interregnum.1"), "{note}");
-    let pages = folder.path().join("pages");
+    let pages = folder.join("pages");
     assert_eq!(fs::read_to_string(pages.join("interregnum.1")).unwrap(), main);
     for name in COMMANDS {
         assert!(main.contains(&format!("interregnum\\-{name}(1)")), "{name}");
@@ -114,29 +100,24 @@ fn every_subcommand_has_a_manual_page() {
 #[test]
 #[ignore = "needs groff"]
 fn the_manual_pages_are_valid() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(interregnum(folder.path(), &["man", "--out", "."], "").status.success());
-    for page in fs::read_dir(&folder).unwrap() {
+    let folder = Folder::new();
+    assert_eq!(folder.run("man --out .").0, Some(0));
+    for page in fs::read_dir(folder.path()).unwrap() {
         let page = page.unwrap().path();
-        let lint = Command::new("groff").args(["-man", "-Tutf8", "-ww", "-z"]).arg(&page).output();
-        let lint = lint.unwrap();
-        assert!(lint.status.success());
-        assert_eq!(text(lint.stderr), "", "{}", page.display());
+        let (exit, _, error) =
+            process::run(Command::new("groff").args(["-man", "-Tutf8", "-ww", "-z"]).arg(&page));
+        assert_eq!((exit, error.as_str()), (Some(0), ""), "{}", page.display());
     }
 }
 
 #[test]
 fn a_campaign_without_findings_is_short_and_names_an_inconclusive_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut scenario: serde_json::Value =
-        serde_json::from_str(include_str!("../scenarios/register/swarm.json")).unwrap();
-    fs::write(folder.path().join("whole.json"), scenario.to_string()).unwrap();
+    let folder = Folder::new();
+    let mut scenario = json_of(include_str!("../scenarios/register/swarm.json"));
+    folder.write("whole.json", &scenario);
     scenario["max_events"] = 10.into();
-    fs::write(folder.path().join("cut.json"), scenario.to_string()).unwrap();
-    let fuzz = |option| {
-        let args = ["fuzz", "whole.json", "cut.json", "--seeds", "3", option];
-        text(interregnum(folder.path(), &args, "").stdout)
-    };
+    folder.write("cut.json", &scenario);
+    let fuzz = |option| folder.run(&format!("fuzz whole.json cut.json --seeds 3 {option}")).1;
     let text = fuzz("--resume");
     assert!(text.lines().count() <= 25 && text.contains("The last new thing came"), "{text}");
     assert!(text.contains("3 inconclusive runs, such as seed 0x"), "{text}");

@@ -1,45 +1,21 @@
 //! Tests of `interregnum report`: it writes the same documents again, and handles any JSON input without harm.
 
-use crate::support;
-use crate::toy_system;
-use interregnum::{Exit, Program, builtin};
+use crate::fixtures::{Folder, interregnum, read_files, toy_scenario};
+use interregnum::Exit;
 use proptest::prelude::*;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// Runs the command in this process. Returns the exit code, standard output and standard error.
-fn interregnum(args: &[&str]) -> (Exit, String, String) {
-    let program = Program::new(builtin().with(Box::new(toy_system::Toy)));
-    support::run(&program, args)
-}
-
 /// The list of files that the command wrote into a folder.
 const FILE_LIST: &str = ".interregnum-files";
 
-/// Returns all files below a folder, by path.
-pub(crate) fn read_files(folder: &Path) -> BTreeMap<String, String> {
-    let (mut pending_folders, mut files) = (vec![folder.to_owned()], BTreeMap::new());
-    while let Some(subfolder) = pending_folders.pop() {
-        for entry in fs::read_dir(&subfolder).unwrap() {
-            let path = entry.unwrap().path();
-            if path.is_dir() {
-                pending_folders.push(path);
-            } else {
-                let name = path.strip_prefix(folder).unwrap().display().to_string();
-                files.insert(name, fs::read_to_string(&path).unwrap());
-            }
-        }
-    }
-    files
-}
-
 /// Writes a report, writes it again from its JSON file, and compares the two. Returns its files.
 fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
-    let (first, rewritten, copied) = (path_of("first"), path_of("again"), path_of("elsewhere"));
+    let folder = Folder::new();
+    let (first, rewritten, copied) =
+        (folder.arg("first"), folder.arg("again"), folder.arg("elsewhere"));
     interregnum(&[args, &["--out", &first]].concat());
     fs::create_dir(&copied).unwrap();
     fs::copy(Path::new(&first).join(results), Path::new(&copied).join(results)).unwrap();
@@ -65,18 +41,15 @@ fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
 
 #[test]
 fn all_documents_can_be_written_again_from_the_stored_results() {
-    let path_of =
-        |name: &str| format!("{}/tests/transcripts/run.in/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (failing_scenario, planted, panics) =
-        (path_of("found.json"), path_of("planted.json"), path_of("panics.json"));
+    let [failing_scenario, planted, panics] = ["found", "planted", "panics"].map(toy_scenario);
     let paxos = "paxos/ignores-reported-value";
     let page = &check_rewritten(&["run", paxos], "results.json")["index.html"];
     for shown in ["id=\"step1", "without the planted bug", "id=\"e", "To repeat this run"] {
         assert!(page.contains(shown), "{shown}");
     }
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     for copy in 0..4 {
-        fs::copy(&failing_scenario, folder.path().join(format!("{copy}.json"))).unwrap();
+        fs::copy(&failing_scenario, folder.join(&format!("{copy}.json"))).unwrap();
     }
     let run = ["run", &planted, &panics, paxos, folder.path().to_str().unwrap(), "--seeds", "0..4"];
     let made = check_rewritten(&run, "results.json");
@@ -96,9 +69,8 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
 /// A new report removes the files of the old one, but no other files.
 #[test]
 fn a_folder_contains_one_report() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
-    let (out, in_out) = (path_of("out"), |name: &str| Path::new(&path_of("out")).join(name));
+    let folder = Folder::new();
+    let (out, in_out) = (folder.arg("out"), |name: &str| folder.join("out").join(name));
     let names = || read_files(&in_out("")).into_keys().collect::<Vec<_>>();
     let audit = ["audit", "paxos", "--mutant", "paxos/blank-votes", "--out", &out];
     let (exit, _, note) = interregnum(&audit);
@@ -122,29 +94,29 @@ fn a_folder_contains_one_report() {
     let changed = names().into_iter().find(|name| name.starts_with("regressions/")).unwrap();
     let others = [&changed, "runs/mine.html", "notes.txt"].map(str::to_owned);
     others.iter().for_each(|name| fs::write(in_out(name), "mine").unwrap());
-    fs::write(path_of("victim"), "").unwrap();
+    folder.write("victim", "");
     let hash = "0".repeat(32);
     let list = fs::read_to_string(in_out(FILE_LIST)).unwrap();
     fs::write(in_out(FILE_LIST), list + &format!("{hash} ../victim\n- runs/../../victim\n"))
         .unwrap();
-    let passing = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
+    let passing = toy_scenario("deposed");
     let passing = ["run", &passing, "--out", &out, "--quiet"];
     assert_eq!(interregnum(&passing), (Exit::Passed, String::new(), String::new()));
     let mut expected = vec![FILE_LIST, "index.html", "junit.xml", "results.json", "summary.md"];
     expected.extend(others.iter().map(String::as_str));
     expected.sort_unstable();
     assert_eq!(names(), expected);
-    assert!(Path::new(&path_of("victim")).exists() && !in_out("traces").exists());
+    assert!(folder.join("victim").exists() && !in_out("traces").exists());
     assert!(others.iter().all(|name| fs::read_to_string(in_out(name)).unwrap() == "mine"));
 
     // Results of `run` and `audit` replace each other. If a user copies both into the folder, one must be named.
-    fs::copy(in_out("results.json"), path_of("results.json")).unwrap();
+    fs::copy(in_out("results.json"), folder.arg("results.json")).unwrap();
     assert_eq!(interregnum(&audit).0, Exit::Passed);
     assert!(in_out("audit.json").exists() && !in_out("results.json").exists());
     let made = read_files(&in_out(""));
     assert_eq!(interregnum(&["report", &out]).0, Exit::Passed);
     assert_eq!(read_files(&in_out("")), made, "the results stay in the list");
-    fs::copy(path_of("results.json"), in_out("results.json")).unwrap();
+    fs::copy(folder.arg("results.json"), in_out("results.json")).unwrap();
     let (exit, text, error) = interregnum(&["report", &out]);
     assert_eq!((exit, text.as_str()), (Exit::Usage, ""));
     let both = format!("both {out}/results.json and {out}/audit.json exist; name one of them");
@@ -154,64 +126,61 @@ fn a_folder_contains_one_report() {
 /// Otherwise, the page would not match the results beside it.
 #[test]
 fn a_report_is_not_written_beside_other_results() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
-    let scenario = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
+    let folder = Folder::new();
+    let scenario = toy_scenario("deposed");
     for (seed, out) in [("1", "one"), ("2", "two")] {
-        let run = ["run", &scenario, "--out", &path_of(out), "--quiet", "--seed", seed];
+        let run = ["run", &scenario, "--out", &folder.arg(out), "--quiet", "--seed", seed];
         assert_eq!(interregnum(&run).0, Exit::Passed);
     }
-    let (one, before) = (path_of("one"), read_files(Path::new(&path_of("two"))));
-    let (exit, text, error) = interregnum(&["report", &one, "--out", &path_of("two")]);
+    let (one, before) = (folder.arg("one"), read_files(&folder.join("two")));
+    let (exit, text, error) = interregnum(&["report", &one, "--out", &folder.arg("two")]);
     assert_eq!((exit, text.as_str()), (Exit::Usage, ""));
-    let (these, others) = (path_of("one/results.json"), path_of("two/results.json"));
+    let (these, others) = (folder.arg("one/results.json"), folder.arg("two/results.json"));
     let why = format!("error: {others}: these are other results than {these}, and");
     assert!(error.starts_with(&why) && error.contains("use --out with another folder"), "{error}");
-    assert_eq!(read_files(Path::new(&path_of("two"))), before);
-    let audit = ["audit", "paxos", "--mutant", "paxos/blank-votes", "--out", &path_of("audit")];
+    assert_eq!(read_files(&folder.join("two")), before);
+    let audit = ["audit", "paxos", "--mutant", "paxos/blank-votes", "--out", &folder.arg("audit")];
     assert_eq!(interregnum(&audit).0, Exit::Passed);
-    let (exit, _, error) = interregnum(&["report", &one, "--out", &path_of("audit")]);
+    let (exit, _, error) = interregnum(&["report", &one, "--out", &folder.arg("audit")]);
     assert!(
         exit == Exit::Usage && error.contains("audit.json: these are other results"),
         "{error}"
     );
 
     // A copy of the same results is allowed, and so is a file that contains no results.
-    fs::copy(path_of("one/results.json"), &others).unwrap();
-    assert_eq!(interregnum(&["report", &one, "--out", &path_of("two")]).0, Exit::Passed);
+    fs::copy(folder.arg("one/results.json"), &others).unwrap();
+    assert_eq!(interregnum(&["report", &one, "--out", &folder.arg("two")]).0, Exit::Passed);
     assert_eq!(
-        read_files(Path::new(&path_of("two")))["index.html"],
+        read_files(&folder.join("two"))["index.html"],
         read_files(Path::new(&one))["index.html"]
     );
     fs::write(&others, "{}").unwrap();
-    assert_eq!(interregnum(&["report", &one, "--out", &path_of("two")]).0, Exit::Passed);
+    assert_eq!(interregnum(&["report", &one, "--out", &folder.arg("two")]).0, Exit::Passed);
 }
 
 /// If the page cannot be written, the old one must still be removed.
 #[cfg(unix)]
 #[test]
 fn a_page_never_stays_beside_results_of_another_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name);
+    let folder = Folder::new();
     let out = folder.path().display().to_string();
-    let scenario = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
+    let scenario = toy_scenario("deposed");
     let run = |seed| interregnum(&["run", &scenario, "--out", &out, "--quiet", "--seed", seed]).0;
     assert_eq!(run("1"), Exit::Passed);
-    let results = fs::read_to_string(path_of("results.json")).unwrap();
-    fs::remove_file(path_of("junit.xml")).unwrap();
-    fs::create_dir(path_of("junit.xml")).unwrap();
+    let results = folder.read("results.json");
+    fs::remove_file(folder.join("junit.xml")).unwrap();
+    fs::create_dir(folder.join("junit.xml")).unwrap();
     assert_eq!(run("2"), Exit::Usage, "a folder has the name of a document");
-    assert_ne!(fs::read_to_string(path_of("results.json")).unwrap(), results);
-    assert!(!path_of("index.html").exists());
+    assert_ne!(folder.read("results.json"), results);
+    assert!(!folder.join("index.html").exists());
 }
 
 /// The results are still printed.
 #[test]
 fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
-    let folder = tempfile::tempdir().unwrap();
-    let out = folder.path().join("out");
-    let scenario = |name| format!("{}/tests/transcripts/run.in/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (one, other) = (scenario("deposed.json"), scenario("found.json"));
+    let folder = Folder::new();
+    let out = folder.join("out");
+    let [one, other] = ["deposed", "found"].map(toy_scenario);
     let lease = ["audit", "paxos-lease", "--mutant", "paxos-lease/held-from-receipt"];
     for (args, taken, expected_text) in [
         (lease.to_vec(), "regressions", "1 caught"),
@@ -236,10 +205,8 @@ fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
 
 #[test]
 fn files_without_results_are_refused_with_advice() {
-    let folder = tempfile::tempdir().unwrap();
-    let path_of = |name: &str| folder.path().join(name).display().to_string();
-    fs::write(path_of("cut.json"), r#"{"version":1,"command":"run","of":"1","runs":["#).unwrap();
-    fs::create_dir(path_of("empty")).unwrap();
+    let folder = Folder::with("cut.json", r#"{"version":1,"command":"run","of":"1","runs":["#);
+    fs::create_dir(folder.arg("empty")).unwrap();
     for (name, expected) in [
         (
             "nowhere",
@@ -251,9 +218,9 @@ fn files_without_results_are_refused_with_advice() {
         ),
         ("cut.json", "EOF while parsing a list at line 1 column 46; expected a file written by"),
     ] {
-        let (exit, text, error) = interregnum(&["report", &path_of(name)]);
+        let (exit, text, error) = interregnum(&["report", &folder.arg(name)]);
         assert_eq!((exit, text.as_str()), (Exit::Usage, ""), "{error}");
-        assert!(error.starts_with(&format!("error: {}: ", path_of(name))), "{error}");
+        assert!(error.starts_with(&format!("error: {}: ", folder.arg(name))), "{error}");
         assert!(error.contains(expected), "{error}");
     }
     let (exit, _, error) = interregnum(&["report", "/dev/zero"]);
@@ -262,13 +229,12 @@ fn files_without_results_are_refused_with_advice() {
 
 /// Returns small results that contain every kind of field.
 fn sample_results() -> Value {
-    let scenario = format!("{}/tests/transcripts/run.in/found.json", env!("CARGO_MANIFEST_DIR"));
-    let folder = tempfile::tempdir().unwrap();
+    let scenario = toy_scenario("found");
+    let folder = Folder::new();
     let out = folder.path().display().to_string();
     let [mut results, caught] = [&scenario, "paxos/ignores-reported-value"].map(|scenario| {
         interregnum(&["run", scenario, "--out", &out]);
-        let text = fs::read_to_string(folder.path().join("results.json")).unwrap();
-        serde_json::from_str::<Value>(&text).unwrap()
+        folder.read_json("results.json")
     });
     results["scenarios"].as_array_mut().unwrap().push(caught["scenarios"][0].clone());
     for scenario in results["scenarios"].as_array_mut().unwrap() {
@@ -356,13 +322,13 @@ proptest! {
             let place = index.get_mut(&mut leaf_values);
             **place = changed_value(place, random);
         }
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("results.json");
+        let folder = Folder::new();
+        let path = folder.join("results.json");
         fs::write(&path, results.to_string()).unwrap();
         let (exit, _, error) = interregnum(&["report", &path.display().to_string()]);
         prop_assert!(exit == Exit::Passed || exit == Exit::Usage, "{exit:?}: {error}");
         if exit == Exit::Passed {
-            let page = fs::read_to_string(folder.path().join("index.html")).unwrap();
+            let page = folder.read("index.html");
             prop_assert_eq!(page.matches("<script").count(), 1);
         }
     }
@@ -370,13 +336,13 @@ proptest! {
 
 #[test]
 fn a_report_is_made_from_the_latest_results_beside_changed_ones() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let out = folder.path().display().to_string();
-    let scenario = format!("{}/tests/transcripts/run.in/deposed.json", env!("CARGO_MANIFEST_DIR"));
+    let scenario = toy_scenario("deposed");
     interregnum(&["run", &scenario, "--out", &out, "--quiet", "--seed", "1"]);
-    let results = folder.path().join("results.json");
+    let results = folder.join("results.json");
     fs::write(&results, fs::read_to_string(&results).unwrap() + "\n").unwrap();
     interregnum(&["run", &scenario, "--out", &out, "--quiet", "--seed", "0x77"]);
     assert_eq!(interregnum(&["report", &out]).0, Exit::Passed);
-    assert!(fs::read_to_string(folder.path().join("summary.md")).unwrap().contains("seed 0x77"));
+    assert!(folder.read("summary.md").contains("seed 0x77"));
 }

@@ -4,7 +4,7 @@
 #[test]
 fn the_output_matches_the_transcripts() {
     trycmd::TestCases::new()
-        .register_bin("interregnum", toy())
+        .register_bin("interregnum", crate::process::toy_path())
         // The output must not depend on the terminal, the environment's seed or the CI system.
         .env("NO_COLOR", "1")
         .env("INTERREGNUM_SEED", "1")
@@ -20,12 +20,4 @@ fn errors_of_built_in_systems_match_the_transcripts() {
         .register_bin("interregnum", std::path::Path::new(env!("CARGO_BIN_EXE_interregnum")))
         .env("NO_COLOR", "1")
         .case("tests/transcripts/builtin/*.trycmd");
-}
-
-/// Returns the path of the command with the toy system. It is an example, so cargo builds it before the tests.
-fn toy() -> std::path::PathBuf {
-    let mut path = std::env::current_exe().expect("a test has a path");
-    path.pop();
-    path.pop();
-    path.join("examples").join(format!("toy{}", std::env::consts::EXE_SUFFIX))
 }

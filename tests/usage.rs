@@ -1,25 +1,19 @@
 //! Tests of common situations for new users with scenarios of their own.
 
-use crate::support;
-use interregnum::{Exit, Program, builtin};
+use crate::fixtures::{Folder, PLANTED, failing, interregnum, json_of};
+use interregnum::Exit;
 use serde_json::{Value, json};
 use std::fs;
-use std::path::{Path, PathBuf};
-use tempfile::TempDir;
-
-/// Runs the command in this process. Returns the exit code, standard output and standard error.
-fn interregnum(args: &[&str]) -> (Exit, String, String) {
-    support::run(&Program::new(builtin()), args)
-}
+use std::path::Path;
 
 /// Writes scenario files into a new folder, and adds their version and title.
-fn write_scenarios<const N: usize>(scenarios: [(&str, Value); N]) -> (TempDir, [String; N]) {
-    let folder = tempfile::tempdir().unwrap();
+fn write_scenarios<const N: usize>(scenarios: [(&str, Value); N]) -> (Folder, [String; N]) {
+    let folder = Folder::new();
     let write = |(name, mut scenario): (&str, Value)| {
         (scenario["version"], scenario["title"]) = (json!(1), json!(name));
-        let path: PathBuf = folder.path().join(format!("{name}.json"));
-        fs::write(&path, scenario.to_string()).unwrap();
-        path.display().to_string()
+        let name = format!("{name}.json");
+        folder.write(&name, scenario);
+        folder.arg(&name)
     };
     let paths = scenarios.map(write);
     (folder, paths)
@@ -76,7 +70,7 @@ fn slow_answers_over_a_wide_network_are_no_outage() {
     let args = ["compare", &paxos, &register, "--seeds", "0..2", "--format", "json"];
     let (exit, text, error) = interregnum(&args);
     assert_eq!(exit, Exit::Passed, "{error}");
-    let compared: Value = serde_json::from_str(&text).unwrap();
+    let compared = json_of(&text);
     assert_eq!(compared["outage_ns"], 800_000_000);
     for row in compared["rows"].as_array().unwrap() {
         assert!(row["availability_ppm"].as_u64().unwrap() > 900_000, "{row}");
@@ -86,14 +80,11 @@ fn slow_answers_over_a_wide_network_are_no_outage() {
 /// The output names each failure and a command line that repeats it.
 #[test]
 fn a_comparison_shows_failures() {
-    let mut buggy: Value =
-        serde_json::from_str(include_str!("../scenarios/audit/paxos/ignores-reported-value.json"))
-            .unwrap();
-    buggy.as_object_mut().unwrap().remove("expect");
+    let buggy = failing(PLANTED);
     let mut sound = buggy.clone();
     sound.as_object_mut().unwrap().remove("mutant");
     let (folder, [sound, buggy]) = write_scenarios([("sound", sound), ("buggy", buggy)]);
-    let out = folder.path().join("out");
+    let out = folder.join("out");
     let args = ["compare", &sound, &buggy, "--seeds", "0..4"];
     let (exit, text, _) = interregnum(&args);
     assert_eq!(exit, Exit::Failed, "{text}");

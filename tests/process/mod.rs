@@ -1,22 +1,43 @@
 //! Runs the command as a separate process.
 
-use std::path::Path;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 /// The time limit for commands in tests. It allows for a busy machine.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// Returns the command, to be run in this folder.
-pub(crate) fn interregnum(folder: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
-    command.current_dir(folder).args(args).stdin(Stdio::null());
-    command.stdout(Stdio::piped()).stderr(Stdio::piped()).env_remove("INTERREGNUM_SEED");
+/// The exit code, standard output and standard error of a process.
+pub(crate) type Ended = (Option<i32>, String, String);
+
+/// Returns the command, to be run in this folder. The arguments are split as by a shell.
+pub(crate) fn interregnum(folder: &Path, args: &str) -> Command {
+    let mut command = piped(env!("CARGO_BIN_EXE_interregnum"));
+    command.current_dir(folder).args(shlex::split(args).unwrap());
     command
 }
 
-/// Waits for a process that must end soon. Returns its output.
-pub(crate) fn wait_for(mut child: Child) -> Output {
+/// Returns the path of the command with the toy system. It is an example, so cargo builds it before the tests.
+pub(crate) fn toy_path() -> PathBuf {
+    let name = format!("examples/toy{}", std::env::consts::EXE_SUFFIX);
+    Path::new(env!("CARGO_BIN_EXE_interregnum")).with_file_name(name)
+}
+
+/// Returns a program whose output is captured, and which gets no seed or summary file from the environment.
+pub(crate) fn piped(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.env_remove("INTERREGNUM_SEED").env_remove("GITHUB_STEP_SUMMARY");
+    command
+}
+
+pub(crate) fn run(command: &mut Command) -> Ended {
+    ended(command.output().unwrap())
+}
+
+/// Waits for a process that must end soon.
+pub(crate) fn wait_for(mut child: Child) -> Ended {
     let began = Instant::now();
     while child.try_wait().unwrap().is_none() {
         if began.elapsed() > TIME_LIMIT {
@@ -25,15 +46,27 @@ pub(crate) fn wait_for(mut child: Child) -> Output {
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-    child.wait_with_output().unwrap()
+    ended(child.wait_with_output().unwrap())
 }
 
-/// Returns the exit code, standard output and standard error.
-pub(crate) fn result_of(output: Output) -> (Option<i32>, String, String) {
+fn ended(output: Output) -> Ended {
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-/// A scenario whose run would take days.
-pub(crate) const ENDLESS_SCENARIO: &str = r#"{ "version": 1, "title": "t", "system": "paxos",
-    "duration": "30000h", "max_events": 18446744073709551615 }"#;
+/// Waits until a process ends, and returns its peak memory in bytes. Kills it if that exceeds `max_bytes`.
+#[cfg(target_os = "linux")]
+pub(crate) fn peak_bytes(child: &mut Child, max_bytes: u64) -> u64 {
+    // Linux keeps the peak, but only while the process lives.
+    let (path, mut peak_bytes) = (format!("/proc/{}/status", child.id()), 0);
+    while child.try_wait().unwrap().is_none() {
+        let status = std::fs::read_to_string(&path).unwrap_or_default();
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        peak_bytes = peak.map_or(peak_bytes, |kib| kib.trim().parse::<u64>().unwrap() << 10);
+        if peak_bytes > max_bytes {
+            child.kill().unwrap();
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    peak_bytes
+}
