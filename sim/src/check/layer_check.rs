@@ -8,7 +8,8 @@
 //! that shows which process held a role.
 
 use crate::check::{
-    Check, CopyableCheck, Curve, Failure, HighlightKind, PropertyCounts, Report, RoleLane, View,
+    Check, CopyableCheck, Curve, Failure, HighlightKind, PropertyCounts, Report, ReportTable,
+    RoleLane, View,
 };
 use crate::cluster::clock::TrueTime;
 use crate::cluster::seen::{Event, EventKind, EventKinds};
@@ -167,6 +168,10 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
 
     fn lanes(&self) -> Vec<RoleLane> {
         self.leader_lane.iter().cloned().chain(self.check.lanes()).collect()
+    }
+
+    fn tables(&self) -> Vec<ReportTable> {
+        self.check.tables()
     }
 
     fn curves(&self) -> Vec<Curve> {
