@@ -5,7 +5,7 @@ pub use crate::check::planted_bugs::DeviationCounter;
 pub use crate::check::{Agreement, Check, ClientsServed, Failure, PropertyCounts, Report, View};
 pub use crate::check::{BugExemption, PlantedBug};
 pub use crate::check::{CallOutcome, Linearizability, OperationDecoder, RequestedOperation};
-pub use crate::check::{HighlightKind, Property, RoleTimeline};
+pub use crate::check::{CheckRule, HighlightKind, Judge, Property, RoleTimeline};
 pub use crate::cluster::clock::TrueTime;
 pub use crate::cluster::rng::SeededRng;
 pub use crate::cluster::seen::{Client, CrashCause, DropCause, Event, EventKind, EventKinds};

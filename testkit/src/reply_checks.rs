@@ -40,10 +40,8 @@ where
                 self.counts.exercised(view.now());
                 if let Some(reason) = violation(|| (self.holds)(&mut self.memory, &call, reply)) {
                     let fact = format!("answers {} with {}", shortened(&call), shortened(reply));
-                    let failure = Failure::new(
-                        self.counts.property,
-                        format!("for a reply of {process}, {reason}"),
-                    );
+                    let failure =
+                        self.counts.violation(format!("for a reply of {process}, {reason}"));
                     report.fail(with_memory(
                         failure.because(view.now(), process.node, fact),
                         &self.memory,

@@ -5,7 +5,7 @@ use crate::state_checks::{Cluster, Condition, Eventually, StateInvariant};
 use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, Span};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
-    Check, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
+    Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
 use interregnum_sim::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, Scenario,
@@ -282,14 +282,26 @@ impl<M: Machine> Simulation<M> {
 
     /// Adds a check that sees all events, such as messages and writes. `new_check` is called for each run.
     pub fn check<C: Check<M> + 'static>(
-        mut self,
+        self,
         new_check: impl Fn() -> C + Send + Sync + 'static,
+    ) -> Self {
+        self.with_check(move || Box::new(new_check()))
+    }
+
+    /// Like [`Self::check`], for a rule that leaves the counting to the simulator.
+    pub fn rule<R: CheckRule<M>>(self, new_rule: impl Fn() -> R + Send + Sync + 'static) -> Self {
+        self.with_check(move || new_rule().into_check())
+    }
+
+    fn with_check(
+        mut self,
+        new_check: impl Fn() -> Box<dyn Check<M>> + Send + Sync + 'static,
     ) -> Self {
         for counts in new_check().tallies() {
             self.calm_bound = self.calm_bound.max(counts.bound.unwrap_or_default());
             self = self.declare(counts.property);
         }
-        self.checks.push(Box::new(move |_| Box::new(new_check())));
+        self.checks.push(Box::new(move |_| new_check()));
         self
     }
 

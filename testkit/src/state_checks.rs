@@ -62,12 +62,12 @@ impl<'a, M: Machine> Cluster<'a, M> {
     }
 
     /// Returns a failure whose evidence is the state of each node.
-    fn failure(self, property: &'static Property, description: String) -> Failure {
+    fn failure(self, counts: &mut PropertyCounts, description: String) -> Failure {
         let with_state = |failure: Failure, node| {
             let state = self.get(node).map_or("is down".to_owned(), |machine| shortened(machine));
             failure.because(self.view.now(), node, state)
         };
-        self.visible.iter().fold(Failure::new(property, description), with_state)
+        self.visible.iter().fold(counts.violation(description), with_state)
     }
 }
 
@@ -168,8 +168,8 @@ where
         self.counts.exercised_if(!is_idle, view.now());
         let cluster = Cluster { view, visible: view.nodes() };
         if let Some(reason) = violation(|| (self.holds)(&mut self.memory, cluster)) {
-            let failure = cluster
-                .failure(self.counts.property, format!("after a step of {process}, {reason}"));
+            let failure =
+                cluster.failure(&mut self.counts, format!("after a step of {process}, {reason}"));
             report.fail(with_memory(failure, &self.memory, view.now()));
         }
     }
@@ -213,7 +213,7 @@ impl<F> Eventually<F> {
             match catch_unwind(holds) {
                 Ok(is_true) => self.true_at = is_true.then_some(took),
                 Err(panic) => report
-                    .fail(cluster.failure(self.counts.property, panic_message(&*panic).to_owned())),
+                    .fail(cluster.failure(&mut self.counts, panic_message(&*panic).to_owned())),
             }
         }
         // A node that has nothing to do makes no step, so its state counts in the end.
@@ -226,7 +226,7 @@ impl<F> Eventually<F> {
             if visible != view.nodes() {
                 description += &format!(", on the healed nodes {visible} (see `needs_all_nodes`)");
             }
-            report.fail(cluster.failure(self.counts.property, description));
+            report.fail(cluster.failure(&mut self.counts, description));
         }
     }
 }

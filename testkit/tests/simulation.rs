@@ -1,5 +1,7 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
+use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
+use interregnum_sim::prelude::{Failure, Judge, Property, View};
 use interregnum_sim::scenario::{Crash, Scenario};
 use interregnum_testkit::prelude::*;
 use std::collections::{BTreeMap, HashMap};
@@ -93,6 +95,30 @@ fn an_invariant_sees_the_node_that_has_just_changed_even_as_the_300th_check() {
         (0..299).fold(idle(1), |all, number| all.invariant(&number.to_string(), (), |(), _| true));
     let last = many.invariant("last", (), |(), cluster| cluster.all(|node| node.number != 1));
     failure(last.random_faults([]), 0..1, &["last violated", "at 20ms"]);
+}
+
+#[test]
+fn each_property_that_fails_in_a_step_is_violated() {
+    struct NoTick;
+    const NO_TICK: Property = Property::invariant("T1", "no tick", "no timer fires");
+    impl CheckRule<Node> for NoTick {
+        const PROPERTIES: &[Property] = &[NO_TICK];
+        const EVENTS: EventKinds = EventKinds::of(&[EventKind::Fired]);
+
+        fn observe(&mut self, _: &Event<'_, Node>, _: View<'_, Node>, judge: &mut Judge) {
+            judge.exercised(&NO_TICK);
+            judge.fail(Failure::new(&NO_TICK, "a timer fires"));
+        }
+    }
+    failure(idle(1).rule(|| NoTick).random_faults([]), 0..1, &["no tick violated"]);
+
+    let is_new = |(): &mut (), cluster: Cluster<'_, Node>| cluster.all(|node| node.number == 0);
+    let twins = idle(1).invariant("first", (), is_new).invariant("second", (), is_new);
+    let message = failure(twins.random_faults([]), 0..1, &["first violated"]);
+    let page = message.split("The page: ").nth(1).unwrap().trim();
+    let page = fs::read_to_string(page).unwrap();
+    let row = page.split("<tr").find(|row| row.contains(">second<")).unwrap();
+    assert!(row.contains("violated"), "{row}");
 }
 
 #[test]

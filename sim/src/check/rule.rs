@@ -8,7 +8,6 @@ use interregnum_core::{FingerprintHasher, Machine, Span, StableHash};
 /// The rule of a check. It declares its properties and events, and tells a [`Judge`] of each evaluation and failure.
 ///
 /// ```
-/// use interregnum_sim::check::{CheckRule, Judge};
 /// use interregnum_sim::prelude::*;
 ///
 /// const NO_HALT: Property = Property::invariant("H1", "no halt", "a process never halts");

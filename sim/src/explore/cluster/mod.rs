@@ -36,8 +36,7 @@
 //! which either all crash or never do, could be exchanged. Exchanging two of them would mean changing their numbers in
 //! machines, messages, records, sets and the memory of checks. The search cannot look into these types. If one place
 //! were forgotten, it would silently skip states. The gain would be at most a factor of two with three nodes of which
-//! one is active, and none with two nodes. For states of plain data, symmetry is worth it. The textbook models in
-//! `tests/models` use it, with a switch and a test that it does not change outcomes and verdicts.
+//! one is active, and none with two nodes.
 
 mod bounds;
 mod checks;
