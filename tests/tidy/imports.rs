@@ -30,7 +30,7 @@ fn folders_of_the_simulator_import_only_from_earlier_ones() {
         &problems,
     );
     let mut folders = folders_of("sim/src");
-    folders.retain(|folder| !SIM_FOLDERS.contains(folder) && *folder != COMPAT);
+    folders.retain(|folder| !SIM_FOLDERS.contains(folder));
     assert!(folders.is_empty(), "add these folders to `SIM_FOLDERS`: {folders:?}");
 }
 
