@@ -127,7 +127,7 @@ impl<M: Model> Search<'_, M> {
         on_state(&initial);
         let mut breadth_first = BreadthFirstSearch {
             search: self,
-            known_states: KnownStates::new(),
+            known_states: KnownStates::default(),
             origins: Vec::new(),
             state_bytes: self.model.weight(&initial) as u64,
             next_layer: Vec::new(),
