@@ -1,13 +1,13 @@
-//! Carries out pending actions: calls, replies, notices and disk results arrive, and syncs end. Also fires timers.
+//! Schedules and carries out pending actions: calls, replies, notices and disk results arrive, and syncs end.
+//! Also fires timers.
 
-use super::disks::sync_outcome;
-use super::storage::SyncPoint;
 use super::{
-    BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, PendingAction, Process, QueuedInput,
+    BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, LocalSync, PendingAction, Process,
+    QueuedInput,
 };
-use crate::cluster::seen::{Client, DiskResult, DropCause, Event};
+use crate::cluster::event::{Client, DiskResult, DropCause, Event};
 use crate::scenario::SeamSide;
-use interregnum_core::{CallId, DiskOutcome, Input, Machine, ProcessId};
+use interregnum_core::{CallId, DiskOutcome, Input, Machine, ProcessId, Span};
 
 /// A reply that has reached its client, for the workload to process.
 pub(crate) struct ArrivedReply<M: Machine> {
@@ -24,6 +24,26 @@ impl<M: Machine> ArrivedReply<M> {
 }
 
 impl<M: Machine> Cluster<M> {
+    #[inline(always)]
+    pub(super) fn schedule(
+        &mut self,
+        action: PendingAction<M>,
+        after: Span,
+        driver: &mut impl Driver<M>,
+    ) {
+        driver.schedule_action(self.pending_actions.insert(action), after);
+    }
+
+    pub(super) fn schedule_delivery(
+        &mut self,
+        receiver_index: usize,
+        delivery: Delivery<M>,
+        after: Span,
+        driver: &mut impl Driver<M>,
+    ) {
+        self.schedule(PendingAction::Delivery { receiver_index, delivery }, after, driver);
+    }
+
     /// Returns true if the action is an answer to a client.
     pub(crate) fn is_answer(&self, key: u32) -> bool {
         matches!(self.pending_actions.get(key), Some(PendingAction::Reply { .. }))
@@ -31,8 +51,6 @@ impl<M: Machine> Cluster<M> {
 
     /// Carries out the pending action with this key. An answer to a client is returned without showing the event,
     /// because the workload first decides whether it completes a request.
-    ///
-    /// Actions are large, so each kind is inspected in its place, and only its content is moved.
     #[inline(always)]
     pub(crate) fn carry_out(
         &mut self,
@@ -40,108 +58,56 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> Option<ArrivedReply<M>> {
         // The action is missing if a damaged recording completes the same disk operation twice.
-        match self.pending_actions.get(key)? {
-            PendingAction::Delivery { .. } => self.carry_out_delivery(key, driver),
-            PendingAction::EndSync { .. } => self.carry_out_sync(key, driver),
-            PendingAction::SharedDisk(_) => self.handle_disk_request(key, driver),
-            PendingAction::Reply { .. } => match self.pending_actions.take(key) {
-                PendingAction::Reply { client, id, reply, cause } => {
-                    driver.set_cause(cause);
-                    return Some(ArrivedReply { client, id, reply });
-                }
-                other => wrong_kind(other),
-            },
-            _ => self.carry_out_rare(key, driver),
+        self.pending_actions.get(key)?;
+        match self.pending_actions.take(key) {
+            PendingAction::Delivery { receiver_index, delivery } => {
+                self.deliver_or_queue(receiver_index, delivery, driver)
+            }
+            PendingAction::Reply { client, id, reply, cause } => {
+                driver.set_cause(cause);
+                return Some(ArrivedReply { client, id, reply });
+            }
+            PendingAction::EndSync(sync) => self.complete_sync(sync, driver),
+            PendingAction::SharedDisk(request) => self.handle_disk_request(request, driver),
+            PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
+            PendingAction::Boot(process_index) => self.boot(process_index, driver),
+            PendingAction::EndDelay(key) => {
+                self.release_delayed(DelaySelector::SlowAction(key), driver)
+            }
         }
         None
     }
 
+    /// Ends a sync on a node's own disk, and hands its result to the process.
     #[inline(never)]
-    fn carry_out_delivery(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let Some(PendingAction::Delivery { receiver_index, delivery }) =
-            self.pending_actions.get(key)
-        else {
-            changed_kind()
-        };
-        let process_index = *receiver_index as usize;
-        let process = &self.processes[process_index];
-        // A message is an action only after it has waited for a busy node. Its link may be cut by now.
-        let is_message = matches!(delivery.input, Input::Message { .. });
-        if is_message || !self.can_receive(process) || !delivery.is_for(process.life) {
-            let PendingAction::Delivery { delivery, .. } = self.pending_actions.take(key) else {
-                changed_kind()
-            };
-            return self.deliver_or_queue(process_index, delivery, driver);
+    pub(super) fn complete_sync(&mut self, sync: LocalSync<M>, driver: &mut impl Driver<M>) {
+        let LocalSync { process_index, life, volume, sync_point, ticket } = sync;
+        if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
+            return;
         }
-        driver.set_cause(delivery.cause);
-        driver.see_frequent(self, &delivery.event_at(process.id));
-        let input = match self.pending_actions.take(key) {
-            PendingAction::Delivery { delivery, .. } => delivery.input,
-            other => wrong_kind(other),
-        };
-        self.step(process_index, input, driver);
+        let disk = self.processes[process_index].id.node;
+        let (outcome, cause) =
+            self.end_sync((process_index, life), disk, volume, sync_point, driver);
+        self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
+        let process = &self.processes[process_index];
+        // This fast path saves 2.5 % of the instructions of steady `paxos`.
+        if self.can_receive(process) && process.life == life {
+            driver.set_cause(cause);
+            let event =
+                Event::DiskDone { process: process.id, ticket: &ticket, end: result_of(&outcome) };
+            driver.see_frequent(self, &event);
+            return self.step(process_index, Input::Disk { ticket, outcome }, driver);
+        }
+        let input = Input::Disk { ticket, outcome };
+        self.deliver_or_queue(process_index, Delivery::for_life(life, input, cause), driver);
     }
 
     /// Returns true if the process receives any input at once: it runs, and no fault may delay or interrupt it.
-    #[inline(always)]
     pub(super) fn can_receive(&self, process: &Process<M>) -> bool {
         process.is_up
             && !process.is_paused()
             && self.seam_watches.is_empty()
             && self.loaded_nodes.is_empty()
-    }
-
-    #[inline(never)]
-    fn carry_out_sync(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let (process_index, life, volume, sync_point, ticket) = match self.pending_actions.take(key)
-        {
-            PendingAction::EndSync { process_index, life, volume, sync_point, ticket } => {
-                (process_index, life, volume, sync_point, ticket)
-            }
-            other => wrong_kind(other),
-        };
-        let process = &self.processes[process_index];
-        if !self.can_receive(process) || process.life != life {
-            let sync = (volume, sync_point, ticket);
-            return self.carry_out_sync_checked((process_index, life), sync, driver);
-        }
-        let id = process.id;
-        let (error, cause) =
-            self.end_sync((process_index, life), id.node, volume, sync_point, driver);
-        driver.set_cause(cause);
-        let end = error.map_or(DiskResult::Synced, DiskResult::Failed);
-        driver.see_frequent(self, &Event::DiskDone { process: id, ticket: &ticket, end });
-        self.step(process_index, Input::Disk { ticket, outcome: sync_outcome(error) }, driver);
-    }
-
-    /// Ends a sync that a fault may interrupt, or whose result its process may not be able to receive at once.
-    #[cold]
-    fn carry_out_sync_checked(
-        &mut self,
-        (process_index, life): (usize, u32),
-        (volume, sync_point, ticket): (u8, SyncPoint, M::Ticket),
-        driver: &mut impl Driver<M>,
-    ) {
-        if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
-            return;
-        }
-        let disk = self.processes[process_index].id.node;
-        let (error, cause) = self.end_sync((process_index, life), disk, volume, sync_point, driver);
-        self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
-        let input = Input::Disk { ticket, outcome: sync_outcome(error) };
-        self.deliver_or_queue(process_index, Delivery::for_life(life, input, cause), driver);
-    }
-
-    #[cold]
-    fn carry_out_rare(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        match self.pending_actions.take(key) {
-            PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
-            PendingAction::EndDelay(key) => {
-                self.release_delayed(DelaySelector::SlowAction(key), driver)
-            }
-            PendingAction::Boot(process_index) => self.boot(process_index, driver),
-            _ => changed_kind(),
-        }
     }
 
     /// Hands an input to its process, or keeps it until the end of a pause. If the process is down, the input is lost.
@@ -167,9 +133,7 @@ impl<M: Machine> Cluster<M> {
         let process = &mut self.processes[process_index];
         if let Some(&fault) = process.faults_keeping_paused.front() {
             // Disk results and timers are kept however long the pause lasts, because they arrive only once.
-            let is_from_network =
-                matches!(delivery.input, Input::Message { .. } | Input::Call { .. });
-            if is_from_network && process.backlog.len() >= BACKLOG_LIMIT {
+            if delivery.is_from_network() && process.backlog.len() >= BACKLOG_LIMIT {
                 return self.drop_delivery(process_index, &delivery, DropCause::Backlog, driver);
             }
             process.backlog.push_back(QueuedInput::Delivery(delivery));
@@ -200,17 +164,29 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let process = &self.processes[process_index];
-        if !delivery.is_for(process.life) {
+        if delivery.life.is_some_and(|life| life != process.life) {
             return;
         }
         let event = delivery.event_at(process.id);
         let seam = if self.seam_watches.is_empty() { None } else { driver.seam_at(&event) };
-        if self.interrupt_before(process_index, seam, driver) {
-            return self.queue_or_drop(process_index, delivery, driver);
+        if seam.is_some()
+            && let Some(interruption) = self.reach_seam(process_index, SeamSide::Before, &[seam])
+        {
+            self.interrupt(process_index, interruption, driver);
+            // A paused process receives this input first when it resumes.
+            let process = &mut self.processes[process_index];
+            return match process.is_up {
+                true => process.backlog.push_front(QueuedInput::Delivery(delivery)),
+                false => self.drop_delivery(process_index, &delivery, DropCause::Down, driver),
+            };
         }
         driver.set_cause(delivery.cause);
         driver.see(self, &event);
-        self.plan_interruption_after(process_index, seam);
+        if seam.is_some()
+            && let Some(interruption) = self.reach_seam(process_index, SeamSide::After, &[seam])
+        {
+            self.plan_interruption(process_index, interruption);
+        }
         self.step(process_index, delivery.input, driver);
     }
 
@@ -239,13 +215,11 @@ impl<M: Machine> Cluster<M> {
 }
 
 impl<M: Machine> Delivery<M> {
-    /// Returns true if this life of the process may receive the input.
-    fn is_for(&self, life: u32) -> bool {
-        self.life.is_none_or(|required| required == life)
+    pub(super) const fn is_from_network(&self) -> bool {
+        matches!(self.input, Input::Message { .. } | Input::Call { .. })
     }
 
     /// Returns the event that the input causes when it reaches `to`.
-    #[inline(always)]
     fn event_at(&self, to: ProcessId) -> Event<'_, M> {
         match &self.input {
             Input::Message { from, message } => {
@@ -262,20 +236,6 @@ impl<M: Machine> Delivery<M> {
             }
         }
     }
-}
-
-/// Panics, because an action is not of the kind that [`Cluster::carry_out`] has just seen.
-#[cold]
-pub(super) fn changed_kind() -> ! {
-    unreachable!("an action has changed its kind")
-}
-
-/// Calls [`changed_kind`] without dropping the action. To drop it, the caller would have to copy every action to its
-/// stack as a whole.
-#[inline(always)]
-fn wrong_kind<M: Machine>(action: PendingAction<M>) -> ! {
-    std::mem::forget(action);
-    changed_kind()
 }
 
 fn result_of<R>(outcome: &DiskOutcome<R>) -> DiskResult {

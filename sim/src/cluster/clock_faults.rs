@@ -3,8 +3,8 @@
 
 use super::{Cluster, Driver, Miss, remove_first};
 use crate::cluster::clock::{Clock, ClockChange, STANDSTILL};
-use crate::cluster::seen::Event;
-use interregnum_core::{LocalTime, Machine, NodeId};
+use crate::cluster::event::Event;
+use interregnum_core::{Machine, NodeId};
 use std::collections::VecDeque;
 
 /// The effect of a fault on a node's clocks.
@@ -147,20 +147,10 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Restarts the monotonic clock after the node lost power.
-    pub(super) fn restart_clock(
-        &mut self,
-        node: NodeId,
-        reading: LocalTime,
-        driver: &mut impl Driver<M>,
-    ) {
-        let showed = self.clock(node).monotonic(driver.now());
-        self.change_clock(node, ClockChange::Restarted { showed, shows: reading }, driver);
-    }
-
-    /// Stops the monotonic clock of `node` at `reading`.
-    pub(crate) fn stop_clock(&mut self, node: NodeId, reading: LocalTime) {
-        self.nodes[node.index()].clocks.clock = Clock::standing(reading);
+    /// Replaces the clocks of a process's node. This causes no event.
+    pub(crate) fn set_clock(&mut self, process_index: usize, clock: &Clock) {
+        let node = self.processes[process_index].id.node;
+        self.nodes[node.index()].clocks.clock = clock.clone();
     }
 
     /// Applies the rate that results from the faults in effect.
@@ -186,7 +176,12 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    fn change_clock(&mut self, node: NodeId, change: ClockChange, driver: &mut impl Driver<M>) {
+    pub(super) fn change_clock(
+        &mut self,
+        node: NodeId,
+        change: ClockChange,
+        driver: &mut impl Driver<M>,
+    ) {
         self.nodes[node.index()].clocks.clock.change(driver.now(), change);
         driver.see(self, &Event::ClockChanged { node, change });
     }
@@ -206,15 +201,12 @@ impl<M: Machine> Cluster<M> {
         let due = old_state.watchdog_due.filter(|due| *due >= now);
         let time_left = old_state.watchdog_time_left.or_else(|| Some(old.elapsed(now, due?)));
         let Some(time_left) = time_left else { return false };
-        self.disable_watchdog(node);
-        let state = &mut self.nodes[node.index()];
         if new.is_standing() {
-            state.watchdog_time_left = Some(time_left);
-            return true;
+            self.disable_watchdog(node);
+            self.nodes[node.index()].watchdog_time_left = Some(time_left);
+        } else {
+            self.set_watchdog(node, Some(time_left), driver);
         }
-        let after = new.true_span(time_left);
-        state.watchdog_due = Some(now.after(after));
-        driver.schedule_watchdog(node, state.watchdog_generation, after);
         true
     }
 

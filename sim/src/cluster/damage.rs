@@ -1,10 +1,11 @@
 //! Power failures and lasting damage to media: corrupted records, torn writes and replaced disks. The damage remains
 //! until the slots are written again.
 
-use super::disk_content::{ChangeKind, DiskChange, DurableContent, PowerLossOutcome, SlotDefect};
+use super::disk_content::{DurableContent, PowerLossOutcome, SlotDefect};
 use super::{Cluster, Driver, Miss};
+use crate::cluster::clock::ClockChange;
+use crate::cluster::event::{Event, Harm};
 use crate::cluster::rng::SeededRng;
-use crate::cluster::seen::{Event, Harm};
 use crate::scenario::Ratio;
 use interregnum_core::{DiskPlace, DiskSlot, LocalTime, Machine, NodeId, SlotContent, Volume};
 use litemap::LiteMap;
@@ -163,7 +164,8 @@ impl<M: Machine> Cluster<M> {
         self.end_disk_operations(node);
         self.forget_spawned_processes(node);
         self.disable_watchdog(node);
-        self.restart_clock(node, clock_reading, driver);
+        let showed = self.clock(node).monotonic(driver.now());
+        self.change_clock(node, ClockChange::Restarted { showed, shows: clock_reading }, driver);
         for volume in 0..self.volume_count(node) {
             let full_sync_point = self.volume(node, volume).full_sync_point();
             while self.is_covered(node, volume, full_sync_point) {
@@ -174,40 +176,19 @@ impl<M: Machine> Cluster<M> {
                 }
                 let Some(change) = self.volume(node, volume).remove_next() else { break };
                 self.show_lost_change(node, &change, driver);
-                if let ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } =
-                    &change.kind
-                {
-                    self.add_affected_record(fault, (self.record_kind)(&stored.record));
-                }
                 has_lost_change = true;
-                if outcome == PowerLossOutcome::Torn {
-                    self.tear(node, volume, fault, &change, may_tear, driver);
+                let Some(stored) = change.stored() else { continue };
+                let (at, record) = (stored.home, (self.record_kind)(&stored.record));
+                self.add_affected_record(fault, record);
+                // The slot of a torn write holds neither the old record nor the new one.
+                if outcome == PowerLossOutcome::Torn && may_tear(node, at, record) {
+                    let torn = DurableContent::Defective(SlotDefect::Damaged, fault);
+                    self.volume(node, volume).set_content(at.slot, torn);
+                    driver.see(self, &Event::Damaged { node, at, harm: Harm::Torn, record });
                 }
             }
         }
         has_lost_change
-    }
-
-    /// Leaves the slot of a torn write unreadable: it holds neither the old record nor the new one.
-    fn tear(
-        &mut self,
-        node: NodeId,
-        volume: u8,
-        fault: u32,
-        change: &DiskChange<M::Record>,
-        may_damage: MayDamage<'_>,
-        driver: &mut impl Driver<M>,
-    ) {
-        let (ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. }) = &change.kind
-        else {
-            return;
-        };
-        let (at, record_kind) = (stored.home, (self.record_kind)(&stored.record));
-        if may_damage(node, at, record_kind) {
-            self.volume(node, volume)
-                .set_content(at.slot, DurableContent::Defective(SlotDefect::Damaged, fault));
-            driver.see(self, &Event::Damaged { node, at, harm: Harm::Torn, record: record_kind });
-        }
     }
 
     /// Starts or stops remembering the old content of the node's disk, for stale reads.
@@ -220,19 +201,9 @@ impl<M: Machine> Cluster<M> {
     /// Returns the places of a node's volumes that are unreadable or hold a record that belongs elsewhere.
     pub(crate) fn defective_places(&self, node: NodeId) -> impl Iterator<Item = DiskPlace> + '_ {
         let volumes = self.nodes.get(node.index()).map_or(&[][..], |node| &node.volumes);
-        // Long runs have thousands of such places. They are visited one by one, which is slow with `flat_map`.
-        let mut volumes = (0..=u8::MAX).zip(volumes);
-        let mut current = None;
-        std::iter::from_fn(move || {
-            loop {
-                if let Some((volume, slots)) = &mut current
-                    && let Some(slot) = Iterator::next(slots)
-                {
-                    return Some(DiskPlace { volume: *volume, slot });
-                }
-                let (volume, storage) = volumes.next()?;
-                current = Some((self.volume_name(node, volume), storage.defective_slots()));
-            }
+        (0..=u8::MAX).zip(volumes).flat_map(move |(volume, storage)| {
+            let volume = self.volume_name(node, volume);
+            storage.defective_slots().map(move |slot| DiskPlace { volume, slot })
         })
     }
 

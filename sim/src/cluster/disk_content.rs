@@ -47,6 +47,14 @@ impl<R> DiskChange<R> {
     pub(crate) const fn new(by: ProcessId, kind: ChangeKind<R>) -> Self {
         Self { by, cause: TraceMark(None), kind }
     }
+
+    /// Returns the record of a write that the disk has accepted, even if a fault misdirects it.
+    pub(super) const fn stored(&self) -> Option<&StoredRecord<R>> {
+        match &self.kind {
+            ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } => Some(stored),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -4,17 +4,18 @@
 //! covers is durable, and the rest is lost. All other syncs in progress on the volume fail with it. Later reads return
 //! the content of the medium. A host never reports a timeout: an operation that hangs simply does not complete.
 
-use super::disk_content::{ChangeKind, DiskChange};
+use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
 use super::storage::SyncPoint;
 use super::{
     Cluster, Delivery, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Miss, PendingAction,
-    TraceMark, to_u32,
+    TraceMark,
 };
-use crate::cluster::seen::{Event, Harm};
+use crate::cluster::event::{Event, Harm};
 use interregnum_core::{
     DiskError, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Machine, NodeId, NodeSet,
     ProcessId, SlotContent, Span, Volume,
 };
+use std::collections::BTreeSet;
 
 /// An action that a fault delays at a disk.
 #[derive(Debug)]
@@ -52,7 +53,7 @@ impl<M: Machine> Cluster<M> {
         let delivery =
             Delivery::for_life(life, Input::Disk { ticket, outcome }, TraceMark::default());
         let after = driver.sync_duration(id.node);
-        let action = PendingAction::Delivery { receiver_index: to_u32(process_index), delivery };
+        let action = PendingAction::Delivery { receiver_index: process_index, delivery };
         let key = self.pending_actions.insert(action);
         self.schedule_from_disk(id.node, id.node, key, after, driver);
     }
@@ -68,13 +69,8 @@ impl<M: Machine> Cluster<M> {
     ) -> DiskOutcome<M::Record> {
         if driver.has_disk_faults() {
             let record_kind = self.record_kind_at(disk, volume, slot);
-            match driver.disk_fault_effect(
-                self,
-                disk,
-                requester.node,
-                DiskOperation::Read,
-                record_kind,
-            ) {
+            let read = DiskOperation::Read;
+            match driver.disk_fault_effect(self, disk, requester.node, read, record_kind) {
                 DiskFaultEffect::Fails { error, .. } => return DiskOutcome::Failed(error),
                 DiskFaultEffect::Stale { fault } => {
                     if let Some(content) = self.volume(disk, volume).read_stale(slot) {
@@ -99,18 +95,16 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         disk: NodeId,
         volume: u8,
-        change: DiskChange<M::Record>,
+        mut change: DiskChange<M::Record>,
         driver: &mut impl Driver<M>,
     ) {
         if driver.has_disk_faults() {
-            let change = self.apply_write_faults(disk, volume, change, driver);
-            self.volume(disk, volume).add_change_with_fault(change);
-        } else {
-            self.volume(disk, volume).add_change(change);
+            change = self.apply_write_faults(disk, volume, change, driver);
         }
+        self.volume(disk, volume).add_change(change);
     }
 
-    #[inline(never)]
+    #[cold]
     fn apply_write_faults(
         &mut self,
         disk: NodeId,
@@ -119,16 +113,9 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> DiskChange<M::Record> {
         let DiskChange { by, cause, kind } = change;
-        let operation = if matches!(kind, ChangeKind::Write(_)) {
-            DiskOperation::Write
-        } else {
-            DiskOperation::Erase
-        };
-        let record_kind = match &kind {
-            ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } => {
-                (self.record_kind)(&stored.record)
-            }
-            _ => "",
+        let (operation, record_kind) = match &kind {
+            ChangeKind::Write(stored) => (DiskOperation::Write, (self.record_kind)(&stored.record)),
+            _ => (DiskOperation::Erase, ""),
         };
         let effect = driver.disk_fault_effect(self, disk, by.node, operation, record_kind);
         let kind = match (effect, kind) {
@@ -166,7 +153,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Completes a sync that a process requested in one of its lives. The covered changes become durable unless the
-    /// sync fails. Returns the error of a failed sync, and the last event that the sync caused.
+    /// sync fails. Returns its result, and the last event that the sync caused.
     #[inline(always)]
     pub(super) fn end_sync(
         &mut self,
@@ -175,7 +162,7 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         sync_point: SyncPoint,
         driver: &mut impl Driver<M>,
-    ) -> (Option<DiskError>, TraceMark) {
+    ) -> (DiskOutcome<M::Record>, TraceMark) {
         let (requester, earlier_mark) = (self.processes[process_index].id, driver.latest_mark());
         // If the process has restarted in the meantime, it does not receive the result of this sync. So the sync may
         // take only the errors of its own life's writes. The process may have read changes that are lost now, and must
@@ -198,7 +185,8 @@ impl<M: Machine> Cluster<M> {
                 self.make_next_durable(disk, volume, driver);
             }
         }
-        (error, Some(driver.latest_mark()).filter(|mark| *mark != earlier_mark).unwrap_or_default())
+        let cause = Some(driver.latest_mark()).filter(|mark| *mark != earlier_mark);
+        (error.map_or(DiskOutcome::Synced, DiskOutcome::Failed), cause.unwrap_or_default())
     }
 
     /// Drops the changes that a failed sync covers, except for the survivors.
@@ -213,10 +201,9 @@ impl<M: Machine> Cluster<M> {
         notified: Option<ProcessId>,
         (disk, volume): (NodeId, u8),
         sync_point: SyncPoint,
-        survivors: u64,
+        mut survivors: u64,
         driver: &mut impl Driver<M>,
     ) {
-        let mut survivors = survivors;
         while self.is_covered(disk, volume, sync_point) {
             let survives = survivors & 1 == 1;
             survivors = survivors.rotate_right(1);
@@ -241,7 +228,7 @@ impl<M: Machine> Cluster<M> {
         change: &DiskChange<M::Record>,
         driver: &mut impl Driver<M>,
     ) {
-        if let ChangeKind::Write(stored) | ChangeKind::Misdirected { stored, .. } = &change.kind {
+        if let Some(stored) = change.stored() {
             let (at, by) = (stored.home, change.by);
             driver.set_cause(change.cause);
             driver.see(self, &Event::Forgotten { node, at, by });
@@ -254,77 +241,38 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Makes the oldest change durable, including the effects of faults, and reports this to the driver.
-    #[inline]
+    #[inline(always)]
     pub(super) fn make_next_durable(
         &mut self,
         node: NodeId,
         volume: u8,
         driver: &mut impl Driver<M>,
     ) {
-        let (node_index, volume_index) = (node.index(), usize::from(volume));
-        let storage = &self.nodes[node_index].volumes[volume_index];
-        let fault_with_effect = storage
-            .unsynced
-            .front()
-            .and_then(|change| self.show_durable(node, volume, change, driver));
-        if let Some((fault, record_kind)) = fault_with_effect {
-            std::hint::cold_path();
-            self.record_fault_effect(fault);
-            self.add_affected_record(fault, record_kind);
+        let storage = &self.nodes[node.index()].volumes[usize::from(volume)];
+        let Some(change @ &DiskChange { by, cause, .. }) = storage.unsynced.front() else { return };
+        if let Some(StoredRecord { home, record }) = change.stored() {
+            driver.set_cause(cause);
+            driver.see_frequent(self, &Event::Durable { node, at: *home, by, record });
         }
-        self.nodes[node_index].volumes[volume_index].make_durable();
-    }
-
-    /// Reports to the driver that a change became durable. If a fault misdirected or discarded the change, returns the
-    /// fault and the kind of the record.
-    #[inline(always)]
-    fn show_durable(
-        &self,
-        node: NodeId,
-        volume: u8,
-        change: &DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
-    ) -> Option<(u32, &'static str)> {
-        let DiskChange { by, cause, kind: ChangeKind::Write(stored) } = change else {
-            return self.show_rare_change(node, volume, change, driver);
-        };
-        driver.set_cause(*cause);
-        let event = Event::Durable { node, at: stored.home, by: *by, record: &stored.record };
-        driver.see_frequent(self, &event);
-        None
-    }
-
-    /// Like `show_durable`, for all changes but ordinary writes.
-    #[cold]
-    fn show_rare_change(
-        &self,
-        node: NodeId,
-        volume: u8,
-        change: &DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
-    ) -> Option<(u32, &'static str)> {
-        let by = change.by;
         match &change.kind {
             ChangeKind::Erase(slots) => {
                 let volume = Volume::Local(volume);
                 driver.see(self, &Event::Erased { node, volume, slots, by });
             }
-            ChangeKind::Misdirected { stored, target, fault } => {
+            &ChangeKind::Misdirected { ref stored, target, fault } => {
                 let (at, kind) = (stored.home, (self.record_kind)(&stored.record));
-                driver.set_cause(change.cause);
-                driver.see(self, &Event::Durable { node, at, by, record: &stored.record });
                 driver.see(self, &Event::Damaged { node, at, harm: Harm::Lost, record: kind });
-                if let Some(slot) = *target {
+                if let Some(slot) = target {
                     let at = DiskPlace { volume: at.volume, slot };
-                    let (harm, record_kind) =
-                        (Harm::Overwritten, self.record_kind_at(node, volume, slot));
-                    driver.see(self, &Event::Damaged { node, at, harm, record: record_kind });
+                    let record = self.record_kind_at(node, volume, slot);
+                    driver.see(self, &Event::Damaged { node, at, harm: Harm::Overwritten, record });
                 }
-                return Some((*fault, kind));
+                self.record_fault_effect(fault);
+                self.add_affected_record(fault, kind);
             }
             ChangeKind::Write(_) | ChangeKind::Failed(_) | ChangeKind::Ignored => {}
         }
-        None
+        self.volume(node, volume).make_durable();
     }
 
     /// Returns the content of the node's volumes as a starting process reads it.
@@ -364,7 +312,7 @@ impl<M: Machine> Cluster<M> {
         for volume in 0..self.volume_count(process.node) {
             let used = image.range(Volume::Local(volume), 0..u64::MAX).map(|(slot, _)| slot);
             let changed = self.volume(process.node, volume).changed_slots();
-            for slot in sorted_unique(used.chain(changed).collect()) {
+            for slot in used.chain(changed).collect::<BTreeSet<_>>() {
                 let at = DiskPlace { volume: Volume::Local(volume), slot };
                 let record_kind = self.record_kind_at(process.node, volume, slot);
                 let (disk, read) = (process.node, DiskOperation::Read);
@@ -406,27 +354,11 @@ impl<M: Machine> Cluster<M> {
         after: Span,
         driver: &mut impl Driver<M>,
     ) {
-        let delay = if driver.has_disk_faults() {
-            driver.disk_delay(self, disk, requester)
-        } else {
-            DiskDelay::For(Span::ZERO)
-        };
-        if delay == DiskDelay::For(Span::ZERO) {
+        if !driver.has_disk_faults() {
             return driver.schedule_action(key, after);
         }
-        self.delay_action(disk, key, delay, after, driver);
-    }
-
-    #[cold]
-    fn delay_action(
-        &mut self,
-        disk: NodeId,
-        key: u32,
-        delay: DiskDelay,
-        after: Span,
-        driver: &mut impl Driver<M>,
-    ) {
-        let fault = match delay {
+        let fault = match driver.disk_delay(self, disk, requester) {
+            DiskDelay::For(Span::ZERO) => return driver.schedule_action(key, after),
             DiskDelay::WhileLasts(fault) => Some(fault),
             // The disk may be repaired before this delay is over.
             DiskDelay::For(extra) => {
@@ -439,36 +371,16 @@ impl<M: Machine> Cluster<M> {
 
     /// Releases delayed actions.
     pub(crate) fn release_delayed(&mut self, selector: DelaySelector, driver: &mut impl Driver<M>) {
-        let (released, remaining) = std::mem::take(&mut self.delayed_actions)
-            .into_iter()
-            .partition(|delayed| match selector {
-                DelaySelector::HangingDuring(fault) => delayed.fault == Some(fault),
-                DelaySelector::AtDisks(disks) => disks.contains(delayed.disk),
-                DelaySelector::SlowAction(key) => delayed.fault.is_none() && delayed.key == key,
-            });
-        self.delayed_actions = remaining;
-        let released: Vec<DelayedAction> = released;
-        released.into_iter().for_each(|delayed| driver.schedule_action(delayed.key, Span::ZERO));
+        let released = self.delayed_actions.extract_if(.., |delayed| match selector {
+            DelaySelector::HangingDuring(fault) => delayed.fault == Some(fault),
+            DelaySelector::AtDisks(disks) => disks.contains(delayed.disk),
+            DelaySelector::SlowAction(key) => delayed.fault.is_none() && delayed.key == key,
+        });
+        released.for_each(|delayed| driver.schedule_action(delayed.key, Span::ZERO));
     }
 
     /// Returns the name that processes use for a volume of `disk`.
     pub(super) const fn volume_name(&self, disk: NodeId, volume: u8) -> Volume {
         if disk.0 < self.computer_count { Volume::Local(volume) } else { Volume::Shared(disk) }
     }
-}
-
-/// Returns the result of a sync that ended with this error, or with none.
-#[inline(always)]
-pub(super) const fn sync_outcome<R>(error: Option<DiskError>) -> DiskOutcome<R> {
-    match error {
-        None => DiskOutcome::Synced,
-        Some(error) => DiskOutcome::Failed(error),
-    }
-}
-
-/// Sorts the slots and removes duplicates.
-fn sorted_unique(mut slots: Vec<DiskSlot>) -> Vec<DiskSlot> {
-    slots.sort_unstable();
-    slots.dedup();
-    slots
 }

@@ -7,8 +7,8 @@
 //! Deliberately absent: random numbers. The host's errors are not random, so a run with a planted bug differs from the
 //! correct run only in the bug's effects.
 
-use super::{Cluster, Delivery, Driver, PendingAction, TraceMark, to_u32};
-use interregnum_core::{DiskOutcome, Fingerprint, Input, Machine, Window};
+use super::{Cluster, Delivery, Driver, TraceMark};
+use interregnum_core::{DiskOutcome, Fingerprint, Input, Machine, Span, Window};
 
 /// A planted bug of the host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,50 +92,27 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Like `apply_sync_bug`, for a sync on the node's own volume.
-    #[inline(always)]
-    pub(super) fn apply_local_sync_bug(
-        &mut self,
-        process_index: usize,
-        volume: u8,
-        ticket: &M::Ticket,
-        driver: &mut impl Driver<M>,
-    ) -> u32 {
-        let (node, life) =
-            (self.processes[process_index].id.node, self.processes[process_index].life);
-        if !self.acks_early() {
-            return life;
-        }
-        let is_early = !self.volume(node, volume).is_synced();
-        self.apply_sync_bug(process_index, is_early, ticket, driver)
-    }
-
     /// Returns true if syncs are reported too early.
     pub(super) fn acks_early(&self) -> bool {
         self.has_bug(HostBug::AcksBeforeSync)
     }
 
-    /// Returns the life of the process that receives the result of a sync that begins now. `is_early` is true if the
-    /// host has the bug [`HostBug::AcksBeforeSync`] and some changes are not durable yet.
+    /// Reports a sync as done although some changes are not durable yet, as [`HostBug::AcksBeforeSync`] does.
     ///
-    /// Then the process receives a success at once. The real sync goes on and makes the changes durable later. Its
-    /// result must not reach the process a second time, so this returns a number that no life has.
-    pub(super) fn apply_sync_bug(
+    /// The real sync goes on and makes the changes durable later. Its result must not reach the process a second time,
+    /// so this returns the life that receives it: a number that no life has.
+    #[cold]
+    pub(super) fn acknowledge_early(
         &mut self,
         process_index: usize,
-        is_early: bool,
         ticket: &M::Ticket,
         driver: &mut impl Driver<M>,
     ) -> u32 {
         let life = self.processes[process_index].life;
-        if !is_early {
-            return life;
-        }
         self.record_deviation();
         let input = Input::Disk { ticket: ticket.clone(), outcome: DiskOutcome::Synced };
         let delivery = Delivery::for_life(life, input, TraceMark::default());
-        let action = PendingAction::Delivery { receiver_index: to_u32(process_index), delivery };
-        self.schedule(action, interregnum_core::Span::ZERO, driver);
+        self.schedule_delivery(process_index, delivery, Span::ZERO, driver);
         NO_LIFE
     }
 

@@ -1,41 +1,17 @@
 //! The lifecycle of processes: start, crash, pause and resume. Also watchdogs and failures of shared disks.
 //!
-//! A *life* is one execution of a process, from its start to its end. A process runs if it should run (`should_run`)
-//! and no fault keeps it down. Several faults can keep one process down or paused at the same time. So each process has
-//! a list of these faults, and runs again when the list is empty.
+//! A *life* (incarnation) is one execution of a process, from its start to its end. A process runs if it should run
+//! (`should_run`) and no fault keeps it down. Several faults can keep one process down or paused at the same time. So
+//! each process has a list of these faults, and runs again when the list is empty.
 
 use super::disk_content::{ChangeKind, StoredRecord};
-use super::step::EffectHandling;
-use super::{
-    Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, StepHost, remove_first,
-    to_u32,
-};
-use crate::cluster::seen::{CrashCause, Event};
+use super::process::{EffectHandling, PlannedInterruption};
+use super::step_host::StepHost;
+use super::{Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, remove_first};
+use crate::cluster::event::{CrashCause, Event};
 use crate::scenario::SeamSide;
 use interregnum_core::{Context, Input, Life, Machine, NodeId, ProcessId, Span};
 use std::sync::Arc;
-
-/// A planned interruption of a process. It happens in the first step with more than `after_effects` effects, after that
-/// many of them. For example, a step writes a record (effect 0) and sends a message (effect 1). With `after_effects` 1,
-/// the process stops when the record is written and the message is not sent.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct PlannedInterruption {
-    pub(crate) after_effects: usize,
-    pub(crate) kind: Interruption,
-    pub(crate) fault: u32,
-    /// True if the step is interrupted even if it has fewer effects.
-    pub(crate) at_once: bool,
-}
-
-/// The kind of interruption.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Interruption {
-    Crash,
-    Pause,
-    /// The process stops because its node loses power. The caller of [`Cluster::next_power_failure`] applies the other
-    /// effects of the power failure.
-    Power,
-}
 
 impl<M: Machine> Cluster<M> {
     /// Makes the deployed records durable and starts every process that runs from the start.
@@ -112,9 +88,8 @@ impl<M: Machine> Cluster<M> {
         process.is_up = true;
         let config = Arc::clone(&process.config);
         self.interrupt_at_start(process_index, SeamSide::Before, driver);
-        let is_uninterruptible = self.begin_step(process_index);
-        let mut host =
-            StepHost { cluster: self, process: id, process_index, is_uninterruptible, driver };
+        self.begin_step(process_index);
+        let mut host = StepHost { cluster: self, process: id, process_index, driver };
         let machine = M::boot(&config, &image, &mut Context::new(id, &mut host));
         let process = &mut self.processes[process_index];
         if process.is_up {
@@ -206,8 +181,7 @@ impl<M: Machine> Cluster<M> {
         let Process { id, life, last_notice_arrival, .. } = self.processes[ended_index];
         let delivery = Delivery::new(Input::Exited { part: id.part, life: Life(life) });
         let delay = last_notice_arrival.since(driver.now());
-        let receiver_index = to_u32(receiver_index);
-        self.schedule(PendingAction::Delivery { receiver_index, delivery }, delay, driver);
+        self.schedule_delivery(receiver_index, delivery, delay, driver);
     }
 
     /// Starts a process because another process of its node asked for it.
@@ -347,20 +321,11 @@ impl<M: Machine> Cluster<M> {
     fn awaits_failing_sync(&self, process_index: usize) -> bool {
         let Process { id, life, .. } = self.processes[process_index];
         let volumes = &self.nodes[id.node.index()].volumes;
-        self.pending_actions.iter().any(|action| match action {
-            PendingAction::EndSync {
-                process_index: requester,
-                life: requested_in,
-                volume,
-                sync_point,
-                ..
-            } => {
-                let storage = volumes.get(usize::from(*volume));
-                *requester == process_index
-                    && *requested_in == life
-                    && storage.is_some_and(|storage| storage.will_fail(*sync_point))
-            }
-            _ => false,
+        self.pending_actions.iter().any(|action| {
+            let PendingAction::EndSync(sync) = action else { return false };
+            let storage = volumes.get(usize::from(sync.volume));
+            (sync.process_index, sync.life) == (process_index, life)
+                && storage.is_some_and(|storage| storage.will_fail(sync.sync_point))
         })
     }
 

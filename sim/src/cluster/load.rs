@@ -1,9 +1,9 @@
 //! Nodes that need time for each message and call. Messages wait while their node is busy, so load makes it slow.
 
-use super::{BACKLOG_LIMIT, Cluster, Delivery, Driver, PendingAction};
+use super::{BACKLOG_LIMIT, Cluster, Delivery, Driver};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::DropCause;
-use interregnum_core::{Input, Machine, NodeId, Span};
+use crate::cluster::event::DropCause;
+use interregnum_core::{Machine, NodeId, Span};
 
 /// A node that needs time for each message and call while a fault lasts.
 #[derive(Clone, Copy, Debug)]
@@ -52,11 +52,12 @@ impl<M: Machine> Cluster<M> {
         mut delivery: Delivery<M>,
         driver: &mut impl Driver<M>,
     ) -> Option<Delivery<M>> {
-        let is_from_network = matches!(delivery.input, Input::Message { .. } | Input::Call { .. });
         let (node, now) = (self.processes[process_index].id.node, driver.now());
         let mut loaded = self.loaded_nodes.iter_mut();
         let loaded = loaded.find(|loaded| loaded.node == node && loaded.until > now);
-        let Some(loaded) = loaded.filter(|_| is_from_network) else { return Some(delivery) };
+        let Some(loaded) = loaded.filter(|_| delivery.is_from_network()) else {
+            return Some(delivery);
+        };
         if delivery.has_waited {
             loaded.waiting_count = loaded.waiting_count.saturating_sub(1);
             return Some(delivery);
@@ -70,8 +71,7 @@ impl<M: Machine> Cluster<M> {
         let (fault, wait) = (loaded.fault, loaded.free_at.since(now));
         self.record_fault_effect(fault);
         delivery.has_waited = true;
-        let receiver_index = super::to_u32(process_index);
-        self.schedule(PendingAction::Delivery { receiver_index, delivery }, wait, driver);
+        self.schedule_delivery(process_index, delivery, wait, driver);
         None
     }
 }

@@ -11,6 +11,9 @@
 //! A message travels as follows: a machine emits an effect (`step`), the cluster asks the driver for the delay and
 //! stores the message under a **key** (`messages`), and the driver returns the key when the message is due. All other
 //! things on their way are `PendingAction` values (`arrivals`).
+//!
+//! The functions on the way of a message, a write and a sync are always inlined. This saves 4 % of the instructions of
+//! steady `paxos` in the benchmark.
 
 mod arrivals;
 pub mod clock;
@@ -20,6 +23,7 @@ mod deployment;
 mod disk_content;
 mod disks;
 mod driver;
+pub mod event;
 mod host_bug;
 mod lifecycle;
 mod load;
@@ -29,29 +33,27 @@ mod network;
 mod node;
 mod node_state;
 mod old_content;
+mod process;
 mod recordings;
 pub mod rng;
 mod seams;
-pub mod seen;
 mod shared_disks;
 mod slab;
 mod slot_map;
 mod step;
+mod step_host;
 pub(crate) mod storage;
 
-use crate::cluster::clock::{Clock, TrueTime};
-use crate::cluster::seen::{Client, Event, MessageId};
-use clock_faults::NodeClocks;
-use driver::StepHost;
-use interregnum_core::{CallId, Effect, Input, Machine, NodeId, NodeSet, ProcessId, Span, Volume};
+use crate::cluster::clock::Clock;
+use crate::cluster::event::{Client, Event, MessageId};
+use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Volume};
 use litemap::LiteMap;
-use messages::MessageInFlight;
 use network::Network;
-use slab::{Slab, fill};
-use std::collections::{BTreeSet, VecDeque};
-use std::sync::Arc;
-use step::EffectHandling;
-use storage::Storage;
+use node::Node;
+use process::{KnownTimer, QueuedInput};
+use slab::Slab;
+use std::collections::VecDeque;
+use storage::{Storage, SyncPoint};
 
 pub(crate) use arrivals::ArrivedReply;
 pub(crate) use clock_faults::ClockFaultEffect;
@@ -64,12 +66,14 @@ pub(crate) use driver::{
     DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, ReachedAssertion,
     SendOutcome, TraceMark,
 };
+pub use event as seen;
 pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
-pub(crate) use lifecycle::{Interruption, PlannedInterruption};
+pub(crate) use messages::MessageInFlight;
 pub(crate) use misses::{FaultEffects, Miss};
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
+pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub(crate) use recordings::RecordedAction;
 pub(crate) use seams::{ANY_WRITE, ReachedSeam, SeamWatch};
 pub(crate) use step::{call_id, client_of};
@@ -79,17 +83,11 @@ pub(crate) use step::{call_id, client_of};
 #[derive(Debug)]
 pub(crate) enum PendingAction<M: Machine> {
     /// An input on its way to a process.
-    Delivery { receiver_index: u32, delivery: Delivery<M> },
+    Delivery { receiver_index: usize, delivery: Delivery<M> },
     /// A reply on its way to a client.
     Reply { client: Client, id: CallId, reply: M::Reply, cause: TraceMark },
     /// A sync in progress on a node's own disk.
-    EndSync {
-        process_index: usize,
-        life: u32,
-        volume: u8,
-        sync_point: storage::SyncPoint,
-        ticket: M::Ticket,
-    },
+    EndSync(LocalSync<M>),
     /// A request to a shared disk, or a sync in progress there.
     SharedDisk(shared_disks::SharedDiskRequest<M>),
     /// The start of a process by another process of its node.
@@ -99,6 +97,16 @@ pub(crate) enum PendingAction<M: Machine> {
     /// The end of a delay on a slow disk, for the action with this key. Has no effect if that action has already
     /// continued.
     EndDelay(u32),
+}
+
+/// A sync on a node's own disk, and the process that receives its result in this life.
+#[derive(Debug)]
+pub(crate) struct LocalSync<M: Machine> {
+    process_index: usize,
+    life: u32,
+    volume: u8,
+    sync_point: SyncPoint,
+    ticket: M::Ticket,
 }
 
 /// An input that is to be handed to a process.
@@ -125,96 +133,6 @@ impl<M: Machine> Delivery<M> {
     const fn for_life(life: u32, input: Input<M>, cause: TraceMark) -> Self {
         Self { input, id: MessageId(0), life: Some(life), has_waited: false, cause }
     }
-
-    const fn message(id: MessageId, from: ProcessId, message: M::Message) -> Self {
-        let input = Input::Message { from, message };
-        Self { input, id, life: None, has_waited: false, cause: TraceMark(None) }
-    }
-}
-
-/// An input that waits for a paused process.
-#[derive(Debug)]
-enum QueuedInput<M: Machine> {
-    Delivery(Delivery<M>),
-    /// A timer that was due during the pause. The rest of the interrupted step may still cancel it.
-    Timer(usize),
-}
-
-/// A process with its machine.
-#[derive(Debug)]
-pub(crate) struct Process<M: Machine> {
-    pub(crate) id: ProcessId,
-    config: Arc<M::Config>,
-    /// A second pointer to `config`, which each step borrows. Cloning one for each step needs two atomic operations.
-    spare_config: Option<Arc<M::Config>>,
-    /// True while the process is running.
-    pub(crate) is_up: bool,
-    /// The state of the machine. `None` if the process is down or in the middle of a step.
-    pub(crate) machine: Option<Box<M>>,
-    effect_handling: EffectHandling,
-    pub(crate) life: u32,
-    /// True if the process runs without having been spawned.
-    runs_from_start: bool,
-    /// True if the process runs whenever no fault prevents it. False if it must be spawned first, or was killed.
-    should_run: bool,
-    /// The faults that keep the process down, and those that keep it paused.
-    faults_keeping_down: BTreeSet<u32>,
-    faults_keeping_paused: VecDeque<u32>,
-    /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
-    remaining_effects: VecDeque<Effect<M>>,
-    /// The inputs that arrived during the pause.
-    backlog: VecDeque<QueuedInput<M>>,
-    timers: Vec<KnownTimer<M::Timer>>,
-    /// The interruptions planned for coming steps.
-    planned_interruptions: VecDeque<PlannedInterruption>,
-    /// The arrival time of the latest notice to other processes of the node. They are notified of this process's end
-    /// only after that.
-    last_notice_arrival: TrueTime,
-    /// True if temporary faults prevented the process from reading its disk correctly when it started.
-    has_misread_disk: bool,
-}
-
-impl<M: Machine> Process<M> {
-    pub(crate) fn config(&self) -> &M::Config {
-        &self.config
-    }
-
-    pub(crate) fn is_paused(&self) -> bool {
-        !self.faults_keeping_paused.is_empty()
-    }
-
-    /// Returns true if a fault keeps the process down or paused.
-    pub(crate) fn is_stopped(&self) -> bool {
-        self.is_paused() || !self.faults_keeping_down.is_empty()
-    }
-}
-
-/// A timer that a process has used. Its place in the list is reused when it is no longer armed.
-#[derive(Debug)]
-struct KnownTimer<T> {
-    timer: T,
-    is_armed: bool,
-}
-
-#[derive(Debug)]
-struct Node<M: Machine> {
-    clocks: NodeClocks,
-    /// The volumes of the node's disk. A shared disk has one.
-    volumes: Vec<Storage<M::Record>>,
-    /// The faults that keep a shared disk off the network. Always empty for other nodes.
-    faults_keeping_disk_down: BTreeSet<u32>,
-    /// The number of power failures.
-    power_failure_count: u32,
-    /// True if the disk was ever replaced by a blank one.
-    has_replaced_disk: bool,
-    /// Changes whenever the watchdog is set or disabled, so that an earlier expiry has no effect.
-    watchdog_generation: u16,
-    /// The true time at which the watchdog goes off.
-    watchdog_due: Option<TrueTime>,
-    /// The time left on the watchdog while the node's clock stands still.
-    watchdog_time_left: Option<Span>,
-    first_process: usize,
-    process_count: usize,
 }
 
 /// The cluster under test.
@@ -261,39 +179,24 @@ pub struct Cluster<M: Machine> {
 /// connections were full.
 const BACKLOG_LIMIT: usize = 4096;
 
-impl<M: Machine> Node<M> {
-    fn new((ppm, clock): (i32, Clock)) -> Self {
-        Self {
-            clocks: NodeClocks::new(ppm, clock),
-            volumes: Vec::new(),
-            faults_keeping_disk_down: BTreeSet::new(),
-            power_failure_count: 0,
-            has_replaced_disk: false,
-            watchdog_generation: 0,
-            watchdog_due: None,
-            watchdog_time_left: None,
-            first_process: 0,
-            process_count: 0,
-        }
-    }
-}
-
 /// Removes and returns the first matching item of a list of current faults. Faults mostly end in the order in which they
 /// began, so this is quick even if thousands overlap.
 pub(crate) fn remove_first<T>(list: &mut VecDeque<T>, is_match: impl Fn(&T) -> bool) -> Option<T> {
     list.remove(list.iter().position(is_match)?)
 }
 
-/// Sorts a short or nearly sorted list by insertion. The standard library's sort is much more code, which would be
-/// compiled for every type.
-pub(crate) fn insertion_sort_by_key<T, K: Ord>(list: &mut [T], key: impl Fn(&T) -> K) {
-    for end in 1..list.len() {
-        let mut index = end;
-        while index > 0 && key(&list[index]) < key(&list[index - 1]) {
-            list.swap(index, index - 1);
-            index -= 1;
-        }
+/// Returns the item at this index. If the list is too short, it is first filled with default values.
+#[inline]
+pub(crate) fn grow_to<T: Default>(list: &mut Vec<T>, index: usize) -> &mut T {
+    if list.len() <= index {
+        grow(list, index + 1);
     }
+    &mut list[index]
+}
+
+#[cold]
+fn grow<T: Default>(list: &mut Vec<T>, length: usize) {
+    list.resize_with(length, T::default);
 }
 
 impl<M: Machine> Cluster<M> {
@@ -311,7 +214,7 @@ impl<M: Machine> Cluster<M> {
             NodeId::first(node_count).map(|node| Node::new(initial_clock(node))).collect();
         let mut processes = Vec::new();
         let mut deployed = deployment.processes;
-        insertion_sort_by_key(&mut deployed, |process| process.id);
+        deployed.sort_by_key(|process| process.id);
         for process in deployed {
             let node = &mut nodes[process.id.node.index()];
             if node.process_count == 0 {
@@ -415,7 +318,7 @@ impl<M: Machine> Cluster<M> {
         self.messages.len().wrapping_add(self.pending_actions.len())
     }
 
-    #[inline(always)]
+    #[inline]
     fn volume(&mut self, node: NodeId, volume: u8) -> &mut Storage<M::Record> {
         self.nodes[node.index()].volume(volume)
     }
@@ -464,19 +367,19 @@ impl<M: Machine> Cluster<M> {
         self.is_call_lost = false;
         // A call is never delivered twice, because the client's connection prevents it.
         if let Some((process_index, SendOutcome::Arrives { after, .. })) = delivery {
-            let (key, place) = self.pending_actions.vacant_place();
-            let delivery = Delivery::new(Input::Call { id, call });
-            fill(
-                place,
-                PendingAction::Delivery { receiver_index: to_u32(process_index), delivery },
+            self.schedule_delivery(
+                process_index,
+                Delivery::new(Input::Call { id, call }),
+                after,
+                driver,
             );
-            driver.schedule_action(key, after);
         }
     }
 }
 
-fn to_u32(index: usize) -> u32 {
-    u32::try_from(index).unwrap_or(u32::MAX)
+#[expect(clippy::cast_possible_truncation, reason = "a cluster has far fewer than 2^32 processes")]
+const fn to_u32(index: usize) -> u32 {
+    index as u32
 }
 
 #[expect(deprecated, reason = "programs may still use the former names")]

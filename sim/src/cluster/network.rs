@@ -11,8 +11,6 @@ pub(crate) struct Network {
     cuts: VecDeque<Cut>,
     /// For each sender and receiver, the number of cuts that cover their link. Empty before the first cut.
     cut_counts: Vec<u32>,
-    /// True if any link is cut. Usually none is, so this makes the common case fast.
-    is_any_cut: bool,
     /// For each node, the nodes that its messages cannot reach.
     unreachable_from: Vec<NodeSet>,
 }
@@ -27,16 +25,13 @@ struct Cut {
 impl Network {
     pub(crate) fn new(node_count: usize) -> Self {
         let unreachable_from = vec![NodeSet::EMPTY; node_count];
-        Self { cuts: VecDeque::new(), cut_counts: Vec::new(), is_any_cut: false, unreachable_from }
+        Self { cuts: VecDeque::new(), cut_counts: Vec::new(), unreachable_from }
     }
 
-    #[inline(always)]
+    #[inline]
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.is_any_cut
-            && self
-                .unreachable_from
-                .get(from.index())
-                .is_some_and(|unreachable| unreachable.contains(to))
+        !self.cuts.is_empty()
+            && self.unreachable_from.get(from.index()).is_some_and(|nodes| nodes.contains(to))
     }
 
     /// Returns the fault that cuts this link, if there is one.
@@ -81,7 +76,6 @@ impl Network {
                 unreachable.remove(to)
             };
         }
-        self.is_any_cut = self.unreachable_from.iter().any(|unreachable| !unreachable.is_empty());
     }
 }
 

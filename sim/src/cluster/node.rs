@@ -1,15 +1,51 @@
-//! The volumes of a node, and processes that have not run yet.
+//! A node: its clocks, its volumes and its watchdog.
 
+use super::clock_faults::NodeClocks;
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
-use super::step::EffectHandling;
+use super::grow_to;
 use super::storage::Storage;
-use super::{Node, Process};
-use crate::cluster::clock::TrueTime;
-use interregnum_core::{DiskPlace, Machine, ProcessId, Volume};
-use std::collections::{BTreeSet, VecDeque};
-use std::sync::Arc;
+use crate::cluster::clock::{Clock, TrueTime};
+use interregnum_core::{DiskPlace, Machine, ProcessId, Span, Volume};
+use std::collections::BTreeSet;
+
+/// A computer or a shared disk.
+#[derive(Debug)]
+pub(super) struct Node<M: Machine> {
+    pub(super) clocks: NodeClocks,
+    /// The volumes of the node's disk. A shared disk has one.
+    pub(super) volumes: Vec<Storage<M::Record>>,
+    /// The faults that keep a shared disk off the network. Always empty for other nodes.
+    pub(super) faults_keeping_disk_down: BTreeSet<u32>,
+    /// The number of power failures.
+    pub(super) power_failure_count: u32,
+    /// True if the disk was ever replaced by a blank one.
+    pub(super) has_replaced_disk: bool,
+    /// Changes whenever the watchdog is set or disabled, so that an earlier expiry has no effect.
+    pub(super) watchdog_generation: u16,
+    /// The true time at which the watchdog goes off.
+    pub(super) watchdog_due: Option<TrueTime>,
+    /// The time left on the watchdog while the node's clock stands still.
+    pub(super) watchdog_time_left: Option<Span>,
+    pub(super) first_process: usize,
+    pub(super) process_count: usize,
+}
 
 impl<M: Machine> Node<M> {
+    pub(super) fn new((ppm, clock): (i32, Clock)) -> Self {
+        Self {
+            clocks: NodeClocks::new(ppm, clock),
+            volumes: Vec::new(),
+            faults_keeping_disk_down: BTreeSet::new(),
+            power_failure_count: 0,
+            has_replaced_disk: false,
+            watchdog_generation: 0,
+            watchdog_due: None,
+            watchdog_time_left: None,
+            first_process: 0,
+            process_count: 0,
+        }
+    }
+
     /// Writes a record that is on the disk before the first start.
     pub(super) fn preload(&mut self, by: ProcessId, place: DiskPlace, record: M::Record) {
         let volume = match place.volume {
@@ -22,41 +58,8 @@ impl<M: Machine> Node<M> {
     }
 
     /// Returns a volume. Creates it if it is used for the first time.
-    #[inline(always)]
+    #[inline]
     pub(super) fn volume(&mut self, volume: u8) -> &mut Storage<M::Record> {
-        let index = usize::from(volume);
-        if self.volumes.len() <= index {
-            self.add_volumes(index + 1);
-        }
-        &mut self.volumes[index]
-    }
-
-    #[cold]
-    fn add_volumes(&mut self, count: usize) {
-        self.volumes.resize_with(count, Storage::new);
-    }
-}
-
-impl<M: Machine> Process<M> {
-    pub(super) fn new(id: ProcessId, config: M::Config, runs_from_start: bool) -> Self {
-        Self {
-            id,
-            config: Arc::new(config),
-            spare_config: None,
-            is_up: false,
-            machine: None,
-            effect_handling: EffectHandling::Perform,
-            life: 0,
-            runs_from_start,
-            should_run: runs_from_start,
-            faults_keeping_down: BTreeSet::new(),
-            faults_keeping_paused: VecDeque::new(),
-            remaining_effects: VecDeque::new(),
-            backlog: VecDeque::new(),
-            timers: Vec::new(),
-            planned_interruptions: VecDeque::new(),
-            last_notice_arrival: TrueTime::ZERO,
-            has_misread_disk: false,
-        }
+        grow_to(&mut self.volumes, volume.into())
     }
 }

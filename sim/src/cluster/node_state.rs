@@ -11,12 +11,11 @@
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, SlotDefect, StoredRecord};
 use super::host_bug::NO_LIFE;
 use super::storage::{Storage, SyncPoint};
-use super::{Cluster, Delivery, Driver, KnownTimer, PendingAction, TraceMark};
+use super::{Cluster, Delivery, Driver, KnownTimer, LocalSync, PendingAction, TraceMark};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::MessageId;
 use interregnum_core::{
     CallId, Deadline, DiskOutcome, Effect, Explorable, Fingerprint, FingerprintHasher, Input,
-    LocalTime, Machine, ProcessId, Span, StableHash,
+    LocalTime, Machine, Span, StableHash,
 };
 use std::collections::VecDeque;
 
@@ -205,12 +204,8 @@ impl<M: Explorable> Cluster<M> {
         let mut disk_requests: Vec<_> =
             earlier_requests.map(|request| request.after_step(&volumes)).collect();
         for key in step.disk_actions {
-            let receiver = (life, is_up);
-            disk_requests.extend(DiskRequest::from_action(
-                self.pending_actions.take(*key),
-                receiver,
-                &volumes,
-            ));
+            let action = self.pending_actions.take(*key);
+            disk_requests.extend(DiskRequest::from_action(action, (life, is_up), &volumes));
         }
         for volume in &mut volumes {
             (volume.removed_count, volume.failed_sync_count) = (0, 0);
@@ -240,16 +235,6 @@ impl<M: Explorable> Cluster<M> {
         }
     }
 
-    /// Delivers a message that was sent earlier.
-    pub(crate) fn deliver_message(
-        &mut self,
-        process_index: usize,
-        (id, from, message): (MessageId, ProcessId, M::Message),
-        driver: &mut impl Driver<M>,
-    ) {
-        self.deliver_or_queue(process_index, Delivery::message(id, from, message), driver);
-    }
-
     /// Delivers a call.
     pub(crate) fn deliver_call(
         &mut self,
@@ -269,43 +254,30 @@ impl<M: Explorable> Cluster<M> {
     ) {
         let receiving_life =
             |has_receiver| if has_receiver { self.processes[process_index].life } else { NO_LIFE };
-        let action = match request {
+        match request {
             DiskRequest::Sync { volume, covered_count, will_fail, ticket, has_receiver } => {
                 let node = self.processes[process_index].id.node;
                 let life = receiving_life(has_receiver);
                 let failed_sync_count =
                     self.volume(node, volume).failed_sync_count.wrapping_sub(u32::from(will_fail));
                 let sync_point = SyncPoint { change_count: covered_count, failed_sync_count };
-                PendingAction::EndSync { process_index, life, volume, sync_point, ticket }
+                let sync = LocalSync { process_index, life, volume, sync_point, ticket };
+                self.complete_sync(sync, driver);
             }
             DiskRequest::Read { ticket, outcome, has_receiver } => {
-                let receiver_index = super::to_u32(process_index);
-                let delivery = Delivery::for_life(
-                    receiving_life(has_receiver),
-                    Input::Disk { ticket, outcome },
-                    TraceMark::default(),
-                );
-                PendingAction::Delivery { receiver_index, delivery }
+                let (life, input) = (receiving_life(has_receiver), Input::Disk { ticket, outcome });
+                let delivery = Delivery::for_life(life, input, TraceMark::default());
+                self.deliver_or_queue(process_index, delivery, driver);
             }
-        };
-        let key = self.pending_actions.insert(action);
-        self.carry_out(key, driver);
-    }
-
-    /// Takes a newly sent message out of the cluster. Returns its number, its sender, the index of its receiver, and
-    /// the content.
-    pub(crate) fn take_message(&mut self, key: u32) -> (MessageId, ProcessId, u32, M::Message) {
-        self.messages.take(key).into_parts()
+        }
     }
 
     /// Returns true if the action concerns the disk of this process's node.
     pub(crate) fn is_disk_action_of(&self, key: u32, process_index: usize) -> bool {
         match self.pending_actions.get(key) {
-            Some(PendingAction::EndSync { process_index: requester, .. }) => {
-                *requester == process_index
-            }
+            Some(PendingAction::EndSync(sync)) => sync.process_index == process_index,
             Some(PendingAction::Delivery { receiver_index, .. }) => {
-                *receiver_index as usize == process_index
+                *receiver_index == process_index
             }
             _ => false,
         }
@@ -341,11 +313,12 @@ impl<M: Machine> DiskRequest<M> {
         volumes: &[Storage<M::Record>],
     ) -> Option<Self> {
         match action {
-            PendingAction::EndSync { life: requested_in, volume, sync_point, ticket, .. } => {
+            PendingAction::EndSync(sync) => {
+                let LocalSync { volume, sync_point, ticket, .. } = sync;
                 let storage = volumes.get(usize::from(volume))?;
                 let covered_count = sync_point.change_count.saturating_sub(storage.removed_count);
                 let will_fail = storage.will_fail(sync_point);
-                let has_receiver = is_up && requested_in == life;
+                let has_receiver = is_up && sync.life == life;
                 Some(Self::Sync { volume, covered_count, will_fail, ticket, has_receiver })
             }
             PendingAction::Delivery { delivery, .. } => {
@@ -390,22 +363,13 @@ impl<M: Machine> DiskRequest<M> {
 impl<R: StableHash> StableHash for Storage<R> {
     fn fold(&self, into: &mut FingerprintHasher) {
         // Sync points are relative to the removed changes, and failure counts of different states are never compared.
-        let Self {
-            durable,
-            unsynced,
-            removed_count: _,
-            has_failed: _,
-            failed_sync_count: _,
-            pending_errors,
-            ..
-        } = self;
-        for (slot, content) in durable.iter() {
+        for (slot, content) in self.durable.iter() {
             into.add_word(slot.0);
             content.fold(into);
         }
         into.add_word(u64::MAX);
-        unsynced.fold(into);
-        pending_errors.as_slice().fold(into);
+        self.unsynced.fold(into);
+        self.pending_errors.as_slice().fold(into);
     }
 }
 

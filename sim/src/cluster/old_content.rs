@@ -3,7 +3,7 @@
 
 use super::disk_content::DurableContent;
 use super::slot_map::SlotMap;
-use interregnum_core::{DiskSlot, FingerprintHasher, SlotContent, StableHash};
+use interregnum_core::{DiskSlot, Fingerprint, SlotContent, StableHash};
 use litemap::LiteMap;
 use std::ops::Range;
 
@@ -50,7 +50,7 @@ impl<R: Clone> OldContent<R> {
     ) {
         if let Some(before) = &mut self.0 {
             for (slot, content) in durable.range(slots) {
-                before.entry(slot).or_insert_with(|| Some(content.clone()));
+                before.entry(*slot).or_insert_with(|| Some(content.clone()));
             }
         }
     }
@@ -62,12 +62,7 @@ impl<R: Clone> OldContent<R> {
     {
         let before = self.0.as_ref()?.get(&slot)?;
         let before = before.as_ref().map_or(SlotContent::Empty, |content| content.read().0);
-        let fingerprint = |content: &SlotContent<R>| {
-            let mut hasher = FingerprintHasher::new();
-            content.fold(&mut hasher);
-            hasher.fingerprint()
-        };
-        (fingerprint(&before) != fingerprint(current)).then_some(before)
+        (Fingerprint::of(&before) != Fingerprint::of(current)).then_some(before)
     }
 
     /// Returns the slots that have changed.
@@ -100,7 +95,7 @@ mod tests {
 
     #[test]
     fn a_read_is_stale_only_if_the_slot_has_changed() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         write(&mut storage, 10);
         storage.keep_old_content(true);
         assert_eq!(stale(&storage), None);

@@ -1,8 +1,7 @@
 //! Replays recorded processes: the clocks of their computers, their starts and their ends.
 
 use super::{Cluster, Delivery, Driver, PendingAction};
-use crate::cluster::clock::Clock;
-use crate::cluster::seen::CrashCause;
+use crate::cluster::event::CrashCause;
 use interregnum_core::{Input, Life, Machine, NodeId, NodePart, ProcessId};
 
 /// A pending action, as recordings identify it.
@@ -16,12 +15,6 @@ pub(crate) enum RecordedAction<'a, M: Machine> {
 }
 
 impl<M: Machine> Cluster<M> {
-    /// Sets the clocks of a process's node to those that the process read.
-    pub(crate) fn set_clock(&mut self, process_index: usize, clock: &Clock) {
-        let node = self.processes[process_index].id.node;
-        self.nodes[node.index()].clocks.clock = clock.clone();
-    }
-
     /// Accepts calls from clients with any number from now on.
     pub(crate) const fn admit_all_clients(&mut self) {
         self.client_count = u32::MAX;
@@ -59,12 +52,12 @@ impl<M: Machine> Cluster<M> {
 
     /// Returns the message in flight with this key.
     pub(crate) fn message(&self, key: u32) -> Option<&M::Message> {
-        Some(self.messages.get(key)?.message())
+        Some(&self.messages.get(key)?.message)
     }
 
     /// Puts a copy of this message in flight, and returns its key.
     pub(crate) fn duplicate_message(&mut self, key: u32) -> Option<u32> {
-        let copy = self.messages.get(key)?.duplicate();
+        let copy = self.messages.get(key)?.clone();
         Some(self.messages.insert(copy))
     }
 

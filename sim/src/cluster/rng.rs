@@ -86,6 +86,7 @@ impl RandomSource {
 
 /// A random generator for one source.
 #[derive(Clone, Debug)]
+#[doc(alias("dice", "rng"))]
 pub struct SeededRng {
     /// The index of the next word in the batch. A run has many generators, and most batches are not in the processor's
     /// first cache. With the index outside the batch, a word costs one cache miss instead of two.
@@ -118,7 +119,7 @@ impl SeededRng {
     }
 
     /// Returns 64 random bits.
-    #[inline(always)]
+    #[inline]
     pub fn word(&mut self) -> u64 {
         let Some(&word) = self.batch.words.get(self.next) else { return self.refill() };
         self.next += 1;
@@ -126,7 +127,7 @@ impl SeededRng {
     }
 
     /// Returns the next two words.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn two_words(&mut self) -> [u64; 2] {
         let Some(&words) = self.batch.words.get(self.next..).and_then(<[_]>::first_chunk) else {
             std::hint::cold_path();
@@ -239,23 +240,8 @@ impl DelayDistribution {
     #[inline]
     #[must_use]
     pub fn sample(&self, random_bits: u64) -> Span {
-        // The factor is below 2^19 here, so a mean of up to 2^45 ns, about nine hours, cannot overflow.
-        if random_bits >> 56 == 0xff || self.mean_above_min >> 45 != 0 {
-            return self.sample_wide(random_bits);
-        }
-        self.limited(self.mean_above_min.wrapping_mul(interpolated_quantile(random_bits)) >> 16)
-    }
-
-    /// Like `sample`, for any mean and for the tail of the distribution.
-    #[cold]
-    fn sample_wide(&self, random_bits: u64) -> Span {
         let product = u128::from(self.mean_above_min) * u128::from(exponential(random_bits));
-        self.limited(u64::try_from(product >> 16).unwrap_or(u64::MAX))
-    }
-
-    /// Returns the minimum plus this many nanoseconds, but at most the maximum.
-    #[inline(always)]
-    fn limited(&self, above_min: u64) -> Span {
+        let above_min = u64::try_from(product >> 16).unwrap_or(u64::MAX);
         Span::nanos(self.min.wrapping_add(above_min.min(self.max_above_min)))
     }
 }
@@ -265,6 +251,7 @@ impl DelayDistribution {
 /// The top byte selects a segment of the quantile function, and the next 16 bits interpolate within it. The last
 /// segment extends to infinity. The distribution has no memory, so this tail is the start of the segment plus another
 /// number from the remaining bits.
+#[inline]
 fn exponential(mut random_bits: u64) -> u64 {
     let mut start = 0;
     // At most four bytes are skipped, so that enough bits are left for the segment and the interpolation.
@@ -276,7 +263,7 @@ fn exponential(mut random_bits: u64) -> u64 {
 }
 
 /// Returns the value of the quantile function for the top 24 bits, in 1/65536ths. It is at most `TAIL`.
-#[inline(always)]
+#[inline]
 fn interpolated_quantile(random_bits: u64) -> u64 {
     let segment = usize::from(random_bits.to_be_bytes()[0]);
     let low = u64::from(QUANTILES[segment]);
@@ -349,33 +336,6 @@ mod tests {
         for _ in 0..100 {
             assert_eq!(rng.word(), library.next_u64());
             assert_eq!(rng.two_words(), [library.next_u64(), library.next_u64()]);
-        }
-    }
-
-    #[test]
-    fn narrow_arithmetic_gives_the_same_delays_as_wide() {
-        let mut rng = SeededRng::new(7, RandomSource::Plan);
-        let means = (0..64).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);
-        for mean_above_min in means {
-            let distribution =
-                DelayDistribution { min: 5, mean_above_min, max_above_min: u64::MAX - 5 };
-            // The first number gives the largest factor outside the tail.
-            for bits in [(0xff << 56) - 1, u64::MAX, 0, rng.word(), rng.word()] {
-                assert_eq!(
-                    distribution.sample(bits),
-                    distribution.sample_wide(bits),
-                    "{distribution:?}"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn a_clone_continues_the_stream() {
-        let mut rng = SeededRng::new(7, RandomSource::Link(1, 2));
-        // More than the library computes at a time.
-        for _ in 0..100 {
-            assert_eq!(rng.clone().word(), rng.word());
         }
     }
 

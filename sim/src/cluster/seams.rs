@@ -1,21 +1,21 @@
-//! Faults that take effect at seams. A seam is a point in the protocol: an input, an effect or the start of a process.
-//! The fault takes effect just before or just after it. For example, a leader can crash just after it has written a
-//! vote, and before it sends the answer.
+//! Faults that take effect at seams. A seam (failpoint) is a point in the protocol: an input, an effect or the start of
+//! a process. The fault takes effect just before or just after it. For example, a leader can crash just after it has
+//! written a vote, and before it sends the answer.
 //!
 //! The system is asked for seams only while a fault is waiting for one.
 
-use super::lifecycle::{Interruption, PlannedInterruption};
-use super::step::EffectHandling;
-use super::{Cluster, Delivery, Driver, Miss, QueuedInput, remove_first};
-use crate::cluster::seen::{CrashCause, DropCause, Event, MessageId};
+use super::process::{EffectHandling, Interruption, PlannedInterruption};
+use super::{Cluster, Driver, Miss, remove_first};
+use crate::cluster::event::{CrashCause, Event, MessageId};
 use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
-use interregnum_core::{Effect, Machine, RecordRange};
+use interregnum_core::{Effect, Machine};
 
 /// The name under which faults wait for the common seam `write`. A system may have a `write` of its own.
 pub(crate) const ANY_WRITE: &str = "any write";
 
 /// A fault that waits for a seam.
 #[derive(Debug)]
+#[doc(alias = "failpoint")]
 pub(crate) struct SeamWatch {
     pub(crate) fault: u32,
     pub(crate) seam: String,
@@ -67,7 +67,7 @@ impl<M: Machine> Cluster<M> {
     /// A process can be interrupted only once at one place. If several faults wait for it, the first one interrupts the
     /// process, and the others do not count this time. They wait until the seam is reached again. Faults that affect
     /// other processes do not conflict, so all of them are reported.
-    fn reach_seam(
+    pub(super) fn reach_seam(
         &mut self,
         process_index: usize,
         side: SeamSide,
@@ -124,9 +124,8 @@ impl<M: Machine> Cluster<M> {
         {
             let is_write = matches!(effect, Effect::Write { .. });
             seams = [self.seam_of(process_index, &effect, driver), is_write.then_some(ANY_WRITE)];
-            let interruption = self.next_interruption(process_index, |interruption| {
-                interruption.after_effects <= effect_count
-            });
+            let planned = &mut self.processes[process_index].planned_interruptions;
+            let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
             let at_seam = || self.reach_seam(process_index, SeamSide::Before, &seams);
             if let Some(interruption) = interruption.or_else(at_seam) {
                 self.interrupt(process_index, interruption, driver);
@@ -154,9 +153,10 @@ impl<M: Machine> Cluster<M> {
     /// Ends a step. Applies an interruption that does not depend on the number of effects.
     #[cold]
     pub(super) fn end_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
-        if matches!(self.processes[process_index].effect_handling, EffectHandling::Interruptible(_))
+        let process = &mut self.processes[process_index];
+        if matches!(process.effect_handling, EffectHandling::Interruptible(_))
             && let Some(interruption) =
-                self.next_interruption(process_index, |interruption| interruption.at_once)
+                remove_first(&mut process.planned_interruptions, |next| next.at_once)
         {
             self.interrupt(process_index, interruption, driver);
         }
@@ -169,15 +169,6 @@ impl<M: Machine> Cluster<M> {
             let fault = self.processes[process_index].planned_interruptions[index].fault;
             self.record_miss(fault, Miss::FewEffects);
         }
-    }
-
-    /// Removes and returns the first interruption that is due.
-    fn next_interruption(
-        &mut self,
-        process_index: usize,
-        is_due: impl Fn(&PlannedInterruption) -> bool,
-    ) -> Option<PlannedInterruption> {
-        remove_first(&mut self.processes[process_index].planned_interruptions, is_due)
     }
 
     /// Interrupts a process.
@@ -218,11 +209,7 @@ impl<M: Machine> Cluster<M> {
                 Event::Sent { id, from: process, to: *to, message }
             }
             Effect::Write { at, records } => {
-                let record = match records {
-                    RecordRange::One(record) => record,
-                    RecordRange::Many(records) => records.first()?,
-                };
-                Event::Written { process, at: *at, record }
+                Event::Written { process, at: *at, record: records.as_slice().first()? }
             }
             Effect::Reply { call, reply } => Event::Replied { process, id: *call, reply },
             Effect::Notify { to, notice } => Event::Notified { from: process, to: *to, notice },
@@ -234,49 +221,9 @@ impl<M: Machine> Cluster<M> {
         driver.seam_at(&event)
     }
 
-    /// Interrupts the process if a fault waits for the moment before this input. Returns true if it did.
-    pub(super) fn interrupt_before(
-        &mut self,
-        process_index: usize,
-        seam: Option<&'static str>,
-        driver: &mut impl Driver<M>,
-    ) -> bool {
-        let interruption =
-            seam.and_then(|_| self.reach_seam(process_index, SeamSide::Before, &[seam]));
-        interruption
-            .map(|interruption| self.interrupt(process_index, interruption, driver))
-            .is_some()
-    }
-
-    /// Handles an input after its process was interrupted just before receiving it. A paused process receives it first
-    /// when it resumes. For a stopped process it is lost.
-    pub(super) fn queue_or_drop(
-        &mut self,
-        process_index: usize,
-        delivery: Delivery<M>,
-        driver: &mut impl Driver<M>,
-    ) {
-        if self.processes[process_index].is_up {
-            self.processes[process_index].backlog.push_front(QueuedInput::Delivery(delivery));
-        } else {
-            self.drop_delivery(process_index, &delivery, DropCause::Down, driver);
-        }
-    }
-
-    /// Plans the interruptions of faults that wait for the moment after this input. They interrupt the step before its
-    /// first effect.
-    pub(super) fn plan_interruption_after(
-        &mut self,
-        process_index: usize,
-        seam: Option<&'static str>,
-    ) {
-        let interruption =
-            seam.and_then(|_| self.reach_seam(process_index, SeamSide::After, &[seam]));
-        self.processes[process_index].planned_interruptions.extend(interruption);
-    }
-
     /// Applies a fault that waits for a sync of the process's own disk, just before or after the sync completes.
     /// Returns true if the power failed.
+    #[inline]
     pub(super) fn interrupt_at_sync(
         &mut self,
         process_index: usize,
@@ -285,7 +232,11 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> bool {
         let process = &self.processes[process_index];
-        if !process.is_up || process.life != life || process.is_paused() {
+        if self.seam_watches.is_empty()
+            || !process.is_up
+            || process.life != life
+            || process.is_paused()
+        {
             return false;
         }
         let Some(interruption) = self.reach_seam(process_index, side, &[Some(SYNC_SEAM)]) else {

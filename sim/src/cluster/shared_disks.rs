@@ -6,9 +6,8 @@
 //! process stops, its requests that are under way still take effect.
 
 use super::disk_content::DiskChange;
-use super::disks::sync_outcome;
 use super::storage::SyncPoint;
-use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, TraceMark, to_u32};
+use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, TraceMark, grow_to};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskError, DiskOutcome, DiskSlot, Input, Machine, NodeId, Span};
 
@@ -56,18 +55,8 @@ impl DiskPath {
 pub(super) struct DiskPaths(Vec<Vec<DiskPath>>);
 
 impl DiskPaths {
-    #[inline]
     fn get(&mut self, process_index: usize, disk: NodeId) -> &mut DiskPath {
-        if self.0.get(disk.index()).is_none_or(|paths| paths.len() <= process_index) {
-            self.add(process_index, disk);
-        }
-        &mut self.0[disk.index()][process_index]
-    }
-
-    #[cold]
-    fn add(&mut self, process_index: usize, disk: NodeId) {
-        self.0.resize(self.0.len().max(disk.index() + 1), Vec::new());
-        self.0[disk.index()].resize(process_index + 1, DiskPath::default());
+        grow_to(grow_to(&mut self.0, disk.index()), process_index)
     }
 
     pub(super) fn on_power_failure(&mut self, disk: NodeId) {
@@ -86,7 +75,7 @@ pub(crate) struct SharedDiskRequest<M: Machine> {
 }
 
 #[derive(Debug)]
-enum RequestKind<M: Machine> {
+pub(super) enum RequestKind<M: Machine> {
     Change(DiskChange<M::Record>),
     Read(DiskSlot, M::Ticket),
     /// A read that has reached the disk, after any delay by a fault.
@@ -102,42 +91,11 @@ enum RequestKind<M: Machine> {
 }
 
 impl<M: Machine> Cluster<M> {
-    pub(super) fn change_shared(
-        &mut self,
-        process_index: usize,
-        disk: NodeId,
-        change: DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
-    ) {
-        self.send_disk_request(process_index, disk, RequestKind::Change(change), driver);
-    }
-
-    pub(super) fn read_shared(
-        &mut self,
-        process_index: usize,
-        disk: NodeId,
-        slot: DiskSlot,
-        ticket: M::Ticket,
-        driver: &mut impl Driver<M>,
-    ) {
-        self.send_disk_request(process_index, disk, RequestKind::Read(slot, ticket), driver);
-    }
-
-    pub(super) fn sync_shared(
-        &mut self,
-        process_index: usize,
-        disk: NodeId,
-        ticket: M::Ticket,
-        driver: &mut impl Driver<M>,
-    ) {
-        self.send_disk_request(process_index, disk, RequestKind::Sync(ticket), driver);
-    }
-
     /// Sends a request to a shared disk.
     ///
     /// It arrives no earlier than the previous request on the same path, so requests stay in order. If a write is lost
     /// on the way, its number is recorded, and the next sync on the path fails. A lost read or sync never completes.
-    fn send_disk_request(
+    pub(super) fn send_disk_request(
         &mut self,
         process_index: usize,
         disk: NodeId,
@@ -148,14 +106,14 @@ impl<M: Machine> Cluster<M> {
         path.last_issued += 1;
         let number = path.last_issued;
         let has_earlier_under_way = path.last_received + 1 < number;
+        // A planted bug reports a sync as done while writes of this process are on their way, or in the disk's cache.
         let life = match &kind {
-            RequestKind::Sync(ticket) => {
-                // A planted bug reports the sync as done while writes of this process are still on their way, or in the
-                // disk's cache. The request then gets a life that no process has, so its real result reaches none.
-                let is_early = self.acks_early()
+            RequestKind::Sync(ticket)
+                if self.acks_early()
                     && (has_earlier_under_way
-                        || self.is_shared_disk(disk) && !self.volume(disk, 0).is_synced());
-                self.apply_sync_bug(process_index, is_early, ticket, driver)
+                        || self.is_shared_disk(disk) && !self.volume(disk, 0).is_synced()) =>
+            {
+                self.acknowledge_early(process_index, ticket, driver)
             }
             _ => self.processes[process_index].life,
         };
@@ -164,12 +122,8 @@ impl<M: Machine> Cluster<M> {
         if !self.is_shared_disk(disk) || self.record_loss_if_cut(from, disk) {
             return self.lose_request(&request);
         }
-        let send_outcome = driver.decide_delivery(
-            self,
-            self.endpoint(process_index),
-            self.disk_endpoint(disk),
-            Payload::Disk,
-        );
+        let (from, to) = (self.endpoint(process_index), self.disk_endpoint(disk));
+        let send_outcome = driver.decide_delivery(self, from, to, Payload::Disk);
         let SendOutcome::Arrives { after, .. } = send_outcome else {
             return self.lose_request(&request);
         };
@@ -196,11 +150,11 @@ impl<M: Machine> Cluster<M> {
     /// A sync passes here twice. When it arrives, it fails if an earlier write of its process was lost on the way.
     /// Otherwise it becomes a `Flush`, which returns here when the disk has written its cache. If the disk lost power
     /// in between, the process receives no result.
-    #[inline(never)]
-    pub(super) fn handle_disk_request(&mut self, key: u32, driver: &mut impl Driver<M>) {
-        let PendingAction::SharedDisk(request) = self.pending_actions.take(key) else {
-            super::arrivals::changed_kind()
-        };
+    pub(super) fn handle_disk_request(
+        &mut self,
+        request: SharedDiskRequest<M>,
+        driver: &mut impl Driver<M>,
+    ) {
         let SharedDiskRequest { process_index, life, disk, number, .. } = request;
         let (requester, receiver) = (self.processes[process_index].id, (process_index, life));
         let fault_keeping_down = self.nodes[disk.index()].faults_keeping_disk_down.first().copied();
@@ -219,8 +173,8 @@ impl<M: Machine> Cluster<M> {
             RequestKind::Change(change) => self.accept_change(disk, 0, change, driver),
             RequestKind::Read(slot, ticket) if driver.has_disk_faults() => {
                 let kind = RequestKind::DelayedRead(slot, ticket);
-                let request = SharedDiskRequest { process_index, life, disk, number, kind };
-                let key = self.pending_actions.insert(PendingAction::SharedDisk(request));
+                let action = PendingAction::SharedDisk(SharedDiskRequest { kind, ..request });
+                let key = self.pending_actions.insert(action);
                 self.schedule_from_disk(disk, requester.node, key, Span::ZERO, driver);
             }
             RequestKind::Read(slot, ticket) | RequestKind::DelayedRead(slot, ticket) => {
@@ -236,15 +190,14 @@ impl<M: Machine> Cluster<M> {
                 let after = driver.sync_duration(disk);
                 let power_failures_before = self.nodes[disk.index()].power_failure_count;
                 let kind = RequestKind::Flush { sync_point, power_failures_before, ticket };
-                let request = SharedDiskRequest { process_index, life, disk, number, kind };
-                let key = self.pending_actions.insert(PendingAction::SharedDisk(request));
+                let action = PendingAction::SharedDisk(SharedDiskRequest { kind, ..request });
+                let key = self.pending_actions.insert(action);
                 self.schedule_from_disk(disk, requester.node, key, after, driver);
             }
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let (error, cause) = self.end_sync(receiver, disk, 0, sync_point, driver);
-                let outcome = (sync_outcome(error), cause);
+                let outcome = self.end_sync(receiver, disk, 0, sync_point, driver);
                 self.send_disk_response(receiver, disk, ticket, outcome, driver);
             }
         }
@@ -264,19 +217,12 @@ impl<M: Machine> Cluster<M> {
         if self.record_loss_if_cut(disk, to) {
             return;
         }
-        let send_outcome = driver.decide_delivery(
-            self,
-            self.disk_endpoint(disk),
-            self.endpoint(process_index),
-            Payload::Disk,
-        );
-        if let SendOutcome::Arrives { after, .. } = send_outcome {
+        let (from, to) = (self.disk_endpoint(disk), self.endpoint(process_index));
+        if let SendOutcome::Arrives { after, .. } =
+            driver.decide_delivery(self, from, to, Payload::Disk)
+        {
             let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome }, cause);
-            self.schedule(
-                PendingAction::Delivery { receiver_index: to_u32(process_index), delivery },
-                after,
-                driver,
-            );
+            self.schedule_delivery(process_index, delivery, after, driver);
         }
     }
 }

@@ -1,6 +1,9 @@
 //! Storage for messages and actions in flight. Each has a key, a small number that is reused after its arrival.
 
 /// A slab with a free list. It allocates no memory once it is large enough for the run.
+///
+/// The crate `slab` cannot build a value in its place. Its `insert` and `remove` took 4 % of the instructions of
+/// steady `paxos`.
 #[derive(Debug)]
 pub(crate) struct Slab<T> {
     places: Vec<Option<T>>,

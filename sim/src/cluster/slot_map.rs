@@ -44,9 +44,6 @@ impl<T> SlotMap<T> {
         if self.pages.get(self.last_written).is_some_and(|page| page.number == page_number) {
             return Ok(self.last_written);
         }
-        if self.pages.last().is_some_and(|last| last.number < page_number) {
-            return Err(self.pages.len());
-        }
         self.pages.binary_search_by_key(&page_number, |page| page.number)
     }
 
@@ -108,34 +105,14 @@ impl<T> SlotMap<T> {
     }
 
     /// Returns every slot in use, in ascending order.
-    pub(super) fn iter(&self) -> UsedSlots<'_, T> {
-        UsedSlots { page: [].iter(), pages: self.pages.iter() }
+    pub(super) fn iter(&self) -> impl Iterator<Item = (DiskSlot, &T)> {
+        self.pages.iter().flat_map(|page| &page.records).map(|(slot, value)| (*slot, value))
     }
 
     /// Returns every slot in use within `range`, in ascending order.
-    pub(super) fn range(&self, range: &Range<DiskSlot>) -> impl Iterator<Item = (DiskSlot, &T)> {
+    pub(super) fn range(&self, range: &Range<DiskSlot>) -> impl Iterator<Item = &(DiskSlot, T)> {
         let pages = self.pages[self.pages_within(range)].iter();
-        UsedSlots { page: [].iter(), pages }.filter(|(slot, _)| range.contains(slot))
-    }
-}
-
-/// The slots in use, in ascending order. Iterator adapters would work too, but take long to compile for each kind of
-/// record.
-pub(super) struct UsedSlots<'a, T> {
-    page: std::slice::Iter<'a, (DiskSlot, T)>,
-    pages: std::slice::Iter<'a, Page<T>>,
-}
-
-impl<'a, T> Iterator for UsedSlots<'a, T> {
-    type Item = (DiskSlot, &'a T);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        loop {
-            if let Some((slot, value)) = self.page.next() {
-                return Some((*slot, value));
-            }
-            self.page = self.pages.next()?.records.iter();
-        }
+        pages.flat_map(|page| &page.records).filter(|(slot, _)| range.contains(slot))
     }
 }
 
@@ -181,8 +158,8 @@ mod tests {
                 prop_assert_eq!(pages.get(slot), tree.get(&slot));
                 prop_assert!(pages.iter().eq(tree.iter().map(|(slot, value)| (*slot, value))));
                 let few = DiskSlot(2 * SLOTS_PER_PAGE + 20)..DiskSlot(4 * SLOTS_PER_PAGE + 40);
-                let in_tree = tree.range(few.clone()).map(|(slot, value)| (*slot, value));
-                prop_assert!(pages.range(&few).eq(in_tree));
+                let in_tree = tree.range(few.clone()).map(|(slot, value)| (*slot, *value));
+                prop_assert!(pages.range(&few).copied().eq(in_tree));
             }
             prop_assert!(pages.pages.iter().all(|page| !page.records.is_empty()));
         }

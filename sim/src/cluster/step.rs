@@ -1,58 +1,23 @@
 //! The steps of processes. The effects of a step are carried out in order, as soon as the machine emits them.
 
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
-use super::lifecycle::Interruption;
+use super::process::EffectHandling;
+use super::shared_disks::RequestKind;
 use super::slab::fill;
+use super::step_host::StepHost;
 use super::{
-    Cluster, Delivery, Driver, KnownTimer, Payload, PendingAction, Process, QueuedInput,
-    SendOutcome, StepHost, to_u32,
+    Cluster, Delivery, Driver, KnownTimer, LocalSync, Payload, PendingAction, QueuedInput,
+    SendOutcome,
 };
-use crate::cluster::seen::{Client, Event};
+use crate::cluster::event::{Client, Event};
 use interregnum_core::{
-    CallId, Context, DiskPlace, Effect, Input, Machine, NodePart, ProcessId, Span, Volume, Window,
+    CallId, Context, DiskPlace, Effect, Input, Machine, NodePart, ProcessId, RecordRange, Volume,
+    Window,
 };
 use std::sync::Arc;
 
-/// The handling of the effects of a process's current step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum EffectHandling {
-    /// Effects are carried out.
-    Perform,
-    /// Effects are carried out, but a fault may interrupt the step. The value is the number of effects so far.
-    Interruptible(usize),
-    /// The process was paused. Effects are kept until it resumes.
-    Defer,
-    /// The process has stopped. Effects are discarded.
-    Discard,
-}
-
-impl<M: Machine> Process<M> {
-    /// Returns true if the process has stopped in its present step, or will stop if that step has another effect.
-    pub(super) fn may_have_stopped(&self) -> bool {
-        let EffectHandling::Interruptible(effect_count) = self.effect_handling else {
-            return self.effect_handling == EffectHandling::Discard;
-        };
-        let mut planned = self.planned_interruptions.iter();
-        planned.any(|next| next.kind != Interruption::Pause && next.after_effects <= effect_count)
-    }
-
-    /// Prepares the handling of effects. Steps that no fault may interrupt take a faster path.
-    /// Returns true for such a step.
-    #[inline(always)]
-    fn begin_step(&mut self, no_seam_is_watched: bool) -> bool {
-        if no_seam_is_watched && self.planned_interruptions.is_empty() {
-            self.effect_handling = EffectHandling::Perform;
-            return true;
-        }
-        std::hint::cold_path();
-        self.effect_handling = EffectHandling::Interruptible(0);
-        false
-    }
-}
-
 impl<M: Machine> Cluster<M> {
-    /// Hands `input` to the process and carries out the effects of its step. This is inlined, so that the input is not
-    /// copied once more.
+    /// Hands `input` to the process and carries out the effects of its step.
     #[inline(always)]
     pub(super) fn step(
         &mut self,
@@ -60,54 +25,45 @@ impl<M: Machine> Cluster<M> {
         input: Input<M>,
         driver: &mut impl Driver<M>,
     ) {
+        self.begin_step(process_index);
         let process = &mut self.processes[process_index];
-        let is_uninterruptible = process.begin_step(self.seam_watches.is_empty());
         // During the step, the machine is outside the cluster. It returns there only if no effect has stopped the
         // process.
         let Some(mut machine) = process.machine.take() else { return };
         let config = process.spare_config.take().unwrap_or_else(|| Arc::clone(&process.config));
         let id = process.id;
-        let mut host =
-            StepHost { cluster: self, process: id, process_index, is_uninterruptible, driver };
+        let mut host = StepHost { cluster: self, process: id, process_index, driver };
         machine.step(&config, input, &mut Context::new(id, &mut host));
-        let is_uninterruptible = host.is_uninterruptible;
         let process = &mut self.processes[process_index];
+        let is_undisturbed = process.effect_handling == EffectHandling::Perform;
         if process.is_up {
             fill(&mut process.machine, machine);
             fill(&mut process.spare_config, config);
             driver.after_step(self, id);
         }
-        if !is_uninterruptible {
+        if !is_undisturbed {
             self.end_step(process_index, driver);
         }
     }
 
-    /// Returns true if no fault may interrupt the step.
-    pub(super) fn begin_step(&mut self, process_index: usize) -> bool {
-        self.processes[process_index].begin_step(self.seam_watches.is_empty())
+    /// Prepares the handling of effects. They are counted only if a fault may interrupt the step.
+    #[inline]
+    pub(super) fn begin_step(&mut self, process_index: usize) {
+        let process = &mut self.processes[process_index];
+        let is_undisturbed =
+            self.seam_watches.is_empty() && process.planned_interruptions.is_empty();
+        process.effect_handling =
+            if is_undisturbed { EffectHandling::Perform } else { EffectHandling::Interruptible(0) };
     }
 
     /// Continues with the effects of an interrupted step. Faults can interrupt the step once more.
     pub(super) fn resume_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let rest = std::mem::take(&mut self.processes[process_index].remaining_effects);
         self.begin_step(process_index);
-        for effect in rest {
-            if self.is_uninterruptible(process_index) {
-                self.perform(process_index, effect, driver);
-            } else {
-                self.emit_interruptible(process_index, effect, driver);
-            }
-        }
-    }
-
-    /// Returns true if no fault may interrupt the current step of the process.
-    #[inline(always)]
-    pub(super) fn is_uninterruptible(&self, process_index: usize) -> bool {
-        self.processes[process_index].effect_handling == EffectHandling::Perform
+        rest.into_iter().for_each(|effect| self.emit_interruptible(process_index, effect, driver));
     }
 
     /// Carries out an effect.
-    #[inline(never)]
     pub(super) fn perform(
         &mut self,
         process_index: usize,
@@ -117,8 +73,8 @@ impl<M: Machine> Cluster<M> {
         let process = self.processes[process_index].id;
         match effect {
             Effect::Send { to, message } => {
-                if let Some(envelope) = self.send((process_index, process), to, &message, driver) {
-                    self.put_in_flight(envelope, message, driver);
+                if let Some(sent) = self.send(process_index, to, &message, driver) {
+                    self.put_in_flight(sent, message, driver);
                 }
             }
             Effect::Arm { timer, window } => self.arm_timer(process_index, timer, window, driver),
@@ -128,14 +84,16 @@ impl<M: Machine> Cluster<M> {
                     self.read_local(process_index, volume, at.slot, ticket, driver)
                 }
                 Volume::Shared(disk) => {
-                    self.read_shared(process_index, disk, at.slot, ticket, driver)
+                    let read = RequestKind::Read(at.slot, ticket);
+                    self.send_disk_request(process_index, disk, read, driver);
                 }
             },
-            Effect::Write { at, records } => {
-                for (nth, record) in (0..).zip(records.into_vec()) {
-                    let at = at.offset(nth);
-                    driver.see(self, &Event::Written { process, at, record: &record });
-                    self.write(process_index, at, record, driver);
+            Effect::Write { at, records: RecordRange::One(record) } => {
+                self.write(process_index, at, record, driver)
+            }
+            Effect::Write { at, records: RecordRange::Many(records) } => {
+                for (nth, record) in (0..).zip(records) {
+                    self.write(process_index, at.offset(nth), record, driver);
                 }
             }
             Effect::Erase { volume, slots } => {
@@ -162,7 +120,7 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    #[inline(never)]
+    #[inline(always)]
     pub(super) fn write(
         &mut self,
         process_index: usize,
@@ -171,13 +129,13 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let by = self.processes[process_index].id;
+        driver.see_frequent(self, &Event::Written { process: by, at, record: &record });
         let kind = ChangeKind::Write(StoredRecord { home: at, record });
         let change = DiskChange { by, cause: driver.latest_mark(), kind };
         self.submit_change(process_index, at.volume, change, driver);
     }
 
-    #[inline(always)]
-    pub(super) fn send_notice(
+    fn send_notice(
         &mut self,
         process_index: usize,
         to: NodePart,
@@ -194,27 +152,13 @@ impl<M: Machine> Cluster<M> {
         if let SendOutcome::Arrives { after, .. } = driver.decide_notice_delivery(self, ends) {
             let last_notice_arrival = &mut self.processes[process_index].last_notice_arrival;
             *last_notice_arrival = driver.now().after(after).max(*last_notice_arrival);
-            let (from, receiver_index) = (process.part, to_u32(receiver_index));
-            let (key, place) = self.pending_actions.vacant_place();
-            let mut delivery = Delivery::new(Input::Notice { from, notice });
+            let mut delivery = Delivery::new(Input::Notice { from: process.part, notice });
             delivery.cause = driver.latest_mark();
-            fill(place, PendingAction::Delivery { receiver_index, delivery });
-            driver.schedule_action(key, after);
+            self.schedule_delivery(receiver_index, delivery, after, driver);
         }
     }
 
-    #[inline(always)]
-    pub(super) fn schedule(
-        &mut self,
-        action: PendingAction<M>,
-        after: Span,
-        driver: &mut impl Driver<M>,
-    ) {
-        let key = self.pending_actions.insert(action);
-        driver.schedule_action(key, after);
-    }
-
-    pub(super) fn arm_timer(
+    fn arm_timer(
         &mut self,
         process_index: usize,
         timer: M::Timer,
@@ -238,10 +182,9 @@ impl<M: Machine> Cluster<M> {
             timers.push(armed_timer);
         }
         // Arming the timer again cancels its expiry that waits for the end of a pause.
-        let is_old_expiry = |input: &QueuedInput<M>| matches!(input, QueuedInput::Timer(due) if *due == timer_index);
-        if !process.backlog.is_empty() {
-            process.backlog.retain(|input| !is_old_expiry(input));
-        }
+        process
+            .backlog
+            .retain(|input| !matches!(input, QueuedInput::Timer(due) if *due == timer_index));
         driver.schedule_timer(process_index, timer_index, window);
         if let Some(fault) = rate_fault {
             self.record_fault_effect(fault);
@@ -283,7 +226,9 @@ impl<M: Machine> Cluster<M> {
                 let node = self.processes[process_index].id.node;
                 self.accept_change(node, volume, change, driver);
             }
-            Volume::Shared(disk) => self.change_shared(process_index, disk, change, driver),
+            Volume::Shared(disk) => {
+                self.send_disk_request(process_index, disk, RequestKind::Change(change), driver)
+            }
         }
     }
 
@@ -298,17 +243,20 @@ impl<M: Machine> Cluster<M> {
         match volume {
             Volume::Local(volume) => {
                 let node = self.processes[process_index].id.node;
-                let life = self.apply_local_sync_bug(process_index, volume, &ticket, driver);
-                let sync_point = self.nodes[node.index()].volume(volume).sync_point();
+                let life = match self.acks_early() && !self.volume(node, volume).is_synced() {
+                    true => self.acknowledge_early(process_index, &ticket, driver),
+                    false => self.processes[process_index].life,
+                };
+                let sync_point = self.volume(node, volume).sync_point();
                 let after = driver.sync_duration(node);
                 let (key, place) = self.pending_actions.vacant_place();
-                fill(
-                    place,
-                    PendingAction::EndSync { process_index, life, volume, sync_point, ticket },
-                );
+                let sync = LocalSync { process_index, life, volume, sync_point, ticket };
+                fill(place, PendingAction::EndSync(sync));
                 self.schedule_from_disk(node, node, key, after, driver);
             }
-            Volume::Shared(disk) => self.sync_shared(process_index, disk, ticket, driver),
+            Volume::Shared(disk) => {
+                self.send_disk_request(process_index, disk, RequestKind::Sync(ticket), driver)
+            }
         }
     }
 
@@ -328,9 +276,8 @@ impl<M: Machine> Cluster<M> {
         if let SendOutcome::Arrives { after, .. } =
             driver.decide_delivery(self, from, to, Payload::Reply)
         {
-            let (key, place) = self.pending_actions.vacant_place();
-            fill(place, PendingAction::Reply { client, id, reply, cause: driver.latest_mark() });
-            driver.schedule_action(key, after);
+            let cause = driver.latest_mark();
+            self.schedule(PendingAction::Reply { client, id, reply, cause }, after, driver);
         }
     }
 }

@@ -4,7 +4,6 @@
 //! were issued before it, so it stores their number as its sync point. For example, 3 changes were removed from the
 //! list before and 2 wait in it. Then a sync that is issued now covers all changes up to number 5, and no later ones.
 
-use super::TraceMark;
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, intact_content};
 use super::old_content::OldContent;
 use super::slot_map::SlotMap;
@@ -22,7 +21,7 @@ pub(crate) struct Storage<R> {
     /// The number of changes that have left `unsynced` for any reason. Sync points count from the beginning.
     pub(super) removed_count: u64,
     /// True if anything ever failed here. Until then no process has an error to receive.
-    pub(super) has_failed: bool,
+    has_failed: bool,
     /// The number of failed syncs. A failed sync also fails the syncs that are in progress.
     pub(super) failed_sync_count: u32,
     /// The processes that lost writes and do not know it yet. The next sync of each fails.
@@ -39,8 +38,8 @@ pub(crate) struct SyncPoint {
     pub(super) failed_sync_count: u32,
 }
 
-impl<R: Clone> Storage<R> {
-    pub(crate) const fn new() -> Self {
+impl<R: Clone> Default for Storage<R> {
+    fn default() -> Self {
         Self {
             durable: SlotMap::new(),
             defective_slots: LiteMap::new_vec(),
@@ -52,25 +51,12 @@ impl<R: Clone> Storage<R> {
             old_content: OldContent::new(),
         }
     }
+}
 
+impl<R: Clone> Storage<R> {
     /// Adds a change. A write has no completion of its own, so there is no result.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn add_change(&mut self, change: DiskChange<R>) {
-        self.unsynced.push_back(change);
-    }
-
-    /// Adds a change without an effect, which the caller replaces. So a record is moved directly to its place.
-    #[inline(always)]
-    pub(super) fn add_empty_change(
-        &mut self,
-        by: ProcessId,
-        cause: TraceMark,
-    ) -> &mut ChangeKind<R> {
-        &mut self.unsynced.push_back_mut(DiskChange { by, cause, kind: ChangeKind::Ignored }).kind
-    }
-
-    /// Adds a change that may have failed because of a fault.
-    pub(crate) fn add_change_with_fault(&mut self, change: DiskChange<R>) {
         self.has_failed |= matches!(change.kind, ChangeKind::Failed(_));
         self.unsynced.push_back(change);
     }
@@ -94,7 +80,6 @@ impl<R: Clone> Storage<R> {
     /// There are three reasons to fail: a covered write of the process has failed, an earlier loss was not reported to
     /// the process yet, or another sync has failed since this one was issued. Each loss fails only one sync. As with
     /// `fsync` on Linux, a second attempt succeeds although the data is gone.
-    #[inline(always)]
     pub(crate) fn take_error(
         &mut self,
         process: ProcessId,
@@ -103,6 +88,7 @@ impl<R: Clone> Storage<R> {
         if self.has_failed { self.find_error(process, sync_point) } else { None }
     }
 
+    #[cold]
     fn find_error(&mut self, process: ProcessId, sync_point: SyncPoint) -> Option<DiskError> {
         let write_error = self.take_write_error(process, sync_point);
         let earlier_error = self.pending_errors.remove(&process);
@@ -208,7 +194,7 @@ impl<R: Clone> Storage<R> {
 
     /// Makes a change durable.
     #[inline(never)]
-    pub(crate) fn apply_durably(&mut self, change: DiskChange<R>) {
+    pub(super) fn apply_durably(&mut self, change: DiskChange<R>) {
         match change.kind {
             ChangeKind::Write(stored) => {
                 self.set_content(stored.home.slot, DurableContent::Record(stored))
@@ -310,15 +296,12 @@ impl<R: Clone> Storage<R> {
             return self.durable.iter().for_each(|(slot, content)| take(slot, content));
         }
         let mut cached = self.clone();
-        while cached.next_covered(cached.full_sync_point()).is_some() {
+        while let Some(mut change) = cached.remove_next() {
             // Until a misdirected write is durable, it is read from the cache at its intended place.
-            match cached.remove_next() {
-                Some(DiskChange { by, kind: ChangeKind::Misdirected { stored, .. }, .. }) => {
-                    cached.apply_durably(DiskChange::new(by, ChangeKind::Write(stored)));
-                }
-                Some(change) => cached.apply_durably(change),
-                None => {}
+            if let ChangeKind::Misdirected { stored, .. } = change.kind {
+                change.kind = ChangeKind::Write(stored);
             }
+            cached.apply_durably(change);
         }
         cached.for_each_readable(take);
     }
@@ -375,7 +358,7 @@ mod tests {
 
     #[test]
     fn a_sync_covers_only_earlier_writes() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         storage.add_change(write(1, 10));
         let sync_point = storage.sync_point();
         storage.add_change(write(2, 20));
@@ -386,7 +369,7 @@ mod tests {
 
     #[test]
     fn an_old_sync_point_covers_no_writes_after_a_power_failure() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         storage.add_change(write(1, 10));
         let sync_point = storage.sync_point();
         lose_power(&mut storage, Ratio::default(), 1);
@@ -399,7 +382,7 @@ mod tests {
     fn power_failures_leave_every_subset() {
         let mut left = std::collections::BTreeSet::new();
         for seed in 0..200 {
-            let mut storage = Storage::new();
+            let mut storage = Storage::default();
             (0..3).for_each(|slot| storage.add_change(write(slot, 1)));
             lose_power(&mut storage, Ratio::ppm(500_000), seed);
             left.insert(records(&storage));
@@ -409,7 +392,7 @@ mod tests {
 
     #[test]
     fn reads_see_the_newest_change() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         storage.add_change(write(1, 10));
         let sync_point = storage.sync_point();
         sync(&mut storage, sync_point);
@@ -427,8 +410,8 @@ mod tests {
     #[test]
     fn a_lost_write_fails_the_next_sync_of_its_process_once() {
         let (mut storage, [me, other]) =
-            (Storage::<u8>::new(), [0, 1].map(|node| ProcessId::main(NodeId(node))));
-        storage.add_change_with_fault(DiskChange::new(me, ChangeKind::Failed(DiskError::Full)));
+            (Storage::<u8>::default(), [0, 1].map(|node| ProcessId::main(NodeId(node))));
+        storage.add_change(DiskChange::new(me, ChangeKind::Failed(DiskError::Full)));
         let sync_point = storage.sync_point();
         assert_eq!(storage.take_error(other, sync_point), None);
         sync(&mut storage, sync_point);
@@ -442,14 +425,14 @@ mod tests {
         storage.record_failed_sync();
         assert_eq!(storage.take_error(other, under_way), Some(DiskError::Io));
         assert_eq!(storage.take_error(other, storage.sync_point()), None);
-        storage.add_change_with_fault(DiskChange::new(me, ChangeKind::Failed(DiskError::Io)));
+        storage.add_change(DiskChange::new(me, ChangeKind::Failed(DiskError::Io)));
         storage.clear_errors(me);
         assert_eq!(storage.take_error(me, storage.sync_point()), None, "it restarted");
     }
 
     #[test]
     fn a_misdirected_write_is_read_until_it_is_durable() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         storage.add_change(write(1, 10));
         sync_all(&mut storage);
         let DiskChange { by, kind: ChangeKind::Write(stored), .. } = write(1, 11) else {
@@ -464,9 +447,23 @@ mod tests {
         assert_eq!(storage.read(DiskSlot(7)).0, SlotContent::Intact { home, record: 11 });
     }
 
+    /// A volume that keeps old content has no fast path in `make_durable`.
+    #[test]
+    fn writes_become_durable_alike_on_both_paths() {
+        for keeps_old_content in [false, true] {
+            let mut storage = Storage::default();
+            storage.keep_old_content(keeps_old_content);
+            [(2, 20), (1, 10), (2, 21)]
+                .into_iter()
+                .for_each(|(slot, record)| storage.add_change(write(slot, record)));
+            sync_all(&mut storage);
+            assert_eq!(records(&storage), [(1, 10), (2, 21)]);
+        }
+    }
+
     #[test]
     fn a_bad_slot_is_good_again_once_it_is_written() {
-        let mut storage = Storage::new();
+        let mut storage = Storage::default();
         storage.add_change(write(1, 10));
         sync_all(&mut storage);
         storage.set_content(DiskSlot(1), DurableContent::Defective(SlotDefect::Unreadable, 3));

@@ -4,7 +4,6 @@ use super::known_states::KnownStates;
 use super::{Model, Search, SearchEnd, SearchResult, SearchStatus, StateKey, StepResult};
 use rayon::ThreadPool;
 use rayon::prelude::*;
-use std::sync::{Mutex, PoisonError};
 
 /// The number of batches in each round. After each round, new states are added to the table. The number does not depend
 /// on the threads, so the counted bytes always reach the limit at the same state.
@@ -76,12 +75,6 @@ impl<M: Model> Batch<M> {
     }
 }
 
-/// Calls `job` with each number below `job_count`, in parallel. This function is not generic, so rayon's code is
-/// compiled once and not for every model.
-fn run_parallel(pool: &ThreadPool, job_count: usize, job: &(dyn Fn(usize) + Sync)) {
-    pool.install(|| (0..job_count).into_par_iter().for_each(job));
-}
-
 /// Returns the number of states for the round after one in which `state_count` states had `choice_count` choices. A
 /// round is at most twice as large as the one before it, because its states may have more choices.
 fn next_round_size(state_count: usize, choice_count: u64) -> usize {
@@ -149,7 +142,11 @@ impl<M: Model> Search<'_, M> {
                 break;
             }
         }
-        breadth_first.finish()
+        let BreadthFirstSearch { mut result, held_back, known_states, .. } = breadth_first;
+        result.report_held_back(held_back);
+        let (exclusions, exercised) = (breadth_first.exclusions, breadth_first.exercised);
+        result.set_totals(self.model, &known_states, &exclusions, &exercised);
+        result
     }
 }
 
@@ -173,14 +170,13 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
             // These states are dropped after the round. Traces need only their origins.
             let states: Vec<_> = frontier.by_ref().take(self.round_size).collect();
             let batch_size = states.len().div_ceil(BATCHES);
-            let (known_states, state_groups) = (&self.known_states, states.chunks(batch_size));
-            let jobs =
-                batches.iter_mut().zip(state_groups).zip((first_number..).step_by(batch_size));
-            let jobs: Vec<_> = jobs.map(Mutex::new).collect();
-            run_parallel(pool, jobs.len(), &|index| {
-                let mut job = jobs[index].lock().unwrap_or_else(PoisonError::into_inner);
-                let ((batch, states), first_number) = &mut *job;
-                batch.expand(model, states, *first_number, known_states);
+            let known_states = &self.known_states;
+            let groups = states.chunks(batch_size).zip((first_number..).step_by(batch_size));
+            let jobs: Vec<_> = batches.iter_mut().zip(groups).collect();
+            pool.install(|| {
+                jobs.into_par_iter().for_each(|(batch, (states, first_number))| {
+                    batch.expand(model, states, first_number, known_states)
+                });
             });
             first_number += u32::try_from(states.len()).unwrap_or(u32::MAX);
             if let Some(end) = self.check_limits(batches, states.len() + frontier.len()) {
@@ -296,15 +292,5 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
             bytes,
         };
         self.search.end_by_limit(progress, self.known_states.growth_bytes(new_state_count))
-    }
-
-    fn finish(self) -> SearchResult<M::Choice, M::Failure> {
-        let mut result = self.result;
-        result.report_held_back(self.held_back);
-        result.states = self.known_states.len() as u64;
-        result.distinct = self.known_states.distinct_count();
-        result.set_exclusions(self.search.model.bounds(), &self.exclusions);
-        result.set_exercised(self.search.model.properties(), &self.exercised);
-        result
     }
 }

@@ -12,12 +12,11 @@ struct Path<M: Model> {
     state_bytes: u64,
 }
 
-/// A state on the path. Its choices begin at `first_choice`, and `next_choice..end_choice` have not been tried yet.
+/// A state on the path. Its choices begin at `first_choice`, and those from `next_choice` on have not been tried yet.
 struct Frame<S> {
     state: S,
     first_choice: usize,
     next_choice: usize,
-    end_choice: usize,
 }
 
 impl<M: Model> Path<M> {
@@ -32,8 +31,7 @@ impl<M: Model> Path<M> {
             self.choices.truncate(first_choice);
         }
         self.state_bytes += model.weight(&state) as u64;
-        let end_choice = self.choices.len();
-        self.frames.push(Frame { state, first_choice, next_choice: first_choice, end_choice });
+        self.frames.push(Frame { state, first_choice, next_choice: first_choice });
         exceeds_depth
     }
 
@@ -95,7 +93,7 @@ impl<M: Model> Search<'_, M> {
                 result.cut_by_depth += u64::from(exceeds_depth);
             }
             let Some(frame) = path.frames.last_mut() else { break };
-            if frame.next_choice == frame.end_choice {
+            if frame.next_choice == path.choices.len() {
                 path.pop(model);
                 continue;
             }
@@ -121,26 +119,11 @@ impl<M: Model> Search<'_, M> {
             }
         }
         result.report_held_back(held_back);
-        self.add_totals(&mut result, &known_states, &exclusions, &mut workspace);
-        result
-    }
-
-    /// Adds the totals to the result.
-    fn add_totals(
-        &self,
-        result: &mut SearchResult<M::Choice, M::Failure>,
-        known_states: &KnownStates,
-        exclusions: &[u64],
-        workspace: &mut M::Workspace,
-    ) {
-        result.set_exclusions(self.model.bounds(), exclusions);
-        result.states = known_states.len() as u64;
-        result.distinct = known_states.distinct_count();
         result.peak_bytes = result.peak_bytes.max(known_states.bytes());
-        let properties = self.model.properties();
-        let mut times = vec![0; properties.len()];
-        self.model.exercised(workspace, &mut times);
-        result.set_exercised(properties, &times);
+        let mut exercised = vec![0; model.properties().len()];
+        model.exercised(&mut workspace, &mut exercised);
+        result.set_totals(model, &known_states, &exclusions, &exercised);
+        result
     }
 
     /// Reports the progress. Returns the reason if the search must end.
@@ -160,19 +143,5 @@ impl<M: Model> Search<'_, M> {
             bytes,
         };
         self.end_by_limit(progress, known_states.growth_bytes(CHOICES_BETWEEN_CHECKS as usize))
-    }
-
-    /// Returns the reason if the search must end because of its memory limit or its watcher. `growth_bytes` is what the
-    /// table of known states may need in addition until the next check.
-    pub(super) fn end_by_limit(
-        &self,
-        mut progress: SearchStatus,
-        growth_bytes: u64,
-    ) -> Option<SearchEnd<M::Failure>> {
-        progress.bytes = progress.bytes.max(self.watch.process_bytes().unwrap_or(0));
-        if progress.bytes.saturating_add(growth_bytes) > self.limits.memory_bytes {
-            return Some(SearchEnd::OutOfMemory);
-        }
-        self.watch.stops(progress).then_some(SearchEnd::Cancelled)
     }
 }

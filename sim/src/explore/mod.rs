@@ -25,16 +25,16 @@
 mod breadth_first;
 pub mod cluster;
 mod depth_first;
-mod key;
 mod known_states;
 mod search_result;
+mod state_key;
 #[cfg(test)]
 mod tests;
 
-pub use key::{Budgets, StateKey};
 pub use search_result::{
     ExclusionCount, ExerciseCount, NoWatcher, SearchEnd, SearchResult, SearchStatus, SearchWatcher,
 };
+pub use state_key::{Budgets, StateKey};
 
 use std::fmt::Debug;
 
@@ -149,6 +149,20 @@ impl<'a, M: Model> Search<'a, M> {
     #[must_use]
     pub fn of(model: &'a M) -> Self {
         Self { model, limits: SearchLimits::default(), watch: &NoWatcher }
+    }
+
+    /// Returns the reason if the search must end because of its memory limit or its watcher. `growth_bytes` is what the
+    /// table of known states may need in addition until the next check.
+    fn end_by_limit(
+        &self,
+        mut progress: SearchStatus,
+        growth_bytes: u64,
+    ) -> Option<SearchEnd<M::Failure>> {
+        progress.bytes = progress.bytes.max(self.watch.process_bytes().unwrap_or(0));
+        if progress.bytes.saturating_add(growth_bytes) > self.limits.memory_bytes {
+            return Some(SearchEnd::OutOfMemory);
+        }
+        self.watch.stops(progress).then_some(SearchEnd::Cancelled)
     }
 }
 

@@ -1,5 +1,8 @@
 //! The result of a search, and the interface for watching its progress.
 
+use super::Model;
+use super::known_states::KnownStates;
+
 /// The reason why a search ended.
 #[derive(Debug)]
 pub enum SearchEnd<F> {
@@ -88,13 +91,18 @@ impl<C, F> SearchResult<C, F> {
         }
     }
 
-    pub(super) fn set_exclusions(&mut self, bounds: &[&'static str], times: &[u64]) {
-        let cuts = bounds.iter().zip(times);
+    /// Sets the counts at the end of a search. The lists are in the order of the model's bounds and properties.
+    pub(super) fn set_totals(
+        &mut self,
+        model: &impl Model,
+        known_states: &KnownStates,
+        exclusions: &[u64],
+        exercised: &[u64],
+    ) {
+        (self.states, self.distinct) = (known_states.len() as u64, known_states.distinct_count());
+        let cuts = model.bounds().iter().zip(exclusions);
         self.cuts = cuts.map(|(&bound, &times)| ExclusionCount { bound, times }).collect();
-    }
-
-    pub(super) fn set_exercised(&mut self, properties: Vec<&'static str>, times: &[u64]) {
-        let exercised = properties.into_iter().zip(times);
+        let exercised = model.properties().into_iter().zip(exercised);
         self.exercised =
             exercised.map(|(property, &times)| ExerciseCount { property, times }).collect();
     }

@@ -21,23 +21,23 @@ impl Model for Counters {
     type Workspace = (Vec<u8>, u8);
     type Failure = u32;
 
-    fn workspace(&self) -> (Vec<u8>, u8) {
+    fn workspace(&self) -> Self::State {
         (Vec::new(), 0)
     }
 
-    fn initial(&self, _: &mut (Vec<u8>, u8)) -> (Vec<u8>, u8) {
+    fn initial(&self, _: &mut Self::State) -> Self::State {
         (vec![0; self.counters], self.jumps)
     }
 
-    fn key(&self, (counters, jumps): &(Vec<u8>, u8)) -> StateKey {
+    fn key(&self, (counters, jumps): &Self::State) -> StateKey {
         let budgets = Budgets::new([*jumps, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
         StateKey { print: Fingerprint::of(counters).0, budgets }
     }
 
     fn choices(
         &self,
-        state: &(Vec<u8>, u8),
-        choices: &mut Vec<(usize, u8)>,
+        state: &Self::State,
+        choices: &mut Vec<Self::Choice>,
         exclusions: &mut [u64],
     ) {
         for (counter, count) in state.0.iter().enumerate() {
@@ -52,8 +52,8 @@ impl Model for Counters {
 
     fn step(
         &self,
-        next: &mut (Vec<u8>, u8),
-        state: &(Vec<u8>, u8),
+        next: &mut Self::State,
+        state: &Self::State,
         (counter, by): &(usize, u8),
         _: &mut [u64],
     ) -> StepResult<u32> {
@@ -68,7 +68,7 @@ impl Model for Counters {
         }
     }
 
-    fn build(&self, next: &mut (Vec<u8>, u8), _: &(Vec<u8>, u8)) -> (Vec<u8>, u8) {
+    fn build(&self, next: &mut Self::State, _: &Self::State) -> Self::State {
         next.clone()
     }
 

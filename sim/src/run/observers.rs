@@ -5,7 +5,7 @@ use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, Report, View};
 use crate::check::{Highlight, HighlightKind};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::fault_report::describe_fault_start;
 use crate::run::highlights::Highlights;
@@ -80,16 +80,9 @@ pub(crate) struct Observers<'r, M: Machine> {
 
 impl<'r, M: Machine> Observers<'r, M> {
     pub(crate) fn new(checks: Vec<Box<dyn Check<M>>>, tracer: Option<Tracer<'r, M>>) -> Self {
-        let mut subscribers = [const { Vec::new() }; EventKind::ALL.len()];
-        let mut watched_kinds =
+        let interests: Vec<_> = checks.iter().map(|check| check.interest()).collect();
+        let always =
             if tracer.is_some() { EventKinds::of(EventKind::ALL) } else { ALWAYS_WATCHED_KINDS };
-        for (check_index, check) in (0..).zip(&checks) {
-            let interest = check.interest();
-            watched_kinds = watched_kinds.union(interest);
-            for kind in EventKind::ALL.iter().filter(|kind| interest.contains(**kind)) {
-                subscribers[*kind as usize].push(check_index);
-            }
-        }
         let step_watchers: Vec<_> =
             (0..checks.len()).filter(|index| checks[*index].watches_steps()).collect();
         Self {
@@ -98,8 +91,8 @@ impl<'r, M: Machine> Observers<'r, M> {
             step_watchers,
             assertions: AssertionCounts::default(),
             checks,
-            subscribers,
-            watched_kinds,
+            subscribers: positions_by_kind(&interests),
+            watched_kinds: interests.into_iter().fold(always, EventKinds::union),
             report: Report::default(),
             failure: None,
             held_back: Vec::new(),
@@ -144,11 +137,7 @@ impl<'r, M: Machine> Observers<'r, M> {
 
     /// Passes one event to all observers.
     ///
-    /// Most events are messages, timers and disk operations, and few observers need them. So the code for all other
-    /// kinds is in a function of its own.
-    ///
-    /// This function is inlined into every caller, because there the kind of event is known, and most of this code is
-    /// then removed.
+    /// Where the kind of event is known, inlining removes most of this code: 7 % of the instructions of steady `paxos`.
     #[inline(always)]
     pub(crate) fn see(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
         let kind = event.kind();
@@ -217,11 +206,8 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         for check_index in &self.step_watchers {
             self.running_check = Some(*check_index);
-            self.checks[*check_index].after_step(
-                process,
-                View::new(cluster, now),
-                &mut self.report,
-            );
+            let view = View::new(cluster, now);
+            self.checks[*check_index].after_step(process, view, &mut self.report);
         }
         self.running_check = None;
         if self.report.has_findings {
@@ -243,10 +229,9 @@ impl<'r, M: Machine> Observers<'r, M> {
     #[cold]
     fn handle_findings(&mut self, cluster: &Cluster<M>, now: TrueTime) {
         // A check can report a failure that is allowed while faults change. It counts only in a stable period.
+        let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
         if let Some(failure) = self.report.failure_if_stable.take()
-            && self
-                .service
-                .is_stable(View::new(cluster, now).of_answer(self.answer == Answer::Serves))
+            && self.service.is_stable(view)
         {
             self.report.fail(failure);
         }

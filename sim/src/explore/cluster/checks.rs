@@ -4,12 +4,12 @@
 //! event. The next state gets the copy only if its memory has changed.
 
 use super::exercise_counts::ExerciseCounts;
-use super::state::{check_fingerprint, replace_summand};
+use super::summands::{check_fingerprint, replace_summand};
 use crate::check::Property;
 use crate::check::{CopyableCheck, Failure, Report, View};
 use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind};
+use crate::cluster::event::{Event, EventKind, positions_by_kind};
 use interregnum_core::{Fingerprint, FingerprintHasher, Machine};
 use std::sync::Arc;
 
@@ -64,20 +64,14 @@ impl<M: Machine> Checks<M> {
         view: View<'_, M>,
     ) -> Self {
         let exercised = ExerciseCounts::new(&checks, properties);
-        let mut observers = [const { Vec::new() }; EventKind::ALL.len()];
-        for (check_index, check) in (0..).zip(&checks) {
-            let interest = check.interest();
-            for kind in EventKind::ALL.iter().filter(|kind| interest.contains(**kind)) {
-                observers[*kind as usize].push(check_index);
-            }
-        }
+        let interests: Vec<_> = checks.iter().map(|check| check.interest()).collect();
         let copies = checks.iter().map(|_| None).collect();
         let current =
             checks.into_iter().map(|check| Arc::new(CheckState::new(check, view))).collect();
         Self {
             current,
             copies,
-            observers,
+            observers: positions_by_kind(&interests),
             report: Report::default(),
             has_new_answer: false,
             exercised,

@@ -122,7 +122,7 @@ impl<S: ExplorableSystem> ChoiceList<'_, '_, S> {
                 continue;
             }
             // A node that is down, paused or cut off receives nothing now, but may later.
-            if !self.state.nodes[message.receiver_index as usize].is_awake()
+            if !self.state.nodes[message.receiver_index()].is_awake()
                 || self.state.is_cut_off(message)
             {
                 continue;
@@ -275,7 +275,7 @@ pub(super) fn affected_node<M: Explorable>(
 ) -> Option<usize> {
     Some(match event {
         SearchEvent::Deliver(index) | SearchEvent::Duplicate(index) | SearchEvent::Drop(index) => {
-            state.messages.get(usize::from(index))?.receiver_index as usize
+            state.messages.get(usize::from(index))?.receiver_index()
         }
         SearchEvent::Complete(event) | SearchEvent::Fire(event) => usize::from(event.node),
         SearchEvent::FailSync(changes) | SearchEvent::LosePower(changes) => {

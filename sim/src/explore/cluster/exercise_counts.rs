@@ -9,7 +9,7 @@ use interregnum_core::Machine;
 pub(super) struct ExerciseCounts {
     /// For each check, the indices in `times` of the properties that it judges. `None` for a property that is not
     /// counted.
-    property_indices: Vec<Vec<Option<u8>>>,
+    property_indices: Vec<Vec<Option<usize>>>,
     times: Vec<u64>,
 }
 
@@ -21,10 +21,7 @@ impl ExerciseCounts {
         let index = |id: &str| properties.iter().position(|property| property.id == id);
         let property_indices = checks.iter().map(|check| {
             let mut property_indices = Vec::new();
-            check.each_tally(&mut |counts| {
-                property_indices
-                    .push(index(counts.property.id).and_then(|index| u8::try_from(index).ok()));
-            });
+            check.each_tally(&mut |counts| property_indices.push(index(counts.property.id)));
             property_indices
         });
         Self { property_indices: property_indices.collect(), times: vec![0; properties.len()] }
@@ -44,7 +41,7 @@ impl ExerciseCounts {
             let mut property_indices = property_indices[check_index].iter();
             check_state.each_tally(&mut |counts| {
                 if let Some(Some(index)) = property_indices.next() {
-                    let times = &mut times[usize::from(*index)];
+                    let times = &mut times[*index];
                     *times = combine(*times, counts.exercised);
                 }
             });

@@ -50,6 +50,7 @@ mod search_driver;
 mod shared_events;
 mod state;
 mod step;
+mod summands;
 mod workspace;
 
 pub use scenario_search::{SearchFunctions, SearchOptions, SearchReport, ViolatedProperty};

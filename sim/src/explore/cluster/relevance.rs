@@ -16,7 +16,7 @@ pub(super) fn urgent_message<S: ExplorableSystem>(
     state: &ClusterState<S::Process>,
 ) -> Option<usize> {
     let is_urgent = |message: &Arc<NetworkMessage<S::Process>>| {
-        if !state.nodes[message.receiver_index as usize].is_awake() || state.is_cut_off(message) {
+        if !state.nodes[message.receiver_index()].is_awake() || state.is_cut_off(message) {
             return false;
         }
         let node_state = |index: usize| &state.nodes[index];
@@ -58,11 +58,11 @@ fn ask_receiver<'n, S: ExplorableSystem>(
     ) -> bool,
 ) -> bool {
     let (sender_index, receiver_index) =
-        (message.from.node.index(), message.receiver_index as usize);
+        (message.sent.envelope.from.node.index(), message.receiver_index());
     let Some(receiver) = &node_state(receiver_index).machine else { return false };
     let pending = PendingMessage {
-        from: message.from,
-        message: &message.content,
+        from: message.sent.envelope.from,
+        message: &message.sent.message,
         sender: node_state(sender_index).machine.as_deref(),
         senders: model.possible_events(sender_index, node_state(sender_index), budgets),
         receivers: model.possible_events(receiver_index, node_state(receiver_index), budgets),

@@ -180,12 +180,6 @@ fn describe_unexpected(violated: &ViolatedProperty, scenario: &Scenario) -> Stri
     format!("{}{}: {}", expected.unwrap_or_default(), violated.invariant, violated.what)
 }
 
-/// Adds the fingerprint of the decisions in one state. This function is not generic, so it is not compiled for each
-/// system.
-fn add_decisions(decided: &mut BTreeSet<Fingerprint>, decisions: Fingerprint) {
-    decided.insert(decisions);
-}
-
 /// Returns the failure that ended a search, or the reason why it ended early. Returns neither if it visited all states.
 ///
 /// # Errors
@@ -245,7 +239,7 @@ fn search_scenario<S: ExplorableSystem>(
         (true, _) => search.depth_first(),
         (false, false) => search.breadth_first(options.pool),
         (false, true) => search.breadth_first_with(options.pool, |state| {
-            add_decisions(&mut decided, model.decisions_fingerprint(state));
+            decided.insert(model.decisions_fingerprint(state));
         }),
     };
     let complete = result.is_complete();

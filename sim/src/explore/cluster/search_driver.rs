@@ -6,7 +6,7 @@
 
 use super::checks::Checks;
 use crate::cluster::clock::{Clock, TrueTime};
-use crate::cluster::seen::Event;
+use crate::cluster::event::Event;
 use crate::cluster::{
     Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
     ReachedAssertion, SendOutcome, TraceMark,
@@ -61,7 +61,7 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
 
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         if let Some(observers) = &mut self.observers {
-            show_to_observers(observers, cluster, self.now, event);
+            observers.see(cluster, self.now, event);
         }
         self.effects.claims_ended |= (self.ends_claims)(event).is_some();
         // In a replay, `now` advances only for display. Checks see each event at time zero, as in the search.
@@ -159,15 +159,4 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
     fn cancel_timer(&mut self, _: usize, _: usize) {}
 
     fn schedule_watchdog(&mut self, _: NodeId, _: u16, _: Span) {}
-}
-
-/// Never inlined, because searches without observers must be fast.
-#[inline(never)]
-fn show_to_observers<M: Machine>(
-    observers: &mut Observers<'_, M>,
-    cluster: &Cluster<M>,
-    now: TrueTime,
-    event: &Event<'_, M>,
-) {
-    observers.see(cluster, now, event);
 }

@@ -1,15 +1,17 @@
 //! Events that affect all nodes: the beats in which time passes, and the beginning and end of partitions.
 
 use super::bounds::Budget;
-use super::state::{
-    ClusterState, check_fingerprint, node_fingerprint, partition_fingerprint, replace_summand,
+use super::state::ClusterState;
+use super::summands::{
+    check_fingerprint, node_fingerprint, partition_fingerprint, replace_summand,
 };
 use super::workspace::ClusterWorkspace;
 use super::{ClusterModel, SearchFailure};
 use crate::check::View;
+use crate::cluster::clock::Clock;
 use crate::explore::StepResult;
 use crate::system::ExplorableSystem;
-use interregnum_core::{Explorable, NodeId};
+use interregnum_core::Explorable;
 use std::sync::Arc;
 
 impl<M: Explorable> ClusterWorkspace<'_, M> {
@@ -36,7 +38,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
                 node_fingerprint(index, node.fingerprint),
                 node_fingerprint(index, later_node.fingerprint),
             );
-            self.cluster.stop_clock(node_id(index), later_node.clock);
+            self.cluster.set_clock(index, &Clock::standing(later_node.clock));
             next.nodes_after_beat.push(Arc::new(later_node));
         }
         let view = View::new(&self.cluster, self.now);
@@ -54,9 +56,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         }
         StepResult::To(model.state_key(next.fingerprint, next.budgets))
     }
-}
 
-impl<M: Explorable> ClusterWorkspace<'_, M> {
     /// Begins a partition that cuts these nodes off from the others. Zero ends the current partition.
     pub(super) fn set_partition<S: ExplorableSystem<Process = M>>(
         &mut self,
@@ -82,9 +82,4 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         );
         StepResult::To(model.state_key(next.fingerprint, next.budgets))
     }
-}
-
-/// Returns the id of the node. In a search, each node has one process, so both have the same number.
-pub(super) fn node_id(index: usize) -> NodeId {
-    NodeId(u8::try_from(index).unwrap_or(u8::MAX))
 }

@@ -1,10 +1,12 @@
 //! A state of the cluster: nodes, messages, clients, and the memory of the checks.
 
 use super::checks::CheckState;
-use crate::cluster::NodeState;
-use crate::cluster::seen::MessageId;
+use super::summands::{
+    MESSAGE, check_fingerprint, clients_fingerprint, node_fingerprint, partition_fingerprint,
+};
+use crate::cluster::{MessageInFlight, NodeState};
 use crate::explore::Budgets;
-use interregnum_core::{Explorable, Fingerprint, Machine, ProcessId, StableHash};
+use interregnum_core::{Explorable, Fingerprint, Machine, StableHash};
 use std::sync::Arc;
 
 /// A state. It shares unchanged parts with the state before it.
@@ -25,21 +27,21 @@ pub struct ClusterState<M: Machine> {
 #[derive(Debug)]
 pub(super) struct NetworkMessage<M: Machine> {
     pub(super) fingerprint: Fingerprint,
-    /// The number of the message, for traces.
-    pub(super) id: MessageId,
-    pub(super) from: ProcessId,
-    /// The index of the process that receives it.
-    pub(super) receiver_index: u32,
-    pub(super) content: M::Message,
+    pub(super) sent: MessageInFlight<M>,
 }
 
 impl<M: Machine> NetworkMessage<M> {
-    /// Creates a message from its id, its sender, the index of its receiver, and its content.
-    pub(super) fn new(
-        (id, from, receiver_index, content): (MessageId, ProcessId, u32, M::Message),
-    ) -> Self {
-        let fingerprint = Fingerprint::of(&(MESSAGE, from, receiver_index, &content));
-        Self { fingerprint, id, from, receiver_index, content }
+    pub(super) fn new(sent: MessageInFlight<M>) -> Arc<Self> {
+        // The number of the message is left out. Only traces show it.
+        let MessageInFlight { envelope, message } = &sent;
+        let fingerprint =
+            Fingerprint::of(&(MESSAGE, envelope.from, envelope.receiver_index, message));
+        Arc::new(Self { fingerprint, sent })
+    }
+
+    /// Returns the index of the node that receives the message.
+    pub(super) const fn receiver_index(&self) -> usize {
+        self.sent.envelope.receiver_index as usize
     }
 }
 
@@ -51,59 +53,20 @@ pub(super) struct ClientProgress {
     pub(super) is_waiting: bool,
 }
 
-// The kinds of parts of a state. They keep parts of different kinds from having the same fingerprint.
-const NODE: u8 = 0;
-const MESSAGE: u8 = 1;
-const CHECK: u8 = 2;
-const CLIENTS: u8 = 3;
-const PARTITION: u8 = 4;
-
-/// Returns the summand of a node in the fingerprint of a state.
-pub(super) fn node_fingerprint(index: usize, fingerprint: Fingerprint) -> u128 {
-    Fingerprint::of(&(NODE, index, fingerprint)).0
-}
-
-/// Returns the summand of a check in the fingerprint of a state.
-pub(super) fn check_fingerprint(index: usize, fingerprint: Fingerprint) -> u128 {
-    Fingerprint::of(&(CHECK, index, fingerprint)).0
-}
-
-/// Returns the summand of the clients in the fingerprint of a state.
-pub(super) fn clients_fingerprint(clients: &[ClientProgress]) -> u128 {
-    Fingerprint::of(&(CLIENTS, clients)).0
-}
-
-/// Returns the summand of a partition in the fingerprint of a state.
-pub(super) fn partition_fingerprint(partition: u8) -> u128 {
-    if partition == 0 { 0 } else { Fingerprint::of(&(PARTITION, partition)).0 }
-}
-
-/// Updates the fingerprint of a state, which is a sum, after one of its parts has changed.
-pub(super) const fn replace_summand(fingerprint: &mut u128, old: u128, new: u128) {
-    *fingerprint = fingerprint.wrapping_sub(old).wrapping_add(new);
-}
-
 impl<M: Explorable> ClusterState<M> {
     /// Returns true if a partition separates the sender from the receiver.
     pub(super) fn is_cut_off(&self, message: &NetworkMessage<M>) -> bool {
         let side = |node: usize| u32::from(self.partition) >> node.min(31) & 1;
-        side(message.from.node.index()) != side(message.receiver_index as usize)
+        side(message.sent.envelope.from.node.index()) != side(message.receiver_index())
     }
 
     /// Computes the fingerprint from all parts. It is a sum, so the order of messages does not matter and equal
     /// messages do not cancel each other.
     pub(super) fn compute_fingerprint(&self) -> u128 {
-        let nodes = self
-            .nodes
-            .iter()
-            .enumerate()
-            .map(|(index, node)| node_fingerprint(index, node.fingerprint));
+        let nodes = (0..).zip(&self.nodes).map(|(at, node)| node_fingerprint(at, node.fingerprint));
         let messages = self.messages.iter().map(|message| message.fingerprint.0);
-        let checks = self
-            .checks
-            .iter()
-            .enumerate()
-            .map(|(index, check)| check_fingerprint(index, check.fingerprint));
+        let checks =
+            (0..).zip(&self.checks).map(|(at, check)| check_fingerprint(at, check.fingerprint));
         let clients = clients_fingerprint(&self.clients);
         let summands = nodes.chain(messages).chain(checks).chain([clients]);
         summands.fold(partition_fingerprint(self.partition), u128::wrapping_add)

@@ -5,7 +5,7 @@ use super::choices::{affected_node, change_outcomes};
 use super::workspace::ClusterWorkspace;
 use super::{ClusterModel, ClusterState};
 use crate::check;
-use crate::cluster::seen::{Client, CrashCause, Event};
+use crate::cluster::event::{Client, CrashCause, Event};
 use crate::cluster::{
     DiskRequest, Driver as _, Interruption, PlannedInterruption, PowerLossOutcome, SEARCH_FAULT,
     call_id,
@@ -54,41 +54,41 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         self.prepare_interruption(node_index, choice)?;
         let mut disk_requests = node_state.disk_requests.clone();
         match choice.what {
-            SearchEvent::Deliver(index) => self.deliver::<S>(state, index)?,
+            SearchEvent::Deliver(index) => self.deliver(state, index)?,
             SearchEvent::Duplicate(index) => {
                 self.spend(Budget::Duplicates, 1)?;
-                self.deliver::<S>(state, index)?;
+                self.deliver(state, index)?;
             }
             SearchEvent::Drop(_) => self.spend(Budget::Drops, 1)?,
             SearchEvent::Complete(event) => {
                 let disk_request = take_nth(&mut disk_requests, event.nth)?;
-                let (cluster, mut driver) = self.driver::<S>();
+                let (cluster, mut driver) = self.driver();
                 cluster.complete(node_index, disk_request, &mut driver);
             }
             SearchEvent::FailSync(changes) => {
                 let disk_request = take_nth(&mut disk_requests, changes.nth)?;
-                self.fail_sync::<S>(node_index, disk_request, changes.fates)?;
+                self.fail_sync(node_index, disk_request, changes.fates)?;
             }
             SearchEvent::Fire(event) => {
                 self.spend(Budget::Timers, 1)?;
                 let timer = usize::from(event.nth);
                 node_state.timers.get(timer)?;
-                let (cluster, mut driver) = self.driver::<S>();
+                let (cluster, mut driver) = self.driver();
                 cluster.fire(node_index, timer, &mut driver);
             }
             SearchEvent::Crash(_) => {
                 node_state.machine.as_ref()?;
                 self.spend(Budget::Crashes, 1)?;
-                let (cluster, mut driver) = self.driver::<S>();
+                let (cluster, mut driver) = self.driver();
                 cluster.crash(node_index, CrashCause::Crash, &mut driver);
             }
             SearchEvent::LosePower(changes) => {
                 disk_requests.clear();
-                self.lose_power::<S>(node_index, changes.fates)?;
+                self.lose_power(node_index, changes.fates)?;
             }
             SearchEvent::Start(_) => {}
             SearchEvent::Resume(_) => {
-                let (cluster, mut driver) = self.driver::<S>();
+                let (cluster, mut driver) = self.driver();
                 cluster.resume(node_index, SEARCH_FAULT, &mut driver);
             }
             // These choices affect no single node and are handled elsewhere.
@@ -96,14 +96,14 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
             SearchEvent::Ask(call) => {
                 let client = usize::from(call.client);
                 let next_call = usize::from(state.clients.get(client)?.calls_made);
-                self.make_call::<S>(node_index, client, model.script.get(client)?.get(next_call)?)?;
+                self.make_call(node_index, client, model.script.get(client)?.get(next_call)?)?;
             }
         }
-        self.answer_and_restart::<S>(node_index, choice, &mut disk_requests)?;
+        self.answer_and_restart(node_index, choice, &mut disk_requests)?;
         Some(disk_requests)
     }
 
-    fn fail_sync<S: ExplorableSystem<Process = M>>(
+    fn fail_sync(
         &mut self,
         node_index: usize,
         disk_request: DiskRequest<M>,
@@ -111,7 +111,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
     ) -> Option<()> {
         self.spend(Budget::DiskErrors, 1)?;
         self.effects.failing_sync = Some(fates.into());
-        let (cluster, mut driver) = self.driver::<S>();
+        let (cluster, mut driver) = self.driver();
         cluster.complete(node_index, disk_request, &mut driver);
         self.effects.failing_sync = None;
         Some(())
@@ -135,29 +135,19 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         Some(())
     }
 
-    fn deliver<S: ExplorableSystem<Process = M>>(
-        &mut self,
-        state: &ClusterState<M>,
-        index: u16,
-    ) -> Option<()> {
+    fn deliver(&mut self, state: &ClusterState<M>, index: u16) -> Option<()> {
         let message = state.messages.get(usize::from(index))?;
-        let (cluster, mut driver) = self.driver::<S>();
-        let delivered = (message.id, message.from, message.content.clone());
-        cluster.deliver_message(message.receiver_index as usize, delivered, &mut driver);
+        let (cluster, mut driver) = self.driver();
+        cluster.deliver_message(message.sent.clone(), &mut driver);
         Some(())
     }
 
-    fn make_call<S: ExplorableSystem<Process = M>>(
-        &mut self,
-        node_index: usize,
-        client: usize,
-        call: &M::Call,
-    ) -> Option<()> {
-        let progress = self.client_mut(client)?;
+    fn make_call(&mut self, node_index: usize, client: usize, call: &M::Call) -> Option<()> {
+        let progress = self.next.clients.get_mut(client)?;
         (progress.calls_made, progress.is_waiting) = (progress.calls_made + 1, true);
         let client = Client(u32::try_from(client).ok()?);
         let id = call_id(client, progress.calls_made.into());
-        let (cluster, mut driver) = self.driver::<S>();
+        let (cluster, mut driver) = self.driver();
         let to = cluster.process_at(node_index).id;
         let asked = Event::Asked { client, id, to, call };
         driver.see(cluster, &asked);
@@ -165,16 +155,12 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         Some(())
     }
 
-    fn lose_power<S: ExplorableSystem<Process = M>>(
-        &mut self,
-        node_index: usize,
-        fates: u32,
-    ) -> Option<()> {
+    fn lose_power(&mut self, node_index: usize, fates: u32) -> Option<()> {
         // A number of 32 bits has at most 21 digits to the base of three, and the last of them is never 2 (torn).
         let torn_count = change_outcomes(fates).take(20).filter(|outcome| *outcome == 2).count();
         self.spend(Budget::PowerLosses, 1)?;
         self.spend(Budget::TornWrites, torn_count)?;
-        let (cluster, mut driver) = self.driver::<S>();
+        let (cluster, mut driver) = self.driver();
         cluster.crash(node_index, CrashCause::Power, &mut driver);
         let mut outcomes = change_outcomes(fates).map(|outcome| match outcome {
             0 => PowerLossOutcome::Lost,
@@ -190,13 +176,13 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
 
     /// Completes a step: answers reach clients, and a crashed process restarts. A process that stopped by itself stays
     /// down.
-    fn answer_and_restart<S: ExplorableSystem<Process = M>>(
+    fn answer_and_restart(
         &mut self,
         node_index: usize,
         choice: SearchStep,
         disk_requests: &mut Vec<DiskRequest<M>>,
     ) -> Option<()> {
-        self.deliver_answers::<S>();
+        self.deliver_answers();
         let is_down = !self.cluster.process_at(node_index).is_up;
         if choice.crash_after.is_some() && !is_down {
             // The step had fewer effects, so the crash did not happen.
@@ -213,7 +199,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
             SearchEvent::Crash(_) | SearchEvent::LosePower(_) | SearchEvent::Start(_)
         );
         if must_restart || choice.crash_after.is_some() {
-            let (cluster, mut driver) = self.driver::<S>();
+            let (cluster, mut driver) = self.driver();
             cluster.release(node_index, SEARCH_FAULT, &mut driver);
             cluster.start(node_index, &mut driver);
         }
@@ -221,19 +207,19 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
     }
 
     /// Delivers the answers to clients. Everything else in progress stays there.
-    fn deliver_answers<S: ExplorableSystem<Process = M>>(&mut self) {
+    fn deliver_answers(&mut self) {
         let pending_actions = std::mem::take(&mut self.effects.pending_actions);
         for action in pending_actions {
             if !self.cluster.is_answer(action) {
                 self.effects.pending_actions.push(action);
                 continue;
             }
-            let (cluster, mut driver) = self.driver::<S>();
+            let (cluster, mut driver) = self.driver();
             let answer = cluster.carry_out(action, &mut driver);
             let Some(answer) = answer else { continue };
             driver.see(cluster, &answer.to_event());
-            self.effects.has_refused_call |= S::is_refusal(&answer.reply);
-            if let Some(client) = self.client_mut(answer.client.0 as usize) {
+            self.effects.has_refused_call |= (self.is_refusal)(&answer.reply);
+            if let Some(client) = self.next.clients.get_mut(answer.client.0 as usize) {
                 client.is_waiting = false;
             }
         }

@@ -8,18 +8,17 @@ use super::checks::{CheckState, Checks};
 use super::choices::affected_node;
 use super::recent_nodes::RecentNodes;
 use super::search_driver::{SearchDriver, StepEffects};
-use super::state::{
-    ClientProgress, ClusterState, NetworkMessage, clients_fingerprint, node_fingerprint,
-    replace_summand,
-};
+use super::state::{ClientProgress, ClusterState, NetworkMessage};
+use super::summands::{clients_fingerprint, node_fingerprint, replace_summand};
 use super::{ClusterModel, SearchFailure, relevance};
 use crate::check::View;
 use crate::cluster::clock::{Clock, TrueTime};
-use crate::cluster::{Cluster, DiskRequest, NodeState, StepResults, insertion_sort_by_key};
+use crate::cluster::event::Event;
+use crate::cluster::{Cluster, DiskRequest, NodeState, StepResults};
 use crate::explore::{Budgets, StepResult};
 use crate::run::observers::Observers;
 use crate::scenario::search::{SearchEvent, SearchStep};
-use crate::system::ExplorableSystem;
+use crate::system::{EndOfClaims, ExplorableSystem};
 use interregnum_core::{Explorable, Fingerprint, LocalTime, Machine, NodeId};
 use std::sync::Arc;
 
@@ -37,6 +36,8 @@ pub struct ClusterWorkspace<'r, M: Machine> {
     pub(super) observers: Option<Observers<'r, M>>,
     /// True if the bounds let time pass.
     has_time: bool,
+    ends_claims: fn(&Event<'_, M>) -> Option<EndOfClaims>,
+    pub(super) is_refusal: fn(&M::Reply) -> bool,
     pub(super) next: NextState<M>,
 }
 
@@ -80,6 +81,8 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             now: TrueTime::ZERO,
             observers,
             has_time: model.bounds.time.is_some(),
+            ends_claims: S::ends_claims,
+            is_refusal: S::is_refusal,
             next: NextState {
                 changed_node: 0,
                 node_state: None,
@@ -100,7 +103,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         model: &ClusterModel<'_, S>,
     ) -> ClusterState<M> {
         self.effects.combination_count = 1;
-        let (cluster, mut driver) = self.driver::<S>();
+        let (cluster, mut driver) = self.driver();
         cluster.start_cluster(&mut driver);
         let now = self.now;
         let nodes: Vec<_> = (0..self.loaded_nodes.len())
@@ -118,15 +121,10 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             .collect();
         let sent_messages = std::mem::take(&mut self.effects.sent_messages);
         let messages = sent_messages.into_iter().map(|number| self.cluster.take_message(number));
-        let mut messages: Vec<_> =
-            messages.map(|parts| Arc::new(NetworkMessage::new(parts))).collect();
-        insertion_sort_by_key(&mut messages, |message| message.fingerprint);
-        let (mut changed_checks, mut fingerprint) = (Vec::new(), 0);
-        self.checks.collect_changed(
-            View::new(&self.cluster, now),
-            &mut changed_checks,
-            &mut fingerprint,
-        );
+        let mut messages: Vec<_> = messages.map(NetworkMessage::new).collect();
+        messages.sort_by_key(|message| message.fingerprint);
+        let mut changed_checks = Vec::new();
+        self.checks.collect_changed(View::new(&self.cluster, now), &mut changed_checks, &mut 0);
         let mut checks = self.checks.current().to_vec();
         changed_checks.into_iter().for_each(|(index, check)| checks[index] = check);
         let clients = vec![ClientProgress::default(); model.script.len()];
@@ -149,12 +147,10 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
     }
 
     /// Returns the cluster and the driver that controls it in a search.
-    pub(super) fn driver<S: ExplorableSystem<Process = M>>(
-        &mut self,
-    ) -> (&mut Cluster<M>, SearchDriver<'_, 'r, M>) {
-        let Self { cluster, checks, effects, now, observers, has_time, .. } = self;
-        let (now, has_time, observers) = (*now, *has_time, observers.as_mut());
-        let ends_claims = S::ends_claims;
+    pub(super) fn driver(&mut self) -> (&mut Cluster<M>, SearchDriver<'_, 'r, M>) {
+        let &mut Self { now, has_time, ends_claims, .. } = self;
+        let Self { cluster, checks, effects, observers, .. } = self;
+        let observers = observers.as_mut();
         (cluster, SearchDriver { checks, ends_claims, effects, now, observers, has_time })
     }
 
@@ -200,7 +196,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
                 self.cluster.restore_node(index, node);
                 *loaded_node = Some(Arc::clone(node));
             }
-            self.cluster.stop_clock(super::shared_events::node_id(index), node.clock);
+            self.cluster.set_clock(index, &Clock::standing(node.clock));
         }
         self.checks.load(&state.checks);
         self.next.clients.clone_from(&state.clients);
@@ -396,7 +392,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             state.messages.iter().enumerate().filter(|(index, _)| Some(*index) != removed_index);
         next.messages.extend(remaining.map(|(_, message)| Arc::clone(message)));
         for number in std::mem::take(&mut self.effects.sent_messages) {
-            next.messages.push(Arc::new(NetworkMessage::new(self.cluster.take_message(number))));
+            next.messages.push(NetworkMessage::new(self.cluster.take_message(number)));
         }
         if model.reductions.moot_messages {
             let (changed_node, node_state) = (next.changed_node, next.node_state.as_ref());
@@ -406,7 +402,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             };
             relevance::remove_moot_messages(model, state_of, next.budgets, &mut next.messages);
         }
-        insertion_sort_by_key(&mut next.messages, |message| message.fingerprint);
+        next.messages.sort_by_key(|message| message.fingerprint);
         let sum = |messages: &[Arc<NetworkMessage<M>>]| {
             messages.iter().fold(0_u128, |sum, message| sum.wrapping_add(message.fingerprint.0))
         };
@@ -438,11 +434,6 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             budgets: next.budgets,
             fingerprint: next.fingerprint,
         }
-    }
-
-    /// Returns a client, to record a call or an answer.
-    pub(super) fn client_mut(&mut self, client: usize) -> Option<&mut ClientProgress> {
-        self.next.clients.get_mut(client)
     }
 
     /// Reduces a budget by `amount`. Returns `None` if not enough is left.

@@ -97,8 +97,10 @@ pub enum Event<'a, M: Machine> {
     /// A timer fired.
     Fired { process: ProcessId, timer: &'a M::Timer },
     /// A process sent a notice to another process of its node.
+    #[doc(alias("ipc", "local message"))]
     Notified { from: ProcessId, to: NodePart, notice: &'a M::Notice },
     /// The notice reached its receiver.
+    #[doc(alias("ipc", "local message"))]
     Noticed { from: NodePart, to: ProcessId, notice: &'a M::Notice },
     /// A process was notified that another one of its node had ended.
     ToldExit { process: ProcessId, exited: NodePart, life: Life },
@@ -132,6 +134,7 @@ pub enum Event<'a, M: Machine> {
     /// A process took a rare branch.
     Probe { process: ProcessId, name: &'static str },
     /// A process started. Its first `incarnation` is 1.
+    #[doc(alias("life", "incarnation"))]
     Booted { process: ProcessId, incarnation: u32 },
     /// A process stopped.
     Crashed { process: ProcessId, why: CrashCause },
@@ -181,7 +184,7 @@ macro_rules! kinds {
 
         impl<M: Machine> Event<'_, M> {
             /// Returns the kind of this event.
-            #[inline(always)]
+#[inline(always)]
             #[must_use]
             pub const fn kind(&self) -> EventKind {
                 match self { $(Self::$variant { .. } => EventKind::$variant),* }
@@ -227,6 +230,12 @@ impl EventKinds {
     pub const fn contains(self, kind: EventKind) -> bool {
         self.0 & (1 << kind as u32) != 0
     }
+}
+
+/// Returns for each kind of event the positions of the sets that contain it.
+pub(crate) fn positions_by_kind(sets: &[EventKinds]) -> [Vec<usize>; EventKind::ALL.len()] {
+    let positions = |kind| (0..sets.len()).filter(|index| sets[*index].contains(kind)).collect();
+    std::array::from_fn(|kind| positions(EventKind::ALL[kind]))
 }
 
 impl<M: Machine> Event<'_, M> {

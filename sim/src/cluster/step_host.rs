@@ -1,0 +1,116 @@
+//! The host that a machine sees during a step.
+
+use super::process::EffectHandling;
+use super::slab::fill;
+use super::{Cluster, Driver, MessageInFlight, ReachedAssertion};
+use interregnum_core::{
+    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, ProcessId, RecordRange,
+    Volume, WallTime,
+};
+use std::num::NonZeroU32;
+
+impl<M: Machine> Cluster<M> {
+    /// Returns the process that is executing its machine's code right now, so that a panic is attributed to it. Returns
+    /// `None` while the cluster carries out an effect.
+    pub(crate) fn stepping_process(&self) -> Option<ProcessId> {
+        let mut processes = self.processes.iter().filter(|_| !self.is_performing);
+        Some(processes.find(|process| process.is_up && process.machine.is_none())?.id)
+    }
+}
+
+/// The host of a machine during a step. It reads the node's clocks, asks the driver for random numbers, and carries out
+/// effects.
+pub(super) struct StepHost<'a, M: Machine, D> {
+    pub(super) cluster: &'a mut Cluster<M>,
+    /// The process that executes the step, and its index.
+    pub(super) process: ProcessId,
+    pub(super) process_index: usize,
+    pub(super) driver: &'a mut D,
+}
+
+impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
+    fn now(&mut self) -> LocalTime {
+        self.driver.on_clock_reading(self.process, false);
+        self.cluster.record_monotonic_reading(self.process_index);
+        self.cluster.clock_of(self.process_index).monotonic(self.driver.now())
+    }
+
+    fn wall(&mut self) -> WallTime {
+        self.driver.on_clock_reading(self.process, true);
+        self.cluster.record_wall_clock_reading(self.process_index);
+        self.cluster.clock_of(self.process_index).wall(self.driver.now())
+    }
+
+    fn pick(&mut self, bound: NonZeroU32) -> u32 {
+        self.driver.pick(self.process_index, bound)
+    }
+
+    fn life(&mut self) -> Life {
+        Life(self.cluster.processes[self.process_index].life)
+    }
+
+    fn assert(&mut self, kind: Assertion, name: &'static str, is_true: bool) {
+        let reached = ReachedAssertion { process: self.process, kind, name, is_true };
+        if self.cluster.processes[self.process_index].may_have_stopped() {
+            self.cluster.held_assertions.push(reached);
+        } else {
+            self.driver.judge_assertion(reached);
+        }
+    }
+
+    fn has_bug(&mut self, name: &'static str) -> bool {
+        let planted = self.cluster.planted_bug.as_mut().filter(|(planted, _)| *planted == name);
+        planted.map(|(_, count)| *count += 1).is_some()
+    }
+
+    fn emit(&mut self, effect: Effect<M>) {
+        if self.begin_effect() {
+            self.cluster.perform(self.process_index, effect, self.driver);
+        } else {
+            self.cluster.emit_interruptible(self.process_index, effect, self.driver);
+        }
+        self.cluster.is_performing = false;
+    }
+
+    /// Avoids building an [`Effect`], which saves 2 % of the instructions of steady `paxos`.
+    fn emit_send(&mut self, to: ProcessId, message: M::Message) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Send { to, message });
+        }
+        if let Some((envelope, after)) =
+            self.cluster.send(self.process_index, to, &message, self.driver)
+        {
+            let (key, place) = self.cluster.messages.vacant_place();
+            fill(place, MessageInFlight { envelope, message });
+            self.driver.schedule_message(key, after);
+        }
+        self.cluster.is_performing = false;
+    }
+
+    /// Together with `emit_sync`, saves another 2 %.
+    fn emit_write(&mut self, volume: Volume, slot: DiskSlot, record: M::Record) {
+        let at = DiskPlace { volume, slot };
+        if !self.begin_effect() {
+            return self.emit(Effect::Write { at, records: RecordRange::One(record) });
+        }
+        self.cluster.write(self.process_index, at, record, self.driver);
+        self.cluster.is_performing = false;
+    }
+
+    fn emit_sync(&mut self, volume: Volume, ticket: M::Ticket) {
+        if !self.begin_effect() {
+            return self.emit(Effect::Sync { volume, ticket });
+        }
+        self.cluster.begin_sync(self.process_index, volume, ticket, self.driver);
+        self.cluster.is_performing = false;
+    }
+}
+
+impl<M: Machine, D> StepHost<'_, M, D> {
+    /// Begins an effect, so that a panic is not attributed to the machine. Returns true if no fault may interrupt the
+    /// step.
+    fn begin_effect(&mut self) -> bool {
+        self.cluster.is_performing = true;
+        self.cluster.processes[self.process_index].effect_handling == EffectHandling::Perform
+    }
+}
