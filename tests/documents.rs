@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 15] = [
+const DOCUMENTS: [&str; 16] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -27,6 +27,7 @@ const DOCUMENTS: [&str; 15] = [
     "docs/checking-the-checks.md",
     COMPARISONS,
     "docs/fuzzing.md",
+    "docs/glossary.md",
     "docs/live.md",
     PATENTS,
     "docs/regent.md",

@@ -112,6 +112,7 @@ const fn mix(mut word: u64) -> u64 {
 
 /// A 128-bit fingerprint, printed as 32 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, crate::StableHash)]
+#[doc(alias = "trace hash")]
 pub struct Fingerprint(pub u128);
 
 impl Fingerprint {

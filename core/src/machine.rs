@@ -35,7 +35,7 @@ pub trait OpaqueValue: MachineData + Copy + Eq {}
 impl<T: MachineData + Copy + Eq> OpaqueValue for T {}
 
 /// A protocol as a pure state machine.
-#[doc(alias("actor", "state machine"))]
+#[doc(alias("actor", "state machine", "sans-io"))]
 pub trait Machine: Debug + Sized + 'static {
     /// The immutable configuration of the process.
     type Config: Debug + 'static;
@@ -46,6 +46,7 @@ pub trait Machine: Debug + Sized + 'static {
     /// The content of a disk slot.
     type Record: MachineData;
     /// The name of a disk operation. It returns with the completion and tells the machine how to continue.
+    #[doc(alias = "completion token")]
     type Ticket: MachineData;
     /// A request of a client.
     type Call: MachineData;
@@ -500,7 +501,7 @@ impl<'h, M: Machine> Context<'h, M> {
     }
 
     /// Reports that a rare branch was reached.
-    #[doc(alias = "coverage")]
+    #[doc(alias("coverage", "reachability assertion"))]
     pub fn probe(&mut self, name: &'static str) {
         self.host.emit(Effect::Probe(name));
     }

@@ -5,7 +5,7 @@ use crate::state_checks::{Condition, shortened, violation, with_memory};
 use interregnum_core::{Machine, MachineData};
 use interregnum_sim::check::RecentCalls;
 use interregnum_sim::prelude::{
-    CallOutcome, Check, CheckerBudget, Event, EventKind, EventKinds, Failure, Linearizability,
+    CallOutcome, Check, CheckerBudget, Event, EventKind, EventKinds, Linearizability,
     OperationDecoder, Property, PropertyCounts, Report, RequestedOperation, Sequential, View,
 };
 use std::fmt::Debug;

@@ -48,6 +48,7 @@ impl<'t> Document<'t> {
         }
         let parser_mistake =
             |span, message: String| LocatedMistake::new(text, span, String::new(), message);
+        // These options are lenient, but `serde_json` has refused all that is not JSON.
         let parsed = parse_to_ast(text, &CollectOptions::default(), &ParseOptions::default())
             .map_err(|error| {
                 parser_mistake(byte_range(&error.range()), error.kind().to_string())

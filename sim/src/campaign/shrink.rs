@@ -153,7 +153,7 @@ pub fn shrink_to_smallest(
 ///
 /// # Errors
 /// Returns the reason if the run cannot be shrunk.
-#[doc(alias = "reduction", alias = "minimization")]
+#[doc(alias = "reduction", alias = "shrinking")]
 pub fn shrink_run(
     system: &dyn AnySystem,
     scenario: &Scenario,

@@ -88,7 +88,8 @@ impl Judge {
         self.highlights.push((node, kind, description));
     }
 
-    /// Returns the counts of a property, for example to set a bound that changes during the run.
+    /// Returns the counts of a property, for example to set a bound that changes during the run. A search does not
+    /// compare counts, so a rule that is used in searches must not judge by them.
     #[inline]
     pub fn counts(&mut self, property: &Property) -> &mut PropertyCounts {
         // This runs for most events, so it compares addresses. Only copies of a constant may have different ones.

@@ -294,7 +294,7 @@ macro_rules! planted_rules {
             fn $rule $(<$param $(: $bound)?>)? (&self, $($arg: $arg_type),*) -> $answer_type {
                 let answer = $crate::planted_rules!(@base self, $correct_rules, $rule ($($arg),*) $($like)?);
                 $(
-                    $(let $correct = answer;)?
+                    $(let $correct = Clone::clone(&answer);)?
                     let answer = $crate::planted_rules!(@answer self, $bug, answer, || $wrong);
                 )+
                 answer

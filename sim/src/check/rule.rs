@@ -31,8 +31,8 @@ use interregnum_core::{FingerprintHasher, Machine, Span, StableHash};
 /// }
 /// ```
 ///
-/// A check implements [`Check`] itself only if it watches steps, adds tables or curves to reports, or gets its
-/// properties at run time.
+/// Implement [`Check`] directly to watch steps, add tables or curves to reports, get properties at run time, or call
+/// [`Report::fail_if_stable`].
 pub trait CheckRule<M: Machine>: Send + Sized + 'static {
     /// The properties that the rule judges.
     const PROPERTIES: &'static [Property];

@@ -88,6 +88,7 @@ pub fn shortest_outage_in(scenario: &Scenario) -> Span {
 
 /// A time in which clients waited and none was served.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[doc(alias = "unavailability")]
 pub struct Outage {
     /// The virtual time at which the outage began.
     pub at_ns: u64,

@@ -51,7 +51,7 @@ use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
-use faults::{FaultState, fault_report, ineffective_faults};
+use faults::FaultState;
 use interregnum_core::{LocalTime, NodeId};
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

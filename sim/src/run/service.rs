@@ -134,7 +134,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         match event {
             Event::FaultBegan { index: id, kind, .. } => {
                 match ChaosKind::ALL.iter().find(|known| known.field() == *kind) {
-                    Some(kind) if !kind.allows_service() => drop(self.unstable_faults.insert(*id)),
+                    Some(kind) if !kind.allows_service() => {
+                        self.unstable_faults.insert(*id);
+                    }
                     // A fault during the start can prevent the first answer, so the wait from now on is an outage.
                     Some(kind) if kind.disconnects_nodes() && self.is_starting => {
                         self.end_start_up(now)

@@ -65,6 +65,7 @@ pub struct EndOfClaims {
 /// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
 ///   [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
 #[expect(unused_variables, reason = "default methods name their parameters")]
+#[doc(alias = "test harness")]
 pub trait System: Send + Sync + 'static {
     /// The machine. If a node runs several kinds of process, this is an enum of machines.
     type Process: Machine;

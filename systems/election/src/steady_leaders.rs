@@ -75,8 +75,8 @@ impl SteadyLeaderCheck {
             return judge.checked(&V19);
         }
         judge.exercised(&V19);
-        if judge.counts(&V19).took.is_none_or(|took| took > self.bound) {
-            let took = judge.now().since(calm_since);
+        let took = judge.now().since(calm_since);
+        if !self.has_renewed || took > self.bound {
             let summary = format!("in {took} after the faults, no leader has kept its leadership");
             judge.fail(Failure::new(&V19, summary));
         }

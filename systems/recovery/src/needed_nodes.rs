@@ -12,8 +12,7 @@
 //! and n3. It cannot go on without n1 and n2, because only they have the checkpoints of rank 1.
 
 use crate::evidence::Process;
-use crate::settings::OnLoss;
-use crate::settings::RecoverySettings;
+use crate::settings::{OnLoss, RecoverySettings};
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates, holders};
 use interregnum_core::starts::CountsStarts;

@@ -19,7 +19,13 @@ impl ChaosKind {
     /// Returns true if the fault stops or pauses processes, or cuts links.
     #[must_use]
     pub const fn disconnects_nodes(self) -> bool {
-        self.stops_processes() || matches!(self, Self::Partition)
+        use ChaosKind::*;
+        match self {
+            Crash | Pause | PowerLoss | TornWrite | BlankDisk | Partition => true,
+            Loss | Duplication | Delay | Hold | Clog | Slow | ClockRate | ClockStep | Rot
+            | BadSector | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk | LostWrite
+            | MisdirectedWrite | StaleRead => false,
+        }
     }
 
     /// Returns true if the fault damages durable data.

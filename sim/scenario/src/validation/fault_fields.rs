@@ -79,8 +79,12 @@ impl FaultFields<'_, '_> {
     }
 
     fn check_messages(&mut self, kind: FaultKind<'_>, ratio: Option<Ratio>, extra: Option<&Delay>) {
-        ratio.inspect(|ratio| self.check_ratio(*ratio));
-        extra.inspect(|extra| self.checker.check_delay(&self.path_of("extra"), extra));
+        if let Some(ratio) = ratio {
+            self.check_ratio(ratio);
+        }
+        if let Some(extra) = extra {
+            self.checker.check_delay(&self.path_of("extra"), extra);
+        }
         self.check_ends("target", kind.target());
         let Some(only) = kind.message_filter() else { return };
         self.check_ends("only.peer", only.peer.as_ref());

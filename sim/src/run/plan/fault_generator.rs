@@ -62,7 +62,7 @@ impl<'s> FaultGenerator<'s> {
         let mut fault = Box::<Fault>::default();
         (fault.at, fault.lasts) = (Duration(begins_at), Some(Duration(length)));
         self.add_kind(&mut fault)?;
-        // The other kinds have chosen their seam together with their target.
+        // Kinds that stop processes have chosen their seam together with their target, except for a blank disk.
         let kind = self.options.kind;
         if !kind.stops_processes() || kind == ChaosKind::BlankDisk {
             let random_bits = self.rng.word();
