@@ -78,7 +78,7 @@ fn config(node: u8, processors: u8) -> Config<CorrectRules> {
 
 impl Processor {
     fn boot(config: Config<CorrectRules>) -> Self {
-        let mut host = Recorder::new(LocalTime(0), Life(1));
+        let mut host = Recorder::new(Some(LocalTime(0)), Life(1));
         let machine = Process::boot(&config, &DiskImage::default(), &mut host.context(config.me()));
         Self { config, machine, host, retry_count: 0 }
     }

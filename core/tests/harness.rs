@@ -15,15 +15,16 @@ pub(crate) const C: NodeId = NodeId(2);
 pub(crate) const D: NodeId = NodeId(3);
 pub(crate) const E: NodeId = NodeId(4);
 
-/// A host that only records effects. Its random numbers are all 0.
+/// A host that only records effects.
 pub(crate) struct Recorder<M: Machine> {
-    now: LocalTime,
+    /// `None` if the machine must not read the clock.
+    now: Option<LocalTime>,
     life: Life,
     pub(crate) effects: VecDeque<Effect<M>>,
 }
 
 impl<M: Machine> Recorder<M> {
-    pub(crate) const fn new(now: LocalTime, life: Life) -> Self {
+    pub(crate) const fn new(now: Option<LocalTime>, life: Life) -> Self {
         Self { now, life, effects: VecDeque::new() }
     }
 
@@ -34,14 +35,15 @@ impl<M: Machine> Recorder<M> {
 
 impl<M: Machine> Host<M> for Recorder<M> {
     fn now(&mut self) -> LocalTime {
-        self.now
+        self.now.expect("this machine must not read the clock")
     }
 
     fn wall(&mut self) -> WallTime {
         panic!("the tested machines must not read the wall clock")
     }
 
-    fn pick(&mut self, _: NonZeroU32) -> u32 {
+    fn pick(&mut self, bound: NonZeroU32) -> u32 {
+        assert_eq!(bound.get(), 1, "the tested machines must not use random numbers");
         0
     }
 
@@ -93,6 +95,7 @@ pub(crate) struct Node<M: Machine> {
     pub(crate) process: Option<M>,
     life: Life,
     pub(crate) clock: LocalTime,
+    pub(crate) may_read_clock: bool,
     /// The armed timers, each with its earliest time to fire.
     pub(crate) timers: Vec<(M::Timer, LocalTime)>,
     pub(crate) durable: DiskImage<M::Record>,
@@ -118,6 +121,7 @@ impl<M: Machine> Node<M> {
             process: None,
             life: Life(0),
             clock: LocalTime(0),
+            may_read_clock: true,
             timers: Vec::new(),
             durable,
             synced_records: Vec::new(),
@@ -219,7 +223,7 @@ impl<M: Machine> Cluster<M> {
         let mut image = node.durable.clone();
         node.unsynced.iter().for_each(|change| change.apply(&mut image));
         node.life.0 += 1;
-        let mut host = Recorder::new(node.clock, node.life);
+        let mut host = Recorder::new(node.may_read_clock.then_some(node.clock), node.life);
         node.process = Some(M::boot(&node.config, &image, &mut host.context(id)));
         self.carry_out(id, host.effects);
     }
@@ -235,7 +239,7 @@ impl<M: Machine> Cluster<M> {
     fn step(&mut self, id: NodeId, input: Input<M>) {
         let node = &mut self[id];
         let Some(machine) = &mut node.process else { return };
-        let mut host = Recorder::new(node.clock, node.life);
+        let mut host = Recorder::new(node.may_read_clock.then_some(node.clock), node.life);
         machine.step(&node.config, input, &mut host.context(id));
         self.carry_out(id, host.effects);
     }

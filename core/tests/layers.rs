@@ -94,7 +94,7 @@ impl Layered<Counter> for Stack {
 
 #[test]
 fn every_effect_of_a_layer_reaches_the_host() {
-    let mut host = Recorder::new(LocalTime(40), Life(600));
+    let mut host = Recorder::new(Some(LocalTime(40)), Life(600));
     let mut stack = Stack::default();
     for notice in [Layers::Upper(70), Layers::Lower(5)] {
         let input = Input::Notice { from: NodePart::MAIN, notice };

@@ -3,7 +3,7 @@
 use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::run::panics::panic_message;
 use std::fmt::{Debug, Display};
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -47,7 +47,9 @@ fn functions_have_the_same_limit_everywhere() {
 #[test]
 fn no_inner_or_conditional_attribute_allows_a_lint() {
     let problems = search(rust_files(), |line| {
-        (line.starts_with("#![") || line.starts_with("#[cfg_attr")) && has_word(line, "allow")
+        // In a long attribute, rustfmt gives `allow` a line of its own.
+        ["#![", "#[cfg_attr", "allow("].iter().any(|start| line.starts_with(start))
+            && has_word(line, "allow")
     });
     assert_none(
         "Use #[expect(lint, reason = \"...\")], which warns when it is no longer needed:",

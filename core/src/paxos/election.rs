@@ -1,6 +1,7 @@
 //! Leader election: in each heartbeat round, every node asks every other node for its view of the leadership.
 //!
 //! A *heartbeat round* is the time between two such questions. It has nothing to do with the round of a ballot.
+//! There is no separate election timeout.
 //!
 //! The algorithm follows Omni-Paxos. Each node knows one ballot as *elected*. It is *happy* if the ballot's
 //! owner answered and is happy itself, or if it owns the ballot and reaches a majority. A node takes over only

@@ -25,7 +25,9 @@ fn cluster(settings: &Settings) -> Cluster {
     Cluster::new(settings.members, |me| {
         let config = Config::new(CorrectRules, me, settings.clone()).expect("good settings");
         let records = initial_records(config.cluster_id(), me);
-        Node::new(config, records)
+        let mut node = Node::new(config, records);
+        node.may_read_clock = settings.lease.is_some();
+        node
     })
 }
 

@@ -8,7 +8,7 @@
 use super::steps::{Steps, TraceStep, split_head};
 use super::values::names_in;
 use crate::trace_names::node_number;
-use interregnum_sim::cluster::seen::EventKind as Kind;
+use interregnum_sim::cluster::event::EventKind as Kind;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};

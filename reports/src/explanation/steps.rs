@@ -2,7 +2,7 @@
 
 use crate::trace_names::node_number;
 use interregnum_sim::campaign::recording::FailureTrace;
-use interregnum_sim::cluster::seen::EventKind as Kind;
+use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::outcome::{TraceLine, Violation};
 use interregnum_sim::run::trace::StepEnd;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,7 +2,7 @@ use super::values::{changes, cut, names_in, readable, round_times, tokens};
 use super::*;
 use crate::test_data;
 use interregnum_sim::check::Evidence;
-use interregnum_sim::cluster::seen::EventKind;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::trace::StepEnd;
 use proptest::prelude::*;
 

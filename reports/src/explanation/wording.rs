@@ -5,7 +5,7 @@ use super::values::{changes, cut, names_in, readable};
 use crate::formatting::format_count;
 use crate::trace_names::node_number;
 use interregnum_core::Span;
-use interregnum_sim::cluster::seen::EventKind as Kind;
+use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::outcome::{TraceLine, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 

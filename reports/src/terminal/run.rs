@@ -9,7 +9,7 @@ use crate::model::overview::describe_held;
 use crate::model::{Text, tables};
 use crate::{KeptRun, PropertySum, ScenarioSummary};
 use interregnum_sim::check::Finding;
-use interregnum_sim::cluster::seen::EventKind;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::latency::Latency;
 use interregnum_sim::run::outcome::ListedFault;
 use interregnum_sim::run::verdict::Verdict;

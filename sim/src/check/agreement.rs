@@ -2,7 +2,7 @@
 
 use crate::check::{Check, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
+use crate::cluster::event::{DiskResult, Event, EventKind, EventKinds};
 use interregnum_core::{DiskPlace, Machine, NodeId, ProcessId};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::fmt::Debug;

@@ -5,7 +5,7 @@
 
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, NodeSet, Span, StableHash};
 use litemap::LiteMap;
 

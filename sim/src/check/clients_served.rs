@@ -2,7 +2,7 @@
 
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
 use std::collections::BTreeSet;
 use std::fmt;

@@ -2,7 +2,7 @@
 
 use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Client, Event, EventKind};
+use crate::cluster::event::{Client, Event, EventKind};
 use interregnum_core::{Machine, ProcessId};
 
 /// Identifies an event of a run by its time, its kind, and its client or process. If several events have the same name,

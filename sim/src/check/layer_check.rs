@@ -12,7 +12,7 @@ use crate::check::{
     RoleLane, View,
 };
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::networked::{DiskRequest, Message, Networked, RecordStored, SharesDisks};
 use interregnum_core::{
     Contains, DiskPlace, DiskSlot, FingerprintHasher, Layered, Layers, Machine, ProcessId, Volume,

@@ -20,7 +20,7 @@ use super::linear::{
 };
 use super::{Check, CopyableCheck, EventName, Failure, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, StableHash};
 use litemap::LiteMap;
 use std::collections::VecDeque;

@@ -53,7 +53,7 @@ pub use sufficient_sets::SufficientSets;
 pub use view::View;
 
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKinds};
+use crate::cluster::event::{Event, EventKinds};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 use std::ops::{Deref, DerefMut};
 

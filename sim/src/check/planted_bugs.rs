@@ -5,7 +5,7 @@
 //! by all nodes of a run and is not part of the machines' state.
 
 use crate::check::{Check, CopyableCheck, PropertyCounts, Report, View};
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, StableHash};
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -20,7 +20,7 @@ pub const DEVIATIONS: &str = "deviations";
 pub struct PlantedBug {
     /// The name that users type: `paxos/promise-not-durable`.
     pub id: &'static str,
-    /// The id in the common list of bugs: `P1`.
+    /// The short id, such as `P1`. Systems that can have the same bug use the same id for it.
     pub bug: &'static str,
     /// The defect in one sentence.
     pub defect: &'static str,
@@ -48,12 +48,12 @@ impl PlantedBug {
     }
 }
 
-/// A bug from the common list that this system cannot have, because the system lacks the part that would be wrong.
+/// A known bug that this system cannot have, because the system lacks the part that would be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BugExemption {
     /// The name that the bug would have: `paxos/host-drops-notices`.
     pub id: &'static str,
-    /// The id in the common list of bugs.
+    /// The short id, as in [`PlantedBug::bug`].
     pub bug: &'static str,
     /// The reason. A test of the system confirms it.
     pub why: &'static str,
@@ -104,7 +104,7 @@ impl<B: Copy + PartialEq> BugSwitch<B> {
         if self.bug == Some(bug) { self.deviate(correct, wrong()) } else { correct }
     }
 
-    /// Like [`Self::answer`], for the added bug with this id in the common list, such as `D29`.
+    /// Like [`Self::answer`], for the added bug with this short id, such as `D29`.
     pub fn answer_added<T: PartialEq>(
         &self,
         bug: &str,
@@ -144,9 +144,9 @@ impl<B> Hash for BugSwitch<B> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-/// Defines a system's planted bugs. Each row gives the id in the common list of bugs, the name, the property that must
+/// Defines a system's planted bugs. Each row gives the short id, the name, the property that must
 /// catch the bug, and the defect in one sentence. A row can list other properties that may catch the bug first, each
-/// with the reason. After the rows come the bugs from the common list that the system cannot have, each with the
+/// with the reason. After the rows come the known bugs that the system cannot have, each with the
 /// reason.
 ///
 /// ```text
@@ -222,7 +222,7 @@ macro_rules! planted_bugs {
             search: None,
         },)*)?];
 
-        /// The bugs from the common list that the system cannot have.
+        /// The known bugs that the system cannot have.
         pub const EXEMPT: &[$crate::check::BugExemption] = &[$($($crate::check::BugExemption {
             id: concat!($system, "/", $exempt_name),
             bug: $exempt_bug,

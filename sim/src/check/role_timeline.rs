@@ -1,7 +1,7 @@
 //! The ready-made timeline of a role for reports: which process had the role, and when. It judges nothing.
 
 use super::{Check, CopyableCheck, PropertyCounts, Report, RoleLane, View};
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
 
 /// Follows which process has a role.

@@ -2,7 +2,7 @@
 
 use crate::check::{Check, CopyableCheck, Failure, Judge, Property, PropertyCounts};
 use crate::check::{Report, RoleLane, View};
-use crate::cluster::seen::{Event, EventKinds};
+use crate::cluster::event::{Event, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, Span, StableHash};
 
 /// The rule of a check. It declares its properties and events, and tells a [`Judge`] of each evaluation and failure.

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, ProcessId, StableHash};
 use litemap::LiteMap;
 

@@ -184,7 +184,7 @@ macro_rules! kinds {
 
         impl<M: Machine> Event<'_, M> {
             /// Returns the kind of this event.
-#[inline(always)]
+            #[inline(always)]
             #[must_use]
             pub const fn kind(&self) -> EventKind {
                 match self { $(Self::$variant { .. } => EventKind::$variant),* }

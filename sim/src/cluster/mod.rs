@@ -1,7 +1,7 @@
 //! The simulated cluster: nodes, processes, links, volumes and clocks, and the effect of each event on them.
 //!
-//! Only this module implements delivery, crashes, torn writes and repairs. It makes no random choices. A `Driver`
-//! decides when something happens and whether a message is lost.
+//! Only this module implements delivery, crashes, torn writes and repairs. A `Driver` decides when something
+//! happens and whether a message is lost, and supplies the random numbers for damage to disks.
 //!
 //! A **node** is a computer with a disk and clocks. It runs one or more **processes**, which are its parts. A shared
 //! disk is a node without processes. Functions of this module take the index of a process in the cluster
@@ -66,6 +66,7 @@ pub(crate) use driver::{
     DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, ReachedAssertion,
     SendOutcome, TraceMark,
 };
+/// The released path of [`event`].
 pub use event as seen;
 pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;

@@ -1,7 +1,7 @@
 //! The names of all counters. `expect.at_least` accepts each of them.
 
 use crate::check::planted_bugs::DEVIATIONS;
-use crate::cluster::seen::EventKind;
+use crate::cluster::event::EventKind;
 use crate::registry::AnySystem;
 use crate::run::LEADER_COUNTS;
 use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;

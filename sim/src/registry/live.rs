@@ -4,7 +4,7 @@
 
 use crate::cluster::Deployed;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::Client;
+use crate::cluster::event::Client;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;

@@ -8,7 +8,7 @@
 
 use crate::check::Curve;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Client, Event, EventKind, EventKinds};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use crate::scenario::{Network, Scenario};
 use interregnum_core::{CallId, Machine, Span};
 use schemars::JsonSchema;

@@ -37,7 +37,7 @@ pub use plan::time_until_calm;
 use crate::check::common::PANIC;
 use crate::check::{Check, Failure};
 use crate::cluster::clock::{Clock, TrueTime};
-use crate::cluster::seen::Client;
+use crate::cluster::event::Client;
 use crate::cluster::{ArrivedReply, Cluster, Driver as _, HostBug, PlantedHostBug};
 use crate::run::latency::{Answer, shortest_outage_in};
 use crate::run::monitor::{Cancelled, Monitor};

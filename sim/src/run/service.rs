@@ -35,7 +35,7 @@
 
 use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{CrashCause, Event};
+use crate::cluster::event::{CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
 use crate::scenario::ChaosKind;
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};

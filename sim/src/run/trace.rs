@@ -6,7 +6,7 @@
 
 use crate::check::{EventName, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Client, Event, MessageId};
+use crate::cluster::event::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
 use crate::run::faults::fault_report::describe_fault_start;
 use crate::run::outcome::TraceLine;

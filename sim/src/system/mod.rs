@@ -17,7 +17,7 @@ mod workload;
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
 use crate::cluster::Deployment;
-use crate::cluster::seen::Event;
+use crate::cluster::event::Event;
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
@@ -275,7 +275,7 @@ pub trait System: Send + Sync + 'static {
         &[]
     }
 
-    /// Returns the bugs from the common list that this system cannot have.
+    /// Returns the known bugs that this system cannot have.
     fn exempt(&self) -> &'static [BugExemption] {
         &[]
     }

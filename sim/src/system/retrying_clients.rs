@@ -20,8 +20,8 @@
 mod tests;
 
 use super::{ClientContext, Workload};
+use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
-use crate::cluster::seen::Client;
 use crate::scenario::Mistake;
 use interregnum_core::{CallId, Machine, MachineData, NodeId, NodePart, ProcessId, Span};
 

@@ -3,8 +3,8 @@
 
 use crate::cluster::call_id;
 use crate::cluster::clock::TrueTime;
+use crate::cluster::event::Client;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::cluster::seen::Client;
 use interregnum_core::{CallId, Machine, ProcessId, Span};
 
 /// The behaviour of the clients of a run.

@@ -7,7 +7,7 @@ use super::processes::Processes;
 use crate::signals::is_interrupted;
 use interregnum_core::{CallId, ProcessId, Span};
 use interregnum_host::Client as Connection;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::registry::live::{ClientCall, EncodedAction, LiveClients};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -12,7 +12,7 @@ use interregnum_core::disk_paxos::{
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The proposal of a ballot in phase 2.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,7 @@ use interregnum_core::disk_paxos::{Call, Decision, Record, Reply, SlotReuse};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Client, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Client, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

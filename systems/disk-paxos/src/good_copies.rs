@@ -10,7 +10,7 @@ use interregnum_core::disk_paxos::{DiskOperation, InstanceNumber, Record, SlotRe
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue, Volume};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ use interregnum_core::{
 };
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// A question about the latest decision that has no answer yet.

@@ -50,7 +50,7 @@ use interregnum_sim::check::{
     BugExemption, CallsAnswered, Check, CheckRule, ClientsServed, PlantedBug, Property,
     PropertyKind, View,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, register_searchable_with_shared_disks};
 use interregnum_sim::scenario::{ChaosKind, Mistake};

@@ -10,7 +10,7 @@ use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{Ballot, Block, Record, SlotReuse};
 use interregnum_core::{Machine, NodeSet, OpaqueValue};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The blocks of one ballot.
 #[derive(Debug)]

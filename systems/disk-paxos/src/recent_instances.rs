@@ -2,7 +2,7 @@
 
 use interregnum_core::disk_paxos::InstanceNumber;
 use interregnum_core::{NodeId, StableHash};
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 use litemap::LiteMap;
 
 /// The largest number of instances that the disks can be set to keep.

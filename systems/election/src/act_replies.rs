@@ -9,7 +9,7 @@ use interregnum_sim::check::{
     CheckRule, CopyableRule, Failure, Judge, Property, RecentCalls, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The check of F4. It follows each act from the client to the resource and back.
 #[derive(Clone, Debug)]

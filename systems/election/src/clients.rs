@@ -2,8 +2,8 @@
 
 use interregnum_core::election::{Call, Reply};
 use interregnum_core::{Layers, Machine, Span};
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::cluster::rng::SeededRng;
-use interregnum_sim::cluster::seen::Client;
 use interregnum_sim::scenario::{Duration, Scenario};
 use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;

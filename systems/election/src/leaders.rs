@@ -15,7 +15,7 @@ use interregnum_sim::check::{
     CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 

@@ -43,7 +43,7 @@ use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
     BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, View,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration, register as register_sampled};
 use interregnum_sim::scenario::{ChaosKind, Mistake};

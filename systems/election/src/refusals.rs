@@ -7,7 +7,7 @@ use interregnum_core::election::{Call, DecreeService, ElectionProcess, Fact, Mes
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::VecDeque;
 

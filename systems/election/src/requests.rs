@@ -8,7 +8,7 @@ use interregnum_core::starts::{CountsStarts, StartNumber};
 use interregnum_core::{Deadline, DiskPlace, Layers, LocalTime, NodeId, NodeSet, ProcessId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// A node's latest request for a period.

@@ -8,7 +8,7 @@ use crate::properties::SI9;
 use interregnum_core::leadership::{Call, LastKnownChange, Message, RoleId, STORE};
 use interregnum_core::{CallId, Layers, ProcessId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The number of calls that are kept for each client process while a store handles their actions. Messages to and from

@@ -9,7 +9,7 @@ use interregnum_core::leadership::{
 };
 use interregnum_core::{CallId, Layers, NodeId, NodePart, ProcessId, Span, paxos};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{ClientContext, Workload};
 use schemars::JsonSchema;

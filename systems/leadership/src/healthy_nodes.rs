@@ -5,7 +5,7 @@ use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::Ratio;
 
 /// The kinds of faults whose effect stays the same while they last. They stop processes, cut links or make clocks run

@@ -13,7 +13,7 @@ use interregnum_core::leadership::{
 use interregnum_core::{Layers, Life, NodeId, Ppm, ProcessId, Span, paxos};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

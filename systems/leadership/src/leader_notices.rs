@@ -12,7 +12,7 @@ use interregnum_core::leadership::{
 };
 use interregnum_core::{Deadline, Layers, LocalTime, NodeId, ProcessId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of SI10, SI11, SI12 and SI13.

@@ -7,7 +7,7 @@ use crate::properties::SI14;
 use interregnum_core::leadership::{Call, Message, Notice, RoleId, Status, Wish};
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, RecentCalls, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

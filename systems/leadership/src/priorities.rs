@@ -10,7 +10,7 @@ use interregnum_core::leadership::{Epoch, Notice, Priority, RoleId, SERVICE, Sta
 use interregnum_core::{Layers, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::{Ratio, Scenario};
 use litemap::LiteMap;
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@ use interregnum_core::consensus::{Consensus, LogEntry};
 use interregnum_core::leadership::{Change, LeadershipProcess, Message, SessionId};
 use interregnum_core::{Layers, NodeId, ProcessId, paxos};
 use interregnum_sim::check::View;
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 
 /// Returns the change that is sent to a service or written to the log in this event. The service that leads the log sends
 /// no proposals of its own.

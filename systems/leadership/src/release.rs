@@ -8,7 +8,7 @@ use crate::properties::SI4;
 use interregnum_core::leadership::{Epoch, Notice, RoleId, SERVICE, Status};
 use interregnum_core::{Layers, Life, ProcessId, StableHash};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

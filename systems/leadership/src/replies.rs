@@ -7,7 +7,7 @@ use crate::properties::SI5;
 use interregnum_core::leadership::{Call, Epoch, Message, Notice, Reply, RoleId};
 use interregnum_core::{CallId, Deadline, Layers, ProcessId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, RecentCalls, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

@@ -21,7 +21,7 @@ use interregnum_core::paxos::{self, Ballot};
 use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,7 +6,7 @@ use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, Span};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 
 /// The last undisturbed restart of a service.
 #[derive(Clone, Copy, Debug)]

@@ -6,7 +6,7 @@ use interregnum_core::leadership::{Epoch, Message, RoleId};
 use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
 use interregnum_sim::check::{CheckRule, CopyableRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of F1.

@@ -11,7 +11,7 @@ use interregnum_sim::check::{
     CheckRule, CopyableRule, Failure, Judge, Property, RecentCalls, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of SI7.

@@ -9,7 +9,7 @@ use interregnum_core::paxos_lease::{Ballot, Message};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, NodeSet, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The latest request of a node.
 #[derive(Clone, Copy, Debug, Default)]

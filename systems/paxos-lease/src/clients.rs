@@ -3,8 +3,8 @@
 
 use interregnum_core::Span;
 use interregnum_core::paxos_lease::{Call, Reply};
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::cluster::rng::SeededRng;
-use interregnum_sim::cluster::seen::Client;
 use interregnum_sim::scenario::{Duration, Ratio, Scenario};
 use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;

@@ -3,7 +3,7 @@
 use interregnum_core::paxos_lease::{Fact, LossReason, Message, Reply};
 use interregnum_core::{FingerprintHasher, Machine, NodeSet, StableHash};
 use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The counters of a run that belong to no property.
 #[derive(Clone, Copy, Debug, Default)]

@@ -6,7 +6,7 @@ use interregnum_core::{Machine, NodeId};
 use interregnum_sim::check::leases::{
     ExclusionMethod, LeaseAttempt, LeaseCheck, LeaseEvent, LeaseParameters,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 
 /// Returns the check of the leases of `members` nodes.
 pub fn lease_check<M>(members: u8, terms: Terms) -> LeaseCheck<M, Ballot>

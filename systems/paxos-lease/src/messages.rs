@@ -11,7 +11,7 @@ use interregnum_core::{
 };
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds, Harm};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds, Harm};
 use std::collections::BTreeMap;
 
 /// The messages of a node in its current life.

@@ -30,7 +30,7 @@ use interregnum_core::paxos::{Call, Reply};
 use interregnum_core::{CallId, NodeId, StableHash};
 use interregnum_sim::check::{Failure, PropertyCounts};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 use std::collections::VecDeque;
 
 /// The number of calls kept for each client.

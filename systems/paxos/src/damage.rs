@@ -5,7 +5,7 @@
 use interregnum_core::paxos::record::{FORMAT, PROMISED, SlotPurpose, VOLUME, purpose};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, StableHash};
 use interregnum_sim::check::View;
-use interregnum_sim::cluster::seen::{Event, Harm};
+use interregnum_sim::cluster::event::{Event, Harm};
 use interregnum_sim::scenario::{ChaosKind, Scenario};
 use interregnum_sim::system::{Chunk, EndOfClaims, SufficientSets};
 use litemap::LiteMap;

@@ -17,7 +17,7 @@ use interregnum_core::paxos::{
 use interregnum_core::{
     CallId, DiskPlace, DiskSlot, Fingerprint, Machine, NodeId, NodeSet, Volume,
 };
-use interregnum_sim::cluster::seen::{Client, Event, EventKind, EventKinds, Harm};
+use interregnum_sim::cluster::event::{Client, Event, EventKind, EventKinds, Harm};
 use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::ops::Range;

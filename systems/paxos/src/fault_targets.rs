@@ -4,7 +4,7 @@ use super::evidence::PaxosLayer;
 use interregnum_core::Machine;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Body, Fact, Record, Reply, Ticket};
-use interregnum_sim::cluster::seen::{DiskResult, Event};
+use interregnum_sim::cluster::event::{DiskResult, Event};
 
 /// All classes of messages.
 pub const MESSAGE_CLASSES: &[&str] = &[

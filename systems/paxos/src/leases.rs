@@ -12,7 +12,7 @@ use interregnum_core::{Deadline, Machine, NodeId, Span};
 use interregnum_sim::check::leases::{
     ExclusionMethod, LeaseAttempt, LeaseCheck, LeaseEvent, LeaseParameters,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 
 /// Returns the check of the leases of `members` nodes, for the Paxos layer `L` of machines `M`.
 pub fn lease_check<M: Machine, L: PaxosLayer<M>>(

@@ -88,7 +88,7 @@ use interregnum_sim::check::linear::CheckerBudget;
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{BugExemption, PlantedBug};
 use interregnum_sim::check::{Check, Linearizability, View};
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::registry::Registration;

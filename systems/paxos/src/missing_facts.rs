@@ -15,7 +15,7 @@ use interregnum_core::paxos::{Ballot, Record};
 use interregnum_core::{FingerprintHasher, Machine, NodeId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use std::fmt;
 use std::marker::PhantomData;
 

@@ -12,7 +12,7 @@ use interregnum_core::paxos::{Body, Record, record};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKinds};
 use std::fmt;
 use std::marker::PhantomData;
 

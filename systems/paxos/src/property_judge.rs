@@ -27,7 +27,7 @@ use interregnum_core::{CallId, NodeId, NodeSet, StableHash};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::check::{Failure, Report};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 
 /// Judges the Paxos events of a run.
 #[derive(Clone, Debug, StableHash)]

@@ -15,7 +15,7 @@ use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Fact, Message, Paxos, Record, Rules};
 use interregnum_core::{DiskPlace, Layered, ProcessId, Span};
 use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::scenario::{Mistake, Scenario};
 use interregnum_sim::system::{Chunk, EndOfClaims};
 

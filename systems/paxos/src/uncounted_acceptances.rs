@@ -31,7 +31,7 @@ use interregnum_core::paxos::{Ballot, Record};
 use interregnum_core::{DiskPlace, Machine, NodeId, StableHash};
 use interregnum_sim::check::Report;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{DiskResult, Event};
+use interregnum_sim::cluster::event::{DiskResult, Event};
 use std::collections::BTreeSet;
 
 /// The durable acceptances that do not count yet.

@@ -21,7 +21,7 @@ use interregnum_core::starts::StartNumber;
 use interregnum_core::{Layers, NodeId, NodeSet, Span, paxos};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 

@@ -13,7 +13,7 @@ use interregnum_core::recovery::{
 };
 use interregnum_core::{Layered, Layers, NodeSet};
 use interregnum_sim::check::{Failure, Judge, View};
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use std::collections::BTreeMap;
 
 /// The table that follows from the chosen entries, and the check of FS27.

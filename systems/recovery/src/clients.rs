@@ -2,8 +2,8 @@
 
 use interregnum_core::recovery::{Call, Epochs, JobResult, Reply};
 use interregnum_core::{Layers, Span, paxos};
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::cluster::rng::SeededRng;
-use interregnum_sim::cluster::seen::Client;
 use interregnum_sim::scenario::{Duration, Scenario};
 use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;

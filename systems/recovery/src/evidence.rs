@@ -6,7 +6,7 @@ use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roste
 use interregnum_core::{Layers, NodeId, ProcessId};
 use interregnum_sim::check::{Failure, Property};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use litemap::LiteMap;
 
 pub(super) type Process = Recovery<Planted>;

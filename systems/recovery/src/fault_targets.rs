@@ -5,7 +5,7 @@ use super::evidence::Process;
 use interregnum_core::recovery::{Command, Epochs, Message, Notice, Record, Report};
 use interregnum_core::{Layers, paxos};
 use interregnum_paxos::stack;
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::system::concat_names;
 
 /// The classes of messages.

@@ -9,7 +9,7 @@ use super::properties::FS24;
 use interregnum_core::recovery::{CHECKPOINTS, JobState, Notice, PROXY, Rank, Record};
 use interregnum_core::{DiskSlot, Layers, NodeId};
 use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use std::collections::BTreeMap;
 
 /// The check of FS24.

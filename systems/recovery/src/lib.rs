@@ -94,7 +94,7 @@ use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
     BugExemption, Check, CheckRule, PlantedBug, Property, PropertyKind, View,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::{ChaosKind, Mistake};

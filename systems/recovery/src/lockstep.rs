@@ -15,7 +15,7 @@ use interregnum_core::recovery::{
 use interregnum_core::{Fingerprint, NodeId, ProcessId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The number of recent steps of an epoch that are remembered. Ranks are at most one step apart, and may repeat their

@@ -5,7 +5,7 @@ use interregnum_core::recovery::{LIBRARY, MANAGER, Notice, PROXY};
 use interregnum_core::{Layers, NodeId, NodeSet, ProcessId};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{CrashCause, DropCause, Event, MessageId};
+use interregnum_sim::cluster::event::{CrashCause, DropCause, Event, MessageId};
 use litemap::LiteMap;
 
 /// The way in which a fault disturbs a node.

@@ -9,7 +9,7 @@ use interregnum_sim::check::{
     Check, HighlightKind, PropertyCounts, Report, ReportTable, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{CrashCause, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
 use interregnum_sim::scenario::Scenario;
 
 /// The counters of a run. This check judges nothing.

@@ -12,7 +12,7 @@ use interregnum_core::recovery::{
 };
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The check of FS23.
 #[derive(Clone, Debug)]

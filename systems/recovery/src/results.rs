@@ -8,7 +8,7 @@ use interregnum_core::recovery::{
 };
 use interregnum_core::{CallId, Layers, NodeId};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::VecDeque;
 

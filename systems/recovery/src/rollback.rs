@@ -16,7 +16,7 @@ use interregnum_core::recovery::{
 use interregnum_core::{DiskPlace, Layers, NodeId, NodeSet};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -12,7 +12,7 @@ use interregnum_core::recovery::{
 };
 use interregnum_core::{DiskSlot, Layers, NodeId, NodeSet};
 use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The check of FS13.

@@ -4,7 +4,7 @@
 use super::evidence::{Process, sent_notice};
 use interregnum_core::recovery::{Epoch, Gradient, JobResult, Notice, PROXY, Rank, Shard};
 use interregnum_sim::check::{Check, Curve, PropertyCounts, Report, ReportTable, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// The number of flowers on which the model is trained.

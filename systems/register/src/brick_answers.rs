@@ -14,7 +14,7 @@ use interregnum_core::register::{
 use interregnum_core::{DiskPlace, Machine, NodeId, OpaqueValue};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 

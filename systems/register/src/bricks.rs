@@ -6,7 +6,7 @@ use interregnum_core::register::{BlockId, BlockState, Call, Record, Reply, Times
 use interregnum_core::{CallId, Machine, NodeId, OpaqueValue, ProcessId, StableHash};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -10,7 +10,7 @@ use interregnum_core::{
 };
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
 /// A call without an answer.

@@ -3,8 +3,8 @@
 use crate::settings::RegisterSettings;
 use interregnum_core::Span;
 use interregnum_core::register::{BlockId, Call, Reply};
+use interregnum_sim::cluster::event::Client;
 use interregnum_sim::cluster::rng::SeededRng;
-use interregnum_sim::cluster::seen::Client;
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use litemap::LiteMap;

@@ -3,7 +3,7 @@
 use interregnum_core::register::{Call, Reply};
 use interregnum_core::{FingerprintHasher, Machine, StableHash};
 use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::seen::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
 /// The number of calls with each outcome.
 #[derive(Clone, Copy, Debug, Default)]

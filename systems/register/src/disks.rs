@@ -5,7 +5,7 @@
 use interregnum_core::register::record::{self, Record};
 use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet};
 use interregnum_sim::check::View;
-use interregnum_sim::cluster::seen::{Event, Harm};
+use interregnum_sim::cluster::event::{Event, Harm};
 use interregnum_sim::scenario::ChaosKind;
 use interregnum_sim::system::{Chunk, EndOfClaims, SufficientSets};
 

@@ -49,7 +49,7 @@ use interregnum_sim::check::{
     BugExemption, Check, CheckRule, ClientsServed, Linearizability, PlantedBug, Property,
     StrictLinearizability, View,
 };
-use interregnum_sim::cluster::seen::Event;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake};

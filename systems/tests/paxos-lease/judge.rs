@@ -12,7 +12,7 @@ use interregnum_paxos_lease::internals::BallotCheck;
 use interregnum_paxos_lease::internals::lease_check;
 use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, CopyableCheck, Finding, Report, StillCluster};
-use interregnum_sim::cluster::seen::{CrashCause, Event, MessageId};
+use interregnum_sim::cluster::event::{CrashCause, Event, MessageId};
 
 type Machine = PaxosLease<CorrectRules>;
 

@@ -12,7 +12,7 @@ use interregnum_paxos::evidence::PaxosAlone;
 use interregnum_paxos::internals::lease_check;
 use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, Failure, Finding, Report, StillCluster};
-use interregnum_sim::cluster::seen::{Event, MessageId};
+use interregnum_sim::cluster::event::{Event, MessageId};
 
 type Machine = Paxos<Kv, CorrectRules>;
 

@@ -10,7 +10,7 @@ use interregnum_paxos::internals::{
 };
 use interregnum_sim::check::Finding;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 
 #[test]
 fn classes_are_known_by_name() {

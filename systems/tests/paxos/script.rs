@@ -12,7 +12,7 @@ use interregnum_paxos::internals::PropertyJudge;
 use interregnum_sim::check::Finding;
 use interregnum_sim::check::{Failure, Report};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::seen::Client;
+use interregnum_sim::cluster::event::Client;
 
 /// Events in a cluster of three nodes, one millisecond apart.
 pub(super) struct Script {

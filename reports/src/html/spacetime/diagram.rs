@@ -5,7 +5,7 @@
 //! of its own that spans the rows from its cause to its effect.
 
 use crate::trace_names::{node_number, part_number};
-use interregnum_sim::cluster::seen::EventKind as Kind;
+use interregnum_sim::cluster::event::EventKind as Kind;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

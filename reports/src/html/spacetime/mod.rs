@@ -7,7 +7,7 @@ use crate::formatting::{format_count, format_instant, format_time};
 use crate::trace_names::line_ends;
 use diagram::Row;
 use interregnum_sim::campaign::recording::FailureRecording;
-use interregnum_sim::cluster::seen::EventKind;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::TraceLine;
 use maud::{Markup, html};
 

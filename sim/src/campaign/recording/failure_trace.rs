@@ -2,7 +2,7 @@
 
 use super::{repeat_run, upper_half};
 use crate::check::EventName;
-use crate::cluster::seen::EventKind;
+use crate::cluster::event::EventKind;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine};

@@ -1,6 +1,6 @@
 //! The events that matter for leases. A system derives them from its own messages, answers and facts.
 
-use crate::cluster::seen::Event;
+use crate::cluster::event::Event;
 use interregnum_core::{Deadline, NodeId, StableHash};
 use std::fmt::{Debug, Display};
 

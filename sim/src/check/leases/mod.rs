@@ -40,7 +40,7 @@ pub use properties::{L1, L2, L3};
 
 use crate::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::seen::{Event as ClusterEvent, EventKind, EventKinds};
+use crate::cluster::event::{Event as ClusterEvent, EventKind, EventKinds};
 use interregnum_core::{
     CallId, Deadline, FingerprintHasher, LocalTime, Machine, NodeId, NodeSet, ProcessId, Span,
     StableHash,

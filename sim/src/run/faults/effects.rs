@@ -2,8 +2,8 @@
 
 use super::targets::ResolvedTarget;
 use crate::cluster::clock::TrueTime;
+use crate::cluster::event::CrashCause;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
-use crate::cluster::seen::CrashCause;
 use crate::cluster::{
     ClockFaultEffect, DamageCause, DelaySelector, Interruption, PlannedInterruption, PowerLossOdds,
     RecordSelector, SlotDefect, remove_first,

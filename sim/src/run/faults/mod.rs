@@ -22,8 +22,8 @@ pub(super) mod targets;
 
 use super::Run;
 use crate::cluster::clock::TrueTime;
+use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::cluster::seen::Event;
 use crate::cluster::{
     ANY_WRITE, Driver as _, Interruption, Miss, ReachedSeam, SeamWatch, single_links,
 };

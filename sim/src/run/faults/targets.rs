@@ -3,8 +3,8 @@
 //! A target in a scenario can depend on the state of the run. For example, `{"any": "leader"}` is resolved when the
 //! fault begins, and the system says which processes lead at that moment.
 
+use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
-use crate::cluster::seen::Client;
 use crate::run::Run;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;

@@ -5,7 +5,7 @@ use super::steps::{RecordedStep, TimedStep};
 use crate::check::Failure;
 use crate::check::common::REPEATABLE;
 use crate::cluster::clock::{Clock, ClockChange, TrueTime};
-use crate::cluster::seen::{Client, CrashCause, Event};
+use crate::cluster::event::{Client, CrashCause, Event};
 use crate::cluster::{Driver as _, RecordedAction, client_of};
 use crate::run::latency::Answer;
 use crate::run::monitor::Cancelled;

@@ -1,8 +1,8 @@
 //! Applies faults to messages on links that are not cut.
 
 use crate::cluster::clock::TrueTime;
+use crate::cluster::event::{Client, DropCause};
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
-use crate::cluster::seen::{Client, DropCause};
 use crate::cluster::{Cluster, Endpoint, Miss, Payload, SendOutcome};
 use crate::scenario::{LinkKind, Ratio};
 use interregnum_core::{Machine, NodeId, NodeSet, Span};

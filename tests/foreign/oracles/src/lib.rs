@@ -1,7 +1,7 @@
 //! Histories from elsewhere, for the linearizability checker of `interregnum-sim` to be judged by.
 //!
 //! The checker decides whether a run passes, so it must not be tested by its author's imagination alone.
-//! `tests/recorded.rs` reads histories whose verdicts are known; `tests/agreement.rs` compares verdicts on
+//! `tests/recorded.rs` reads histories whose verdicts are known; `tests/agreement/` compares verdicts on
 //! generated ones with those of three checkers that other people wrote.
 //!
 //! The exhaustive search has a judge as well: `tests/exhaustive` hands its models to stateright, which must find
