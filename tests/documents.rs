@@ -197,7 +197,7 @@ fn the_recommended_ci_steps_are_used_by_this_project() {
     let (readme, own) = (read("docs/reports.md"), read(".ci/nightly"));
     let recommended: Vec<_> =
         readme.lines().filter_map(|line| line.strip_prefix("- run: interregnum ")).collect();
-    let own = own.lines().filter(|line| line.starts_with("step "));
+    let own = own.lines().filter(|line| line.ends_with("--jobs \"$jobs\""));
     let own = own.filter_map(|line| line.split_once("\"$command\" "));
     let own: Vec<_> = own.map(|(_, words)| essential_words(words)).collect();
     assert_eq!(recommended.len(), 2, "one for runs, one for planted bugs");

@@ -241,7 +241,7 @@ mod tests {
         assert!(folder.contains(r#"interregnum-sim = { path = "/a \"b\"/sim" }"#), "{folder}");
         let git = SourceLocation::Git("https://example.org/i.git".to_owned()).manifest(template);
         assert!(
-            git.contains(r#"interregnum-core = { git = "https://example.org/i.git" }"#),
+            git.contains(r#"interregnum-host = { git = "https://example.org/i.git" }"#),
             "{git}"
         );
         assert!(!git.contains("path"), "{git}");

@@ -110,7 +110,7 @@ fn each_property_that_fails_in_a_step_is_violated() {
             judge.fail(Failure::new(&NO_TICK, "a timer fires"));
         }
     }
-    failure(idle(1).rule(|| NoTick).random_faults([]), 0..1, &["no tick violated"]);
+    failure(idle(1).rule(|| NoTick).random_faults([]), 0..1, &["T1 violated"]);
 
     let is_new = |(): &mut (), cluster: Cluster<'_, Node>| cluster.all(|node| node.number == 0);
     let twins = idle(1).invariant("first", (), is_new).invariant("second", (), is_new);
