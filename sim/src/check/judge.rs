@@ -11,7 +11,8 @@ use interregnum_core::{NodeId, Span};
 pub struct Judge {
     pub(super) now: TrueTime,
     pub(super) tallies: Vec<PropertyCounts>,
-    pub(super) held_back: Option<Failure>,
+    /// The first of each property, because faults may excuse some properties and not others.
+    pub(super) held_back: Vec<Failure>,
     failures: Vec<Failure>,
     highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
 }
@@ -23,7 +24,7 @@ impl Judge {
         Self {
             now: TrueTime::ZERO,
             tallies: properties.iter().map(PropertyCounts::new).collect(),
-            held_back: None,
+            held_back: Vec::new(),
             failures: Vec::new(),
             highlights: Vec::new(),
         }
@@ -80,7 +81,9 @@ impl Judge {
     #[cold]
     pub fn hold_back(&mut self, failure: Failure) {
         self.counts(failure.property).violated += 1;
-        self.held_back.get_or_insert(failure);
+        if self.held_back.iter().all(|held| held.property.id != failure.property.id) {
+            self.held_back.push(failure);
+        }
     }
 
     /// Marks an event on the timeline, such as a change of leader.

@@ -273,7 +273,7 @@ impl Report {
     }
 
     /// Reports a failure that is allowed while faults change. It counts if enough nodes can serve and nothing has
-    /// changed for longer than the system needs to recover.
+    /// changed for longer than the system needs to recover. That needs a system with a `service` property.
     pub fn fail_if_stable(&mut self, failure: Failure) {
         self.has_findings = true;
         self.failure_if_stable.get_or_insert(failure);

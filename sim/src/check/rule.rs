@@ -48,7 +48,8 @@ pub trait CheckRule<M: Machine>: Send + Sized + 'static {
         EventKinds::default()
     }
 
-    /// Returns the longest time allowed for each liveness property, for reports.
+    /// Returns the longest time allowed for each liveness property, for reports. The rule must enforce it itself, and
+    /// is not [`settled`](Self::settled) while it waits.
     fn bounds(&self) -> Vec<(Property, Span)> {
         Vec::new()
     }
@@ -131,9 +132,7 @@ impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
         self.judge.now = view.now();
         self.rule.finish(view, &mut self.judge);
         self.judge.pass_on(report);
-        if let Some(failure) = self.judge.held_back.take() {
-            report.fail(failure);
-        }
+        self.judge.held_back.drain(..).for_each(|failure| report.fail(failure));
     }
 
     fn settled(&self) -> bool {
@@ -149,7 +148,7 @@ impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
     }
 
     fn held_back(&self) -> Option<&Failure> {
-        self.judge.held_back.as_ref()
+        self.judge.held_back.first()
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
@@ -172,6 +171,6 @@ impl<M: Machine, R: CopyableRule<M>> CopyableCheck<M> for RuleCheck<M, R> {
 
     fn fold(&self, view: View<'_, M>, into: &mut FingerprintHasher) {
         self.rule.fold(view, into);
-        StableHash::fold(&self.judge.held_back.is_some(), into);
+        StableHash::fold(&!self.judge.held_back.is_empty(), into);
     }
 }
