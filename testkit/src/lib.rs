@@ -26,6 +26,8 @@ pub use state_checks::{Cluster, Condition};
 pub mod prelude {
     pub use crate::{Cluster, Simulation, Turn};
     pub use interregnum_core::*;
+    pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
+    pub use interregnum_sim::prelude::{Failure, Judge, Property, View};
     pub use interregnum_sim::registry::{Registration, Registry, register};
     pub use interregnum_sim::scenario::{ChaosKind, Fault, Target};
 }

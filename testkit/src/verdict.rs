@@ -82,7 +82,11 @@ fn run_test(
         return test.require_no_failure(&loaded, Seeds::one(seed)).map(drop);
     }
     if let Some(seed) = scenario.seed {
-        test.require_no_failure(&loaded, Seeds::one(seed.0))?;
+        let coverage = test.require_no_failure(&loaded, Seeds::one(seed.0))?;
+        // After a fix, the faults of a regression may miss. But a limit must not end its run before the bug.
+        if let Some(doubt) = coverage.first_doubt.filter(|_| coverage.unfinished_count > 0) {
+            return Err(format!("the run of the file is inconclusive: {doubt}"));
+        }
         if requested_file.is_some() || seeds.is_empty() {
             return Ok(());
         }

@@ -1,7 +1,5 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
-use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
-use interregnum_sim::prelude::{Failure, Judge, Property, View};
 use interregnum_sim::scenario::{Crash, Scenario};
 use interregnum_testkit::prelude::*;
 use std::collections::{BTreeMap, HashMap};
@@ -85,7 +83,11 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
     let page = message.split("The page: ").nth(1).unwrap().trim();
     assert!(fs::read_to_string(page).unwrap().contains("numbers grow"));
     let reduced = page.replace("index.html", "reduced.json");
-    failure(forgetful().scenario_file(reduced), 0..0, &["went back"]);
+    failure(forgetful().scenario_file(&reduced), 0..0, &["went back"]);
+    let mut short: Scenario = serde_json::from_slice(&fs::read(&reduced).unwrap()).unwrap();
+    short.max_events = 1;
+    fs::write(&reduced, serde_json::to_vec(&short).unwrap()).unwrap();
+    failure(forgetful().scenario_file(reduced), 0..0, &["inconclusive", "`max_events`"]);
     forgetful().random_faults([ChaosKind::Pause]).assert_holds(0..20);
 }
 
@@ -119,6 +121,26 @@ fn each_property_that_fails_in_a_step_is_violated() {
     let page = fs::read_to_string(page).unwrap();
     let row = page.split("<tr").find(|row| row.contains(">second<")).unwrap();
     assert!(row.contains("violated"), "{row}");
+}
+
+#[test]
+fn an_excused_failure_does_not_hide_one_that_is_held_back_after_it() {
+    struct Both;
+    const LIVE: Property = Property::liveness("T1", "live", "never true");
+    const SAFE: Property = Property::invariant("T2", "safe", "never true");
+    impl CheckRule<Node> for Both {
+        const PROPERTIES: &[Property] = &[LIVE, SAFE];
+        const EVENTS: EventKinds = EventKinds::of(&[EventKind::Fired]);
+
+        fn observe(&mut self, _: &Event<'_, Node>, _: View<'_, Node>, judge: &mut Judge) {
+            for property in [&LIVE, &SAFE] {
+                judge.exercised(property);
+                judge.hold_back(Failure::new(property, "a timer fires"));
+            }
+        }
+    }
+    let excused = idle(1).scenario(|scenario| scenario.beyond = vec![ChaosKind::ClockRate]);
+    failure(excused.rule(|| Both), 0..1, &["T2 violated"]);
 }
 
 #[test]
