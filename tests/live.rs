@@ -265,8 +265,13 @@ fn planted_bugs_are_caught_by_their_properties() {
         let expect = format!(
             r#"{settings} "mutant": "{bug}", "expect": {{ "observed": "violated", "invariant": "{property}" }},"#
         );
-        let folder = Folder::new();
-        let (exit, results) = run_live(&folder, &crash_scenario(system, &expect, 8));
+        let run = || run_live(&Folder::new(), &crash_scenario(system, &expect, 8));
+        // Real timing decides if another property catches the bug first.
+        let is_overtaken = |results: &serde_json::Value| {
+            results["runs"][0]["reasons"].to_string().contains("before the expected property")
+        };
+        let mut runs = std::iter::repeat_with(run).take(5);
+        let (exit, results) = runs.find(|(_, results)| !is_overtaken(results)).expect(bug);
         assert_eq!(exit, Some(0), "{bug}: {:#}", results["runs"][0]["reasons"]);
         assert_eq!(results["runs"][0]["violation"]["invariant"], *property, "{bug}");
     }

@@ -42,7 +42,7 @@ const MAX_UNREDUCED_STATES: u64 = 15_000;
 /// - each [`HostBug`] of a host is planted or exempt, and each exemption has a reason;
 /// - clusters of several sizes hold under random faults, and one seed always gives the same run;
 /// - in these runs, each property was exercised, each counter counted, and `expect.at_least` accepts the name of each
-///   count;
+///   count. A counter may instead be counted in a file that requires it;
 /// - each file is valid, and each file with a planted bug belongs to that bug;
 /// - searches of small models are complete and reach the same decisions if a reduction is disabled.
 ///
@@ -52,6 +52,8 @@ const MAX_UNREDUCED_STATES: u64 = 15_000;
 pub fn conformance(registry: &Registry, files: &[(String, String)]) -> Vec<String> {
     let pool = ThreadPoolBuilder::new().build().expect("threads");
     let mut problems = Vec::new();
+    let loaded = files.iter().filter_map(|(_, text)| load_scenario(text.as_bytes(), registry).ok());
+    let loaded: Vec<_> = loaded.collect();
     for system in registry.iter() {
         problems.extend(check_ids(
             system.id(),
@@ -64,6 +66,15 @@ pub fn conformance(registry: &Registry, files: &[(String, String)]) -> Vec<Strin
         for planted_bug in system.mutants() {
             let problem = check_planted_bug(registry, planted_bug, &pool, &coverage).err();
             problems.extend(problem.map(|problem| format!("{}: {problem}", planted_bug.id)));
+        }
+        // A rare count may need listed faults.
+        let own = loaded.iter().filter(|file| file.scenario.system == system.id());
+        for LoadedScenario { scenario, prepared, .. } in own {
+            let is_missing = |name: &&str| coverage.lacks(name);
+            let mut missing = system.counters().iter().copied().filter(is_missing);
+            if missing.any(|name| scenario.expect.at_least.contains_key(name)) {
+                coverage.finished(&prepared.run(scenario.seed.map_or(1, |seed| seed.0)));
+            }
         }
         problems.extend(coverage.find_gaps(system));
     }
@@ -251,19 +262,24 @@ fn join_messages(mistakes: &[LocatedMistake]) -> String {
 struct Coverage(Mutex<BTreeMap<String, u64>>);
 
 impl Coverage {
+    fn lacks(&self, name: &str) -> bool {
+        self.0.lock().is_ok_and(|counts| counts.get(name).is_none_or(|times| *times == 0))
+    }
+
     /// Reports properties and counters that no run exercised, and counts that no scenario can require.
     fn find_gaps(self, system: &dyn AnySystem) -> Vec<String> {
-        let counts = self.0.into_inner().unwrap_or_default();
         let properties: Vec<_> = system.properties().iter().map(|property| property.id).collect();
         let names = properties.iter().chain(system.counters());
-        let missing = names.filter(|name| counts.get(**name).is_none_or(|times| *times == 0));
-        let missing = missing.map(|name| format!("{}: no run exercised {name}", system.id()));
+        let missing = names.filter(|name| self.lacks(name));
+        let missing: Vec<_> =
+            missing.map(|name| format!("{}: no run exercised {name}", system.id())).collect();
+        let counts = self.0.into_inner().unwrap_or_default();
         let known =
             [common_counter_names(), system_counter_names(system), properties.clone()].concat();
         let is_known = |name: &str| known.contains(&name) || name.starts_with("probe:");
         let unknown = counts.keys().filter(|name| !is_known(name));
         let unknown = unknown.map(|name| format!("{}: no list of counts has {name}", system.id()));
-        missing.chain(unknown).collect()
+        missing.into_iter().chain(unknown).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use interregnum::{Exit, Io, Program, builtin, run_program_with_args};
 use page::{Chromium, Page, Scheme, View};
 use std::fs;
 use std::io::sink;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use tempfile::TempDir;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../..");
