@@ -14,7 +14,7 @@ env:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v7
         with:
