@@ -76,8 +76,8 @@ impl Judge {
         }
     }
 
-    /// Counts a violation and lets the run go on, because a worse one may follow from it. The first such failure is
-    /// reported when the run ends.
+    /// Counts a violation and lets the run go on, because a worse one may follow from it. The first such failure of
+    /// each property is reported when the run ends.
     #[cold]
     pub fn hold_back(&mut self, failure: Failure) {
         self.counts(failure.property).violated += 1;
