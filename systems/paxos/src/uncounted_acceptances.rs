@@ -10,12 +10,14 @@
 //! never told any node that it accepted the entry.
 //!
 //! If disks can be damaged, an acceptance therefore counts only once a sync completes at its node. A node that reveals
-//! the acceptance earlier violates another rule anyway. Two cases need care:
+//! the acceptance earlier violates another rule anyway. Three cases need care:
 //!
 //! - If the record decays before that sync completes, the acceptance still counts in the same life, because the node
 //!   cannot know of the damage. The next life can, so there it no longer counts.
 //! - If a temporary error hides the record when the node starts, the acceptance waits for the node's next life, which
 //!   may find it.
+//! - If the node is already overwriting the record with a later ballot's, it will never acknowledge the earlier one, and
+//!   the write may tear it. The acceptance waits until that write is durable, or for the node's next life.
 //!
 //! If disks cannot be damaged, every durable acceptance counts at once.
 //!
@@ -32,7 +34,7 @@ use interregnum_core::{DiskPlace, Machine, NodeId, StableHash};
 use interregnum_sim::check::Report;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{DiskResult, Event};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The durable acceptances that do not count yet.
 #[derive(Clone, Debug, StableHash)]
@@ -41,6 +43,8 @@ pub(super) struct UncountedAcceptances<A: App> {
     /// The places that each node could not read when it started and has not written since. The node treats their
     /// records as lost, whether or not the records still exist or are still being written.
     unreadable: BTreeSet<(NodeId, DiskPlace)>,
+    /// The ballot of the latest acceptance that each node wrote to a place in this life, until it is durable.
+    being_written: BTreeMap<(NodeId, DiskPlace), Ballot>,
 }
 
 #[derive(Clone, Debug, StableHash)]
@@ -56,7 +60,11 @@ struct Acceptance<A: App> {
 
 impl<A: App> UncountedAcceptances<A> {
     pub(super) const fn new() -> Self {
-        Self { acceptances: Vec::new(), unreadable: BTreeSet::new() }
+        Self {
+            acceptances: Vec::new(),
+            unreadable: BTreeSet::new(),
+            being_written: BTreeMap::new(),
+        }
     }
 
     /// Adds an acceptance that became durable at a place on `node`'s disk.
@@ -102,6 +110,7 @@ impl<A: App> UncountedAcceptances<A> {
             acceptance.node != node || !(acceptance.is_damaged || is_unreported(acceptance))
         });
         self.unreadable.retain(|(owner, _)| *owner != node);
+        self.being_written.retain(|(owner, _), _| *owner != node);
     }
 
     /// Records that a temporary error keeps `node` from reading a place when it starts.
@@ -119,14 +128,11 @@ impl<A: App> UncountedAcceptances<A> {
 
     /// Passes the acceptances that count after a completed sync of `node` to `count`, oldest first.
     fn on_synced(&mut self, node: NodeId, mut count: impl FnMut(&Acceptance<A>)) {
-        if self.unreadable.is_empty()
-            && self.acceptances.iter().all(|acceptance| acceptance.node == node)
-        {
-            return self.acceptances.drain(..).for_each(|acceptance| count(&acceptance));
-        }
         self.acceptances.retain(|acceptance| {
-            let is_counted =
-                acceptance.node == node && !self.unreadable.contains(&(node, acceptance.at));
+            let place = (node, acceptance.at);
+            let is_counted = acceptance.node == node
+                && !self.unreadable.contains(&place)
+                && self.being_written.get(&place).is_none_or(|later| *later <= acceptance.ballot);
             if is_counted {
                 count(acceptance);
             }
@@ -151,6 +157,10 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
                 };
                 let (slot, ballot) = (*slot, *ballot);
                 let Some(area) = area_of(at.slot, slot) else { return false };
+                let being_written = &mut self.uncounted_acceptances.being_written;
+                if being_written.get(&(node, at)) == Some(&ballot) {
+                    being_written.remove(&(node, at));
+                }
                 // An old acceptance that a node finds late and copies is no newer than the original.
                 if !self.property_judge.acceptors.has_promised_above(node, ballot) {
                     self.uncounted_acceptances.add(node, at, (ballot, slot), entry);
@@ -177,7 +187,10 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
                 self.uncounted_acceptances.mark_damaged(node, None);
                 false
             }
-            Event::Written { process, at, .. } => {
+            Event::Written { process, at, record } => {
+                if let Some(Record::Accepted { ballot, .. }) = L::record(record) {
+                    self.uncounted_acceptances.being_written.insert((process.node, at), *ballot);
+                }
                 self.uncounted_acceptances.on_written(process.node, at);
                 true
             }
