@@ -91,7 +91,8 @@ impl Default for LeaseSettings {
 impl PaxosSettings {
     /// Returns the range of heartbeat rounds. By default, the shortest lasts half as long again as a message and
     /// its answer can take, and at least 80 ms.
-    pub(super) fn heartbeat_range(&self, scenario: &Scenario) -> Window {
+    #[must_use]
+    pub fn heartbeat_range(&self, scenario: &Scenario) -> Window {
         if let Some(Heartbeat { min, max }) = self.heartbeat {
             return Window { min: min.0, max: max.0 };
         }

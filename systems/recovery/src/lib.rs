@@ -264,7 +264,8 @@ impl System for RecoverySystem {
 
     fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
         let Setup { settings, scenario, .. } = *setup;
-        settings.unworkable(scenario).into_iter().chain(settings.endless_waits(scenario)).collect()
+        let of_log = [settings.unworkable(scenario), settings.endless_backlog(scenario)];
+        of_log.into_iter().flatten().chain(settings.endless_waits(scenario)).collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

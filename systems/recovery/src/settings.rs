@@ -238,6 +238,24 @@ impl RecoverySettings {
         })
     }
 
+    /// Returns a warning if more proposals get lost in a round than the log sends again. Nodes repeat their requests with
+    /// each heartbeat, so a log that lags never catches up.
+    pub(super) fn endless_backlog(&self, scenario: &Scenario) -> Option<Mistake> {
+        let Settings { ranks, beat, .. } = self.core_settings(scenario);
+        let round = self.log.heartbeat_range(scenario).min.as_nanos();
+        let proposed = (round / beat.as_nanos().max(1)).saturating_mul(ranks.into());
+        let loss_ppm = u64::from(scenario.network.loss.as_ppm());
+        let lost = proposed.min(self.log.window).saturating_mul(loss_ppm) / 1_000_000;
+        (lost > self.log.batch).then(|| {
+            let message = format!(
+                "with requests every {beat}, about {lost} proposals get lost in a round of the log, but it sends only {} again",
+                self.log.batch
+            );
+            let help = format!("make it at least {lost}, or `settings.beat` longer");
+            Mistake::new("settings.log.batch", message).with_help(help)
+        })
+    }
+
     /// Returns the longest time for which a log has no leader, if there are no other faults.
     fn log_election(&self, scenario: &Scenario) -> Span {
         stack::bounds(&self.log, &self.log_scenario(scenario)).leader

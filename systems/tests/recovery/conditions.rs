@@ -118,6 +118,17 @@ fn a_window_in_which_no_epoch_can_run_is_warned_of() {
 }
 
 #[test]
+fn a_log_that_repairs_less_than_it_loses_is_warned_of() {
+    let warnings = |batch: u64, loss: &str| {
+        let settings = json!({ "log": { "batch": batch }, "beat": "5ms" });
+        let network = json!({ "delay": constant("1ms"), "loss": loss });
+        warnings(&job(6, &json!({ "settings": settings, "network": network })))
+    };
+    assert_eq!(warnings(1, "20%"), ["settings.log.batch"]);
+    assert!(warnings(1, "0%").is_empty() && warnings(64, "20%").is_empty());
+}
+
+#[test]
 fn a_result_that_takes_more_than_a_day_is_warned_of() {
     for setting in ["task", "checkpoint_every"] {
         let warnings = |steps: u64| {
