@@ -1,4 +1,5 @@
 //! Raft (Ongaro and Ousterhout, 2014): elections, a replicated log, and a register on top of it. Reads go through the log, too.
+//! The members change by one server at a time.
 
 use interregnum_testkit::prelude::*;
 use std::collections::BTreeMap;
@@ -7,6 +8,7 @@ use std::collections::BTreeMap;
 enum Request {
     Read,
     Write(u64),
+    Change { from: NodeSet, to: NodeSet },
 }
 
 /// Applies a request to the register, and returns its value.
@@ -21,6 +23,8 @@ fn apply(value: &mut u64, request: &Request) -> Option<u64> {
 struct Entry {
     term: u64,
     request: Request,
+    /// The members from this entry on.
+    members: NodeSet,
 }
 
 #[derive(Clone, Copy, Debug, Default, StableHash)]
@@ -61,11 +65,14 @@ enum Role {
 const ELECTION: Window = Window { min: Span::millis(150), max: Span::millis(300) };
 const HEARTBEAT: Window = Window::exactly(Span::millis(50));
 const MAX_ENTRIES_PER_MESSAGE: usize = 4;
+/// A leader with more steps down. It may be able to send but not to receive, and would keep the others from an election.
+const MAX_OPEN_CALLS: usize = 12;
 
 #[derive(Debug)]
 struct Server {
     storage: Storage<Self>,
     role: Role,
+    founders: NodeSet,
     /// The number of entries that are committed and applied.
     committed: u64,
     value: u64,
@@ -83,35 +90,70 @@ impl Machine for Server {
     /// `None` from a server that does not lead.
     type Reply = Option<u64>;
 
-    fn boot(_: &NodeSet, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
+    fn boot(
+        &founders: &NodeSet,
+        disk: &DiskImage<Self::Record>,
+        cx: &mut Context<'_, Self>,
+    ) -> Self {
         cx.arm((), ELECTION);
         let storage = Storage::open(disk, cx);
-        Self { storage, role: Role::Follower, committed: 0, value: 0, calls: BTreeMap::new() }
+        Self {
+            storage,
+            role: Role::Follower,
+            founders,
+            committed: 0,
+            value: 0,
+            calls: BTreeMap::new(),
+        }
     }
 
-    fn step(&mut self, nodes: &NodeSet, input: Input<Self>, cx: &mut Context<'_, Self>) {
-        match self.storage.step(input, cx) {
-            Some(Input::Timer(())) if self.leads() => self.replicate(*nodes, cx),
-            Some(Input::Timer(())) => {
+    fn step(&mut self, _: &NodeSet, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let Some(input) = self.storage.step(input, cx) else { return };
+        // A change counts as soon as it is in the log.
+        let members = self.members_at(self.end().1);
+        let is_changing = members != self.members_at(self.committed);
+        // A server that a change removes may still be needed to commit that change.
+        let may_lead = members.contains(cx.me().node) || is_changing;
+        match input {
+            Input::Timer(()) if !may_lead => self.role = Role::Follower,
+            Input::Timer(()) if self.leads() => self.replicate(members, cx),
+            Input::Timer(()) => {
                 let term = self.term() + 1;
                 self.storage.set(Vote { term, candidate: Some(cx.me().node) }, cx);
-                self.role = Role::Candidate(NodeSet::EMPTY);
-                self.storage.broadcast(*nodes, (term, Message::RequestVote(self.end())), cx);
+                (self.role, self.calls) = (Role::Candidate(NodeSet::EMPTY), BTreeMap::new());
+                self.storage.broadcast(members, (term, Message::RequestVote(self.end())), cx);
                 cx.arm((), ELECTION);
             }
-            Some(Input::Call { id, call }) if self.leads() => {
-                self.storage.append(Entry { term: self.term(), request: call }, cx);
-                self.calls.insert(self.end().1, id);
-                self.replicate(*nodes, cx);
+            Input::Call { call: request @ Request::Change { from, to }, .. } => {
+                // An earlier leader may have begun another change. A committed entry of this term rules it out for good.
+                let is_settled = self.end_at(self.committed).0 == self.term()
+                    || cx.has_bug("changes-before-commit");
+                if self.leads() && from == members && !is_changing && is_settled {
+                    self.storage.append(Entry { term: self.term(), request, members: to }, cx);
+                    self.replicate(to, cx);
+                }
             }
-            Some(Input::Call { id, .. }) => cx.reply(id, None),
-            Some(Input::Message { from, message: (term, message) }) => {
+            Input::Call { id, .. } if self.leads() && self.calls.len() >= MAX_OPEN_CALLS => {
+                self.role = Role::Follower;
+                cx.arm((), ELECTION);
+                cx.reply(id, None);
+            }
+            Input::Call { id, call } if self.leads() => {
+                self.storage.append(Entry { term: self.term(), request: call, members }, cx);
+                self.calls.insert(self.end().1, id);
+                self.replicate(members, cx);
+            }
+            Input::Call { id, .. } => cx.reply(id, None),
+            Input::Message { from, message: (term, message) } => {
                 if term > self.term() {
                     self.storage.set(Vote { term, candidate: None }, cx);
                     (self.role, self.calls) = (Role::Follower, BTreeMap::new());
                 }
                 if term == self.term() {
-                    self.receive(*nodes, from, message, cx);
+                    self.receive(members, from, message, cx);
+                } else {
+                    // The sender may hear of the new term from no one else.
+                    self.storage.send(from, (self.term(), Message::Rejected(self.end().1)), cx);
                 }
             }
             _ => {}
@@ -141,6 +183,11 @@ impl Server {
 
     fn end(&self) -> LogEnd {
         self.end_at(self.storage.entries().len() as u64)
+    }
+
+    /// Returns the members after the first `length` entries.
+    fn members_at(&self, length: u64) -> NodeSet {
+        length.checked_sub(1).map_or(self.founders, |before| self.after(before)[0].members)
     }
 
     fn receive(
@@ -207,7 +254,7 @@ impl Server {
     fn send_entries(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         let length = self.end().1;
         let Role::Leader { sent, .. } = &mut self.role else { return };
-        let first = sent[&to].min(length);
+        let first = sent.get(&to).map_or(length, |sent| length.min(*sent));
         sent.insert(to, length.min(first + MAX_ENTRIES_PER_MESSAGE as u64));
         let entries = self.after(first).iter().take(MAX_ENTRIES_PER_MESSAGE).copied().collect();
         let append =
@@ -255,9 +302,8 @@ impl Server {
     }
 }
 
-#[test]
-fn the_log_is_linearizable() {
-    Simulation::<Server>::new(3, |_, nodes| nodes)
+fn simulation(servers: u8) -> Simulation<Server> {
+    Simulation::<Server>::new(servers, |_, founders| founders)
         .role("leader", Server::leads)
         .invariant("one leader per term", BTreeMap::new(), |leaders, cluster| {
             let mut leading = cluster.nodes().filter(|(_, server)| server.leads());
@@ -271,6 +317,24 @@ fn the_log_is_linearizable() {
         .refusals(Option::is_none)
         .linearizable(0, apply)
         .serves_within(Span::secs(10))
+}
+
+#[test]
+fn the_log_is_linearizable() {
+    simulation(3)
         .planted_bugs(["votes-twice", "votes-for-stale-logs", "always-truncates"])
+        .assert_holds(0..200);
+}
+
+/// The planted bug needs an even number of servers: only then can two single changes have majorities that share none.
+#[test]
+fn the_members_change() {
+    let change_call = |ChangeRequest { from, to, .. }| {
+        let difference = from.difference(to).union(to.difference(from));
+        (difference.len() == 1).then_some(Request::Change { from, to })
+    };
+    simulation(4)
+        .members(2, |server| (server.committed, server.members_at(server.committed)), change_call)
+        .planted_bugs(["changes-before-commit"])
         .assert_holds(0..200);
 }

@@ -63,8 +63,12 @@ impl ShrunkScenario {
         let (faults, targets) = faults
             .map(|(index, fault)| {
                 let number = fault.dice.map_or(index, |dice| dice as usize);
-                (fault.to_string(), target_of_fault(&shrunk.outcome, number))
+                (fault.to_string(), number)
             })
+            .chain(shrunk.scenario.members().changes.iter().map(|change| {
+                (serde_json::json!(change).to_string(), change.dice.unwrap_or(0) as usize)
+            }))
+            .map(|(fault, number)| (fault, target_of_fault(&shrunk.outcome, number)))
             .unzip();
         let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
             format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)

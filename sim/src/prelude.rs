@@ -13,6 +13,7 @@ pub use crate::cluster::{Deployed, Deployment, HostBug};
 pub use crate::registry::{AnySystem, Registration, Registry, register};
 pub use crate::scenario::ChaosKind;
 pub use crate::scenario::Mistake;
+pub use crate::system::{ChangeRequest, Membership};
 pub use crate::system::{ClientContext, ClosedLoop, Workload};
 pub use crate::system::{ClientSettings, ReplyMeaning, Requests, RetryingClients};
 pub use crate::system::{NoOptions, RandomSettings, Setup, SufficientSets, System, Tolerance};

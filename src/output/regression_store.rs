@@ -66,7 +66,7 @@ impl RegressionStore {
             Ok(entries) => {
                 let path = self.folder.join(&entries.first()?.path);
                 self.stored_files.extend(entries);
-                let (remaining, planned) = (shrunk.scenario.faults.len(), shrunk.planned);
+                let (remaining, planned) = (shrunk.scenario.fault_count(), shrunk.planned);
                 let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
                 let shown_path = path.display();
                 let caveat = if shrunk.gave_up { "; the reduction stopped early" } else { "" };

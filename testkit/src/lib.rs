@@ -29,5 +29,6 @@ pub mod prelude {
     pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
     pub use interregnum_sim::prelude::{Failure, Judge, Property, View};
     pub use interregnum_sim::registry::{Registration, Registry, register};
-    pub use interregnum_sim::scenario::{ChaosKind, Fault, Target};
+    pub use interregnum_sim::scenario::{ChaosKind, Fault, MemberChange, Target};
+    pub use interregnum_sim::system::ChangeRequest;
 }

@@ -8,9 +8,9 @@ use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
 use interregnum_sim::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, Scenario,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Scenario,
 };
-use interregnum_sim::system::Workload;
+use interregnum_sim::system::{ChangeRequest, Workload};
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -23,6 +23,12 @@ type NewConfig<M> = Box<dyn Fn(NodeId, NodeSet) -> <M as Machine>::Config + Send
 type NewCheck<M> = Box<dyn Fn(&Simulation<M>) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
 type Role<M> = (&'static str, fn(&M) -> bool);
+
+/// The functions of [`Simulation::members`].
+pub(crate) struct MemberFunctions<M: Machine> {
+    pub(crate) committed: fn(&M) -> (u64, NodeSet),
+    pub(crate) change_call: fn(ChangeRequest) -> Option<M::Call>,
+}
 
 /// A client's turn to make a request.
 #[derive(Clone, Copy, Debug)]
@@ -74,8 +80,10 @@ pub struct Turn {
 pub struct Simulation<M: Machine> {
     pub(crate) name: &'static str,
     pub(crate) config: NewConfig<M>,
-    /// `None` if scenarios may have any number of nodes.
+    /// The number of nodes without the spares. `None` if scenarios may have any number.
     pub(crate) required_nodes: Option<u8>,
+    /// `None` if the members are fixed.
+    pub(crate) membership: Option<MemberFunctions<M>>,
     pub(crate) scenario: Scenario,
     pub(crate) scenario_file: Option<PathBuf>,
     /// `None` for the default kinds.
@@ -124,7 +132,7 @@ const fn chaos(time: Span) -> Chaos {
 
 /// # Nodes
 impl<M: Machine> Simulation<M> {
-    /// Begins a test with this number of nodes. `config` gets a node and the set of all nodes.
+    /// Begins a test with this number of nodes. `config` gets a node and the set of all nodes but spares.
     pub fn new(
         nodes: u8,
         config: impl Fn(NodeId, NodeSet) -> M::Config + Send + Sync + 'static,
@@ -136,6 +144,7 @@ impl<M: Machine> Simulation<M> {
             name,
             config: Box::new(config),
             required_nodes: Some(nodes),
+            membership: None,
             scenario,
             scenario_file: None,
             kinds: None,
@@ -364,6 +373,40 @@ impl<M: Machine> Simulation<M> {
         new: impl Fn() -> W + Send + Sync + 'static,
     ) -> Self {
         Self { custom_workload: Some(Box::new(move || Box::new(new()))), ..self }
+    }
+}
+
+/// # Changes of members
+impl<M: Machine> Simulation<M> {
+    /// Adds `spares` nodes that are no members at first, and four random changes of the members.
+    ///
+    /// `committed` returns the newest members of which a node knows that they need no earlier ones. They come with a number
+    /// that is higher for later members, such as the index of their entry in a log.
+    ///
+    /// `change_call` returns the call for a change, or `None` if the protocol cannot make it. All present and wanted members get
+    /// this call again and again. It must have no effect once the members differ from `from`, and needs no reply.
+    #[doc(alias = "reconfiguration")]
+    pub fn members(
+        mut self,
+        spares: u8,
+        committed: fn(&M) -> (u64, NodeSet),
+        change_call: fn(ChangeRequest) -> Option<M::Call>,
+    ) -> Self {
+        self.scenario.cluster.nodes = self.scenario.cluster.nodes.saturating_add(spares);
+        self.scenario.edit_members(|members| (members.spares, members.random) = (spares, 4));
+        Self { membership: Some(MemberFunctions { committed, change_call }), ..self }
+    }
+
+    /// Sets the number of random changes, after [`Self::members`].
+    pub fn random_changes(mut self, count: u8) -> Self {
+        self.scenario.edit_members(|members| members.random = count);
+        self
+    }
+
+    /// Lists changes in place of the random ones, after [`Self::members`].
+    pub fn changes(mut self, changes: impl IntoIterator<Item = MemberChange>) -> Self {
+        self.scenario.edit_members(|members| members.changes.extend(changes));
+        self.random_changes(0)
     }
 }
 

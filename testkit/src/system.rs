@@ -39,13 +39,15 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
-        let count = setup.scenario.cluster.nodes;
-        if let Some(required) = self.required_nodes.filter(|required| *required != count) {
+        let (count, founders) = (setup.scenario.cluster.nodes, setup.scenario.founders());
+        let required =
+            self.required_nodes.map(|nodes| nodes.saturating_add(setup.scenario.members().spares));
+        if let Some(required) = required.filter(|required| *required != count) {
             let mistake =
                 Mistake::new("cluster.nodes", format!("found `{count}`, expected {required}"));
             return Err(vec![mistake.with_help("`Simulation::any_size` allows other numbers")]);
         }
-        Ok(Deployment::one_each(count, |node| (self.config)(node, NodeSet::first(count))))
+        Ok(Deployment::one_each(count, |node| (self.config)(node, founders)))
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
@@ -83,7 +85,7 @@ impl<M: Machine> System for Simulation<M> {
         let mut tolerance = Tolerance::of(self.kinds.unwrap_or(default));
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority may lose other data.
         use ChaosKind::*;
-        let nodes = u32::from(setup.scenario.cluster.nodes);
+        let nodes = setup.scenario.founders().len();
         let is_destructive = |kind: &ChaosKind| {
             [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
         };
@@ -95,10 +97,12 @@ impl<M: Machine> System for Simulation<M> {
         tolerance
     }
 
-    fn core(&self, setup: &Setup<'_, Self>, _: View<'_, M>) -> SufficientSets {
-        let majority = SufficientSets::majority(setup.scenario.cluster.nodes);
-        let at_least = if self.needs_all_nodes { majority.among.len() } else { majority.at_least };
-        SufficientSets { at_least, ..majority }
+    fn core(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
+        self.core_of(NodeSet::first(setup.scenario.cluster.nodes), view)
+    }
+
+    fn membership(&self) -> Option<&dyn Membership<M>> {
+        self.membership.is_some().then_some(self)
     }
 
     fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
@@ -124,6 +128,22 @@ impl<M: Machine> System for Simulation<M> {
         self.bugs.get_or_init(|| {
             Vec::leak(self.bug_names.iter().map(|name| self.planted_bug(name)).collect())
         })
+    }
+}
+
+impl<M: Machine> Membership<M> for Simulation<M> {
+    fn change_call(&self, request: ChangeRequest) -> Option<M::Call> {
+        (self.membership.as_ref()?.change_call)(request)
+    }
+
+    fn members(&self, view: View<'_, M>) -> Option<(u64, NodeSet)> {
+        let running = view.processes().filter_map(|process| view.machine(process));
+        running.map(self.membership.as_ref()?.committed).max_by_key(|(version, _)| *version)
+    }
+
+    fn core_of(&self, members: NodeSet, _: View<'_, M>) -> SufficientSets {
+        let at_least = if self.needs_all_nodes { members.len() } else { members.len() / 2 + 1 };
+        SufficientSets { among: members, at_least, hub: false }
     }
 }
 

@@ -11,7 +11,9 @@ use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenar
 use interregnum_sim::run::monitor::NoMonitor;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{NO_INVARIANT, Verdict, judge};
-use interregnum_sim::scenario::{ExpectedResult, LocatedMistake, Scenario, to_formatted_json};
+use interregnum_sim::scenario::{
+    ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
+};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -98,7 +100,9 @@ fn run_test(
     let mut coverage = test.require_no_failure(&loaded, seeds)?;
     // A few chosen faults need not reach each rare case, or show each bug.
     let is_narrow = file.is_some() || scenario.chaos.is_none();
-    let is_declared = |id: &str| system.properties().iter().any(|property| property.id == id);
+    let is_declared = |id: &str| {
+        id == Members::COUNT || system.properties().iter().any(|property| property.id == id)
+    };
     coverage.exercised.retain(|id, _| !is_narrow || is_declared(id));
     coverage.require_enough(seeds)?;
     let mut bugs = system.mutants().iter().filter(|_| file.is_none());
@@ -207,6 +211,10 @@ impl Coverage {
     fn add(&mut self, scenario: &Scenario, outcome: &Outcome) -> Verdict {
         for property in &outcome.properties {
             *self.exercised.entry(property.id.clone()).or_default() |= property.exercised > 0;
+        }
+        if scenario.members().random > 0 {
+            let has_changed = outcome.counts.contains_key(Members::COUNT);
+            *self.exercised.entry(Members::COUNT.to_owned()).or_default() |= has_changed;
         }
         let mut judgement = judge(scenario, outcome);
         // A test may be about liveness alone.

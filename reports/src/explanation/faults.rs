@@ -11,7 +11,7 @@ use serde_json::Value;
 /// The most faults. The latest ones are listed.
 pub(super) const MAX_FAULTS: usize = 6;
 
-/// Describes the faults of the file that began before the failure, and their end.
+/// Describes the faults and changes of members of the file that began before the failure, and their end.
 pub(super) fn of_file(scenario: &Scenario, outcome: &Outcome) -> Vec<String> {
     let failed_at = outcome.violation.as_ref().map_or(0, |violation| violation.at_ns);
     let events = |kind| {
@@ -20,15 +20,27 @@ pub(super) fn of_file(scenario: &Scenario, outcome: &Outcome) -> Vec<String> {
             .iter()
             .filter(move |event| event.kind == kind && event.at_ns <= failed_at)
     };
+    let members = scenario.members();
     let described = events(HighlightKind::FaultBegan).filter_map(|began| {
         let id = fault_number(&began.what)?;
-        let mut faults = (0..).zip(&scenario.faults);
-        let (_, fault) =
-            faults.find(|(index, fault)| fault.dice.map_or(*index, u64::from) == id)?;
+        let has_id = |index: usize, dice: Option<u32>| dice.map_or(index as u64, u64::from) == id;
+        let mut faults = scenario.faults.iter().enumerate();
+        let details = match faults.find(|(index, fault)| has_id(*index, fault.dice)) {
+            Some((_, fault)) => details(fault),
+            None => {
+                let mut changes = (scenario.faults.len()..).zip(&members.changes);
+                let (_, change) = changes.find(|(index, change)| has_id(*index, change.dice))?;
+                if change.switch_off { ", then the removed nodes are switched off" } else { "" }
+                    .into()
+            }
+        };
         let what = began.what.split_once(": ")?.1.replace('_', " ");
-        Some(format!("at {}: {what}{}", Span::nanos(began.at_ns), details(fault)))
+        Some(format!("at {}: {what}{details}", Span::nanos(began.at_ns)))
     });
     let mut lines = last_lines(described.collect(), MAX_FAULTS, "earlier fault");
+    if !members.changes.is_empty() {
+        lines.insert(0, format!("at the start, the members are {}", scenario.founders()));
+    }
     if let (Some(end), Some(calm)) = (events(HighlightKind::Calm).next(), &outcome.calm) {
         let healed =
             calm.healed.as_ref().filter(|healed| healed.len() < scenario.cluster.nodes.into());

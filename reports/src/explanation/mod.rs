@@ -127,7 +127,7 @@ impl Explanation {
         let reduced = ReducedRun {
             run: small,
             nodes: shrunk.scenario.cluster.nodes,
-            faults: shrunk.scenario.faults.len() as u64,
+            faults: shrunk.scenario.fault_count() as u64,
             seeds: count_failing_seeds(system, shrunk, monitor),
             gave_up: shrunk.gave_up,
         };

@@ -5,7 +5,7 @@ use super::values::{changes, cut, names_in, readable};
 use crate::formatting::format_count;
 use crate::trace_names::node_number;
 use interregnum_core::Span;
-use interregnum_sim::cluster::event::EventKind as Kind;
+use interregnum_sim::cluster::event::{Client, EventKind as Kind};
 use interregnum_sim::run::outcome::{TraceLine, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -260,6 +260,8 @@ impl Narrator<'_, '_> {
         let last_stops: BTreeMap<_, _> = stops.map(|(index, step)| (step.actor(), index)).collect();
         let open =
             self.steps.calls.iter().filter(|(name, _)| !self.steps.replies.contains_key(*name));
+        // The operator's calls need no reply.
+        let open = open.filter(|(name, _)| client(name).starts_with("client"));
         let received =
             open.map(|(_, call)| *call).filter(|call| self.steps.all[*call].kind == Kind::Called);
         received.filter(|call| last_stops.get(self.steps.all[*call].actor()) < Some(call)).min()
@@ -320,7 +322,10 @@ impl Narrator<'_, '_> {
 
 /// Returns the client of a call: `client 3` for `call-3.19`.
 fn client(call: &str) -> String {
-    format!("client {}", call.trim_start_matches("call-").split('.').next().unwrap_or(""))
+    match call.trim_start_matches("call-").split('.').next().unwrap_or("") {
+        number if number.parse() == Ok(Client::OPERATOR.0) => "the operator".to_owned(),
+        number => format!("client {number}"),
+    }
 }
 
 fn loss(fate: Option<&(Kind, &TraceLine)>) -> &'static str {

@@ -16,6 +16,7 @@ mod fault;
 mod hash;
 mod layout;
 mod located_mistake;
+mod members;
 mod mistake;
 mod quantity;
 mod reader;
@@ -35,6 +36,7 @@ pub use fault::{
 pub use hash::scenario_hash;
 pub use layout::{format_json, to_formatted_json};
 pub use located_mistake::{LocatedMistake, nearest_name, suggest_name};
+pub use members::{MemberChange, Members};
 pub use mistake::{Mistake, join_mistakes};
 pub use quantity::{Delay, Duration, Ratio, Seed};
 pub use reader::{MAX_FAULTS, MAX_FILE_BYTES, ScenarioReader};

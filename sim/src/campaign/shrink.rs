@@ -81,7 +81,7 @@ impl Size {
 
     fn of(scenario: &Scenario, outcome: &Outcome) -> Self {
         let failed_at = steps::failure_time(outcome);
-        let faults = scenario.faults.iter().filter(|fault| fault.at.0 <= failed_at).count() as u64;
+        let faults = steps::starts(scenario).filter(|at| *at <= failed_at).count() as u64;
         Self { faults, events: outcome.violation.as_ref().map_or(0, |violation| violation.event) }
     }
 
@@ -169,7 +169,7 @@ pub fn shrink_run(
     }
     let listed =
         steps::with_listed_faults(system, scenario, failed.seed).ok_or(ShrinkError::NoPlan)?;
-    let planned = listed.faults.len();
+    let planned = listed.fault_count();
     let mut search = Search::new(system, scenario, failed, monitor);
     let Some(FailingRun { scenario: mut smallest, outcome }) = search.shrink(listed) else {
         let cancelled = monitor.is_cancelled();
@@ -243,7 +243,9 @@ fn describe_shrunk_run(
 ) -> String {
     let Some(violation) = &outcome.violation else { return original.why.clone() };
     let describe_fault = |fault: &scenario::Fault| format!("{} at {}", fault.kind_name(), fault.at);
-    let faults: Vec<_> = smallest.faults.iter().map(describe_fault).collect();
+    let changes = smallest.members().changes.into_iter();
+    let changes = changes.map(|change| format!("change of members at {}", change.at));
+    let faults: Vec<_> = changes.chain(smallest.faults.iter().map(describe_fault)).collect();
     let calm = describe_healed(smallest);
     let circumstances = match faults.as_slice() {
         [] if calm.is_empty() => "without any fault".to_owned(),

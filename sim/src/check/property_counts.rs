@@ -50,7 +50,7 @@ impl PropertyCounts {
     }
 
     /// Adds the counts of another check for the same property.
-    pub(crate) fn add(&mut self, other: &Self) {
+    pub fn add(&mut self, other: &Self) {
         self.checked += other.checked;
         self.exercised += other.exercised;
         self.violated += other.violated;

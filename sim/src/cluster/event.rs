@@ -12,6 +12,11 @@ use std::ops::Range;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Client(pub u32);
 
+impl Client {
+    /// The caller that asks for changes of members. No workload has so many clients.
+    pub const OPERATOR: Self = Self(1000);
+}
+
 /// The reason why a message did not arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub enum DropCause {

@@ -46,7 +46,7 @@ pub(crate) mod storage;
 
 use crate::cluster::clock::Clock;
 use crate::cluster::event::{Client, Event, MessageId};
-use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Volume};
+use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
 use network::Network;
 use node::Node;
@@ -374,6 +374,19 @@ impl<M: Machine> Cluster<M> {
                 after,
                 driver,
             );
+        }
+    }
+
+    /// Hands the operator's `nth` call to the main process of a node, without the network.
+    pub(crate) fn call_locally(
+        &mut self,
+        node: NodeId,
+        (nth, call): (u32, M::Call),
+        driver: &mut impl Driver<M>,
+    ) {
+        if let Some(process_index) = self.process_index(ProcessId::main(node)) {
+            let input = Input::Call { id: call_id(Client::OPERATOR, nth), call };
+            self.schedule_delivery(process_index, Delivery::new(input), Span::ZERO, driver);
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::staging::stage;
 use crate::run::trace::Recorder;
+use crate::scenario::Members;
 use crate::scenario::join_mistakes;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use interregnum_core::encoded::{
@@ -147,6 +148,9 @@ pub(super) fn list_processes<S: System<Process: EncodableMachine>>(
 ) -> Result<Vec<LiveProcess>, String> {
     if let Some(reason) = system.only_simulated(setup) {
         return Err(reason);
+    }
+    if system.membership().is_some() && setup.scenario.workload.contains_key(Members::FIELD) {
+        return Err("changes of members are only simulated".to_owned());
     }
     let mut targets = setup.scenario.faults.iter().flat_map(|fault| fault.targets());
     if targets.any(|target| target.as_client(system.target_words()).is_some()) {

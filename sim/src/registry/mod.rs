@@ -56,6 +56,11 @@ pub trait AnySystem: Send + Sync {
     /// Returns the JSON schema of `workload`.
     fn workload_schema(&self) -> Schema;
 
+    /// Returns true if scenarios may change the members, with `workload.members`.
+    fn changes_members(&self) -> bool {
+        false
+    }
+
     /// Returns the roles that faults can target, such as `leader`.
     fn target_words(&self) -> &'static [&'static str];
 

@@ -2,9 +2,9 @@
 
 use crate::check::{BugExemption, PlantedBug, Property};
 use crate::explore::cluster::SearchFunctions;
-use crate::registry::system_scenario::{AsLive, SystemScenario};
+use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
-use crate::scenario::{Mistake, Scenario, decode_settings};
+use crate::scenario::{Members, Mistake, Scenario, decode_settings};
 use crate::system::{ExplorableSystem, Setup, System, means_processes};
 use interregnum_core::SharesDisks;
 use interregnum_core::encoded::EncodableMachine;
@@ -36,13 +36,39 @@ pub struct Registration<S: System> {
     system: Arc<S>,
     search_functions: Option<SearchFunctions<S>>,
     as_live: Option<AsLive<S>>,
+    /// The system for scenarios without `workload.members`, if that is another one.
+    with_fixed_members: Option<Box<dyn AnySystem>>,
+    /// The system's own names, and those of changes of members if it has them.
+    target_words: &'static [&'static str],
+    seams: &'static [&'static str],
+    counters: &'static [&'static str],
 }
 
 impl<S: System> Registration<S> {
     /// Begins the registration of a system that can be simulated.
     #[must_use]
     pub fn of(system: S) -> Self {
-        Self { system: Arc::new(system), search_functions: None, as_live: None }
+        let names =
+            |own: &'static [&'static str], of_changes: &[&'static str]| match system.membership() {
+                Some(_) => &*[own, of_changes].concat().leak(),
+                None => own,
+            };
+        Self {
+            target_words: names(system.target_words(), &Members::TARGET_WORDS),
+            seams: names(S::SEAMS, &[Members::CHANGE]),
+            counters: names(system.counters(), &[Members::COUNT]),
+            system: Arc::new(system),
+            search_functions: None,
+            as_live: None,
+            with_fixed_members: None,
+        }
+    }
+
+    /// Passes scenarios without `workload.members` to another system, which has the same settings and some of the same
+    /// names. It is for a protocol that changes its members by a layer around its machine.
+    #[must_use]
+    pub fn with_fixed_members(self, system: Box<dyn AnySystem>) -> Self {
+        Self { with_fixed_members: Some(system), ..self }
     }
 
     /// Adds support for running the system's processes on real computers.
@@ -94,11 +120,23 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn workload_schema(&self) -> Schema {
-        schema_of::<S::Load>()
+        let mut generator = SchemaGenerator::default();
+        let members = self.changes_members().then(|| generator.subschema_for::<Members>());
+        let mut schema = generator.into_root_schema_for::<S::Load>();
+        if let Some(members) = members {
+            let fields = schema.ensure_object().entry("properties").or_insert(Value::Null);
+            fields[Members::FIELD] = members.to_value();
+            fields[Members::FIELD]["description"] = "Spare nodes, and changes of members.".into();
+        }
+        schema
+    }
+
+    fn changes_members(&self) -> bool {
+        self.system.membership().is_some()
     }
 
     fn target_words(&self) -> &'static [&'static str] {
-        self.system.target_words()
+        self.target_words
     }
 
     fn targets_with_argument(&self) -> &'static [&'static str] {
@@ -124,7 +162,7 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn seams(&self) -> &'static [&'static str] {
-        S::SEAMS
+        self.seams
     }
 
     fn record_kinds(&self) -> &'static [&'static str] {
@@ -144,19 +182,24 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn counters(&self) -> &'static [&'static str] {
-        self.system.counters()
+        self.counters
     }
 
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
         let scenario = &within_limits::<S>(scenario).0;
         // A planted bug does not change the number of disks.
         let settings = decode_settings("settings", &scenario.settings).ok()?;
-        let workload = decode_settings("workload", &scenario.workload).ok()?;
+        let workload = decode_workload(&*self.system, scenario).ok()?;
         let setup = Setup { scenario, settings: &settings, load: &workload, mutant: None };
         Some(self.system.deploy(&setup).ok()?.shared_disks)
     }
 
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
+        if let Some(system) = &self.with_fixed_members
+            && !scenario.workload.contains_key(Members::FIELD)
+        {
+            return system.prepare(scenario);
+        }
         let planted_bug = match &scenario.mutant {
             None => None,
             Some(wanted) => {

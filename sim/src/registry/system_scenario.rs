@@ -14,7 +14,9 @@ use crate::run::outcome::Outcome;
 use crate::run::staging::{StagedDeployment, stage};
 use crate::run::trace::Recorder;
 use crate::run::{plan, rerun, run};
-use crate::scenario::{ChaosKind, ChaosSettings, Duration, Mistake, Scenario, decode_settings};
+use crate::scenario::{
+    ChaosKind, ChaosSettings, Duration, Members, Mistake, Scenario, decode_settings,
+};
 use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure};
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
@@ -37,6 +39,18 @@ const MAX_CLIENTS: u32 = 1000;
 /// Returns a scenario in its form for real computers. Only a system whose machine has an encoding has this function.
 pub(super) type AsLive<S> = fn(&SystemScenario<S>) -> &dyn LiveScenario;
 
+/// Decodes the system's own part of the workload, and checks the form of the changes of members.
+pub(super) fn decode_workload<S: System>(
+    system: &S,
+    scenario: &Scenario,
+) -> Result<S::Load, Vec<Mistake>> {
+    let mut own = scenario.workload.clone();
+    if system.membership().is_some() && own.remove(Members::FIELD).is_some() {
+        Members::decode(scenario)?;
+    }
+    decode_settings("workload", &own)
+}
+
 /// A scenario that has been checked, with the settings and the workload of the system.
 pub(super) struct SystemScenario<S: System> {
     system: Arc<S>,
@@ -57,8 +71,7 @@ impl<S: System> SystemScenario<S> {
         search_functions: Option<SearchFunctions<S>>,
     ) -> Result<Self, Vec<Mistake>> {
         let settings = decode_settings("settings", &scenario.settings);
-        let (settings, workload) = match (settings, decode_settings("workload", &scenario.workload))
-        {
+        let (settings, workload) = match (settings, decode_workload(&**system, scenario)) {
             (Ok(settings), Ok(workload)) => (settings, workload),
             (settings, workload) => {
                 return Err(settings.err().into_iter().chain(workload.err()).flatten().collect());

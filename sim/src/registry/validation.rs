@@ -6,7 +6,7 @@ use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::scenario::{
-    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake, Scenario,
+    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Members, Mistake, Scenario,
     ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
 };
 use crate::system::{Setup, System};
@@ -23,6 +23,7 @@ pub(super) fn validate(scenario: &Scenario, registry: &Registry) -> Vec<Mistake>
     }
     checker.check_all();
     if let Some(system) = system {
+        check_members(&mut checker, system, registry);
         check_planted_bug(&mut checker, system, registry);
         check_expectation(&mut checker, system);
         for (path, role, argument) in std::mem::take(&mut checker.asked) {
@@ -63,6 +64,7 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
     let mut known = common_counter_names();
     known.retain(|name| *name != DEVIATIONS || setup.mutant.is_some());
     known.extend(system.counters());
+    known.extend(scenario.workload.get(Members::FIELD).map(|_| Members::COUNT));
     for check in system.checks(setup) {
         known.extend(check.counts().into_iter().map(|(name, _)| name));
         known.extend(check.tallies().iter().map(|counts| counts.property.id));
@@ -122,6 +124,9 @@ fn impossible_counts(
 pub(crate) fn is_valid(scenario: &Scenario, system: &dyn AnySystem) -> bool {
     let mut checker = new_checker(scenario, Some(system));
     checker.check_all();
+    if system.changes_members() {
+        checker.check_members();
+    }
     checker.mistakes.is_empty()
 }
 
@@ -156,6 +161,26 @@ fn new_checker<'s>(scenario: &'s Scenario, system: Option<&dyn AnySystem>) -> Sc
         target_words: system.target_words(),
     });
     ScenarioChecker { scenario, names, places, mistakes: Vec::new(), asked: Vec::new() }
+}
+
+/// Checks the changes of members, or refuses them. A system's own workload may have a field of the same name.
+fn check_members(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem, registry: &Registry) {
+    let is_unknown = |schema: &serde_json::Value| {
+        schema["additionalProperties"] == false && schema["properties"][Members::FIELD].is_null()
+    };
+    if system.changes_members() {
+        checker.check_members();
+    } else if checker.scenario.workload.contains_key(Members::FIELD)
+        && is_unknown(system.workload_schema().as_value())
+    {
+        let able = registry.iter().filter(|other| other.changes_members()).map(AnySystem::id);
+        let help = match Vec::from_iter(able).join("`, `") {
+            able if able.is_empty() => "implement `System::membership` for it".to_owned(),
+            able => format!("these systems can: `{able}`"),
+        };
+        let message = format!("`{}` cannot change its members", system.id());
+        checker.add("workload.members", message, Some(help));
+    }
 }
 
 fn check_planted_bug(

@@ -40,6 +40,7 @@ impl<S: System> Run<'_, S> {
     /// Begins the calm phase.
     #[cold]
     pub(super) fn begin_calm_phase(&mut self) {
+        self.follow_members();
         let now = self.timeline.time();
         self.calm_since = Some(now);
         let mut rng = SeededRng::new(self.seed, RandomSource::Calm);
@@ -80,9 +81,10 @@ impl<S: System> Run<'_, S> {
         self.with_clients(|workload, context| workload.on_calm(context));
     }
 
-    /// Returns true if any planned fault has begun.
-    fn had_faults(&self) -> bool {
-        self.fault_states.iter().any(FaultState::has_begun)
+    /// Returns true if any planned fault has begun. Changes of members do not count.
+    pub(super) fn had_faults(&self) -> bool {
+        let mut faults = self.plan.faults.iter().zip(&self.fault_states);
+        faults.any(|(planned, state)| state.has_begun() && planned.change.is_none())
     }
 
     /// Chooses the nodes and shared disks to heal.
@@ -102,12 +104,17 @@ impl<S: System> Run<'_, S> {
                 listed => choose_nodes(candidates, listed, rng),
             };
         let view = self.timeline.view(&self.cluster);
-        let candidates = self.system.core(self.setup, view);
-        let mut nodes = choose(candidates, listed, rng);
-        let mut hub = if candidates.hub && had_faults { choose_hub(nodes, rng) } else { None };
+        let sets = self.healable_sets();
+        let allows_hub = sets.iter().all(|candidates| candidates.hub);
+        let chosen = sets.into_iter().try_fold(NodeSet::EMPTY, |all, candidates| {
+            let chosen = choose(candidates, listed, rng);
+            (!chosen.is_empty()).then(|| all.union(chosen))
+        });
+        let mut nodes = chosen.unwrap_or(NodeSet::EMPTY);
+        let mut hub = if allows_hub && had_faults { choose_hub(nodes, rng) } else { None };
         if listed.is_some() {
             hub = listed_hub.map(NodeId);
-            if hub.is_some_and(|hub| !candidates.hub || !nodes.contains(hub)) {
+            if hub.is_some_and(|hub| !allows_hub || !nodes.contains(hub)) {
                 nodes = NodeSet::EMPTY;
             }
         }

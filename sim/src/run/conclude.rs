@@ -12,7 +12,7 @@ use crate::check::{Finding, Highlight, Property, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Latency;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
-use crate::scenario::{ChaosKind, ExpectedResult, Mistake, join_mistakes};
+use crate::scenario::{ChaosKind, ExpectedResult, Members, Mistake, join_mistakes};
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
@@ -45,8 +45,10 @@ impl<S: System> Run<'_, S> {
             mark_violation(violation, &mut highlights, &mut highlights_gap);
         }
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
-        let lanes: Vec<_> = observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
+        let mut lanes: Vec<_> =
+            observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
         caveats.extend(count_leaders(&lanes, leader_lane, &periods, scenario, &mut counts));
+        lanes.extend(self.operator.take().map(|operator| operator.lane));
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
         let curves = observers.checks.iter().flat_map(|check| check.curves());
         let curves = curves.chain(summary).chain(observers.waits.take_refusals()).collect();
@@ -103,6 +105,9 @@ impl<S: System> Run<'_, S> {
         let mut counts = observers.all_counts();
         let call_count = self.clients.calls_made.iter().map(|count| u64::from(*count)).sum();
         add_count(&mut counts, "calls", call_count);
+        if let Some(operator) = self.operator.as_ref().filter(|it| it.completed_count > 0) {
+            add_count(&mut counts, Members::COUNT, operator.completed_count);
+        }
         if !self.system.needs_clients() {
             add_count(&mut counts, CLIENTS, 0);
         }
@@ -118,7 +123,7 @@ impl<S: System> Run<'_, S> {
         counts
     }
 
-    /// Returns a caveat each if no random fault and if the planted bug had no effect, in a run that could pass.
+    /// Returns a caveat each if no random fault, the planted bug or a listed change had no effect, in a run that could pass.
     fn untested_parts(
         &self,
         report: &FaultReport<'_>,
@@ -136,7 +141,8 @@ impl<S: System> Run<'_, S> {
         let can_pass =
             *observed == Observed::Held && scenario.expect.observed == ExpectedResult::Held;
         let untested = parts.into_iter().filter(|(_, is_untested)| can_pass && *is_untested);
-        untested.map(|(what, _)| Caveat::of_whole_run(what.to_owned())).collect()
+        let untested = untested.map(|(what, _)| Caveat::of_whole_run(what.to_owned()));
+        untested.chain(self.idle_changes().into_iter().filter(|_| can_pass)).collect()
     }
 
     fn periods(&self) -> Periods {

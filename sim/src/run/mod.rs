@@ -5,6 +5,7 @@
 //! | `plan` | chooses everything that is decided before the run: faults, clocks, options |
 //! | `timeline` | orders events by virtual time, and decides when messages and timers are due |
 //! | `faults` | begins, aims, ends and describes the planned faults |
+//! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `latency`, `highlights`, `trace` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
@@ -21,6 +22,7 @@ pub mod latency;
 mod leader_counts;
 pub mod monitor;
 pub(crate) mod observers;
+mod operator;
 pub mod outcome;
 pub mod panics;
 pub(crate) mod plan;
@@ -53,6 +55,7 @@ use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use faults::FaultState;
 use interregnum_core::{LocalTime, NodeId};
+use operator::Operator;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -72,6 +75,8 @@ struct Run<'r, S: System> {
     clients: RunningWorkload<S::Process>,
     /// The state of each planned fault, in the order of `plan.faults`.
     fault_states: Vec<FaultState>,
+    /// `None` if the members are fixed.
+    operator: Option<Operator>,
     seed: u64,
     /// The time at which the calm phase began. `None` before that.
     calm_since: Option<TrueTime>,
@@ -126,8 +131,11 @@ fn service_guarantee<'r, S: System>(
         property: system.service(),
         bound: system.calm_bound(setup),
         shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
-        required_nodes: Box::new(|view| RequiredNodes {
-            serving: system.serving(setup, view),
+        required_nodes: Box::new(|view, members| RequiredNodes {
+            serving: match system.membership().zip(members) {
+                Some((membership, members)) => membership.core_of(members, view),
+                None => system.serving(setup, view),
+            },
             disks: system.core_disks(setup, view),
             indispensable: system.always_healed(setup),
         }),
@@ -166,6 +174,8 @@ impl<'r, S: System> Run<'r, S> {
         let mut observers =
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
         observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
+        let operator = system.membership().and_then(|_| Operator::new(scenario));
+        observers.service.members = operator.as_ref().map(Operator::members);
         observers.report.excused = plan.excused_properties(system, scenario);
         (observers.ends_claims, observers.parts) = (S::ends_claims, system.parts());
         let mut timeline =
@@ -177,6 +187,7 @@ impl<'r, S: System> Run<'r, S> {
             system,
             setup,
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
+            operator,
             plan,
             cluster,
             timeline,
@@ -203,7 +214,10 @@ impl<'r, S: System> Run<'r, S> {
 
     /// Handles events in the order of their times until the calm phase is over, a property fails or a limit is reached.
     fn run_events(&mut self) -> Result<Observed, Cancelled> {
-        for (fault_index, planned) in (0..=u32::MAX).zip(&self.plan.faults) {
+        // A fault can aim at the nodes of a change that has the same time.
+        let all = (0..=u32::MAX).zip(&self.plan.faults);
+        let changes = all.clone().filter(|(_, planned)| planned.change.is_some());
+        for (fault_index, planned) in changes.chain(all.filter(|(_, it)| it.change.is_none())) {
             let begins_at = TrueTime::ZERO.after(planned.fault.at.0);
             if begins_at < self.plan.calm_at {
                 self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));
@@ -240,6 +254,7 @@ impl<'r, S: System> Run<'r, S> {
             }
         }
         if self.timeline.observers.failure.is_none() {
+            self.follow_members();
             let now = self.timeline.time();
             self.timeline.observers.finish(&self.cluster, now);
         }
@@ -346,6 +361,7 @@ impl<'r, S: System> Run<'r, S> {
             }
             ScheduledEvent::FaultBegins(fault_index) => self.begin_fault(fault_index),
             ScheduledEvent::FaultEnds(fault_index) => self.end_fault(fault_index),
+            ScheduledEvent::ChangeRepeats(index) => self.repeat_change(index),
             ScheduledEvent::Calm => self.begin_calm_phase(),
             ScheduledEvent::End => {}
             ScheduledEvent::Reseed => self.reseed(),

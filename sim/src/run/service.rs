@@ -37,15 +37,17 @@ use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, Vi
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
-use crate::scenario::ChaosKind;
+use crate::scenario::{ChaosKind, Members};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use std::collections::BTreeSet;
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
 
-/// A function that returns the nodes and disks that the system needs to serve at this moment.
-type RequiredNodesOf<'r, M> = Box<dyn Fn(View<'_, M>) -> RequiredNodes + Send + 'r>;
+/// A function that returns the nodes and disks that the system needs to serve at this moment. It gets the members
+/// if these can change.
+type RequiredNodesOf<'r, M> =
+    Box<dyn Fn(View<'_, M>, Option<NodeSet>) -> RequiredNodes + Send + 'r>;
 
 /// The nodes and disks that a system needs to serve.
 pub(crate) struct RequiredNodes {
@@ -73,6 +75,8 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
 /// `waiting_..._since`.
 pub(crate) struct ServiceTracker<'r, M: Machine> {
     guarantee: Option<ServiceGuarantee<'r, M>>,
+    /// The present members. `None` if they are fixed.
+    pub(crate) members: Option<NodeSet>,
     /// The counts of the property that requires service. `None` if the system has no such property.
     counts: Option<PropertyCounts>,
     /// The ids of current faults whose effect is not constant, such as message loss.
@@ -110,6 +114,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         let property = guarantee.as_ref().and_then(|guarantee| guarantee.property);
         Self {
             guarantee,
+            members: None,
             counts: property.map(PropertyCounts::new),
             unstable_faults: BTreeSet::new(),
             stopped: Vec::new(),
@@ -132,6 +137,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Handles an event that may change nodes, links, clocks or disks.
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
         match event {
+            Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
+                self.unstable_faults.insert(*id);
+            }
             Event::FaultBegan { index: id, kind, .. } => {
                 match ChaosKind::ALL.iter().find(|known| known.field() == *kind) {
                     Some(kind) if !kind.allows_service() => {
@@ -295,7 +303,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Returns true if enough nodes can serve since the last change.
     fn can_serve_now(&mut self, view: View<'_, M>) -> bool {
         let Some(guarantee) = &self.guarantee else { return false };
-        *self.has_quorum.get_or_insert_with(|| can_serve(&(guarantee.required_nodes)(view), view))
+        let required = || (guarantee.required_nodes)(view, self.members);
+        *self.has_quorum.get_or_insert_with(|| can_serve(&required(), view))
     }
 
     /// Returns true if a client that waits since `since` must have been served: enough nodes can serve, no fault has a

@@ -20,6 +20,9 @@ pub(super) const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the ru
 pub(super) const NO_RANDOM_FAULT: &str =
     "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
 
+/// The beginning of the caveat that changes of members had no effect.
+pub(super) const IDLE_CHANGE: &str = "workload.members.";
+
 /// The reason why a run that has tested only liveness is inconclusive.
 pub const NO_INVARIANT: &str = "no invariant was exercised";
 
@@ -212,7 +215,8 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     for unread in &outcome.unread_settings {
         judgement.add(Verdict::Inconclusive, unread.clone());
     }
-    for caveat in outcome.caveats.iter().filter(|caveat| is_by_chance(&caveat.what)) {
+    let is_untested = |what: &str| is_by_chance(what) || what.starts_with(IDLE_CHANGE);
+    for caveat in outcome.caveats.iter().filter(|caveat| is_untested(&caveat.what)) {
         judgement.add(Verdict::Inconclusive, caveat.what.clone());
     }
     judge_outages(scenario, outcome, judgement);

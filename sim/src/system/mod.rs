@@ -9,6 +9,7 @@
 
 mod concat_names;
 mod disks_as_processes;
+mod membership;
 mod random_settings;
 mod retrying_clients;
 mod tuning;
@@ -22,6 +23,7 @@ use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
 use interregnum_core::{DiskPlace, Explorable, Fingerprint, Machine, NodeSet, ProcessId, Span};
+pub use membership::{ChangeRequest, Membership};
 pub use random_settings::RandomSettings;
 pub use retrying_clients::*;
 use schemars::JsonSchema;
@@ -51,6 +53,7 @@ pub struct EndOfClaims {
 ///   [`has_ordered_links`](Self::has_ordered_links).
 /// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
 ///   [`always_healed`](Self::always_healed).
+/// - **Changes of members:** [`membership`](Self::membership).
 /// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
 ///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
 ///   [`targets_with_argument`](Self::targets_with_argument), [`wrong_argument`](Self::wrong_argument).
@@ -169,6 +172,13 @@ pub trait System: Send + Sync + 'static {
     /// other nodes depend on and that no other node can replace.
     fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
         NodeSet::EMPTY
+    }
+
+    // Changes of members
+
+    /// Returns the way in which the members change. With `None`, scenarios may not have `workload.members`.
+    fn membership(&self) -> Option<&dyn Membership<Self::Process>> {
+        None
     }
 
     // Roles and processes as targets
@@ -403,7 +413,7 @@ pub struct Tolerance {
     /// The largest error of a clock's rate, in parts per million.
     pub clock_rate_ppm: u32,
     /// The number of nodes on which the same chunk of data may be damaged during the whole run. Nodes that lose their
-    /// disk for good count too: membership is fixed, so lost data is never replaced.
+    /// disk for good count too, even if a change of members replaces them.
     pub damaged_copies: u32,
 }
 

@@ -50,15 +50,18 @@ impl RandomSettings {
     }
 
     /// Chooses the number of nodes from `candidates` and groups the nodes into racks of two that fail together. If the
-    /// file sets the cluster or lists faults, the cluster is kept, because the faults were written for it. Returns the
-    /// number of nodes.
+    /// file sets the cluster or lists faults, the cluster is kept, because the faults were written for it. Spares are
+    /// added to a chosen number. Returns the number of nodes.
     pub fn nodes(&mut self, candidates: &[u8]) -> u8 {
         let chosen_count = self.rng.choose(candidates);
+        let (spares, has_faults) =
+            (self.scenario.members().spares, self.scenario.fault_count() > 0);
         let cluster = &mut self.scenario.cluster;
         if let Some(&node_count) = chosen_count
             && cluster.is_default()
-            && self.scenario.faults.is_empty()
+            && !has_faults
         {
+            let node_count = node_count.saturating_add(spares);
             cluster.nodes = node_count;
             let nodes = (0..node_count).collect::<Vec<_>>();
             let racks = nodes.chunks(2).enumerate();

@@ -149,7 +149,7 @@ pub(super) fn shrink_finding(
     write_files(&folder, &[scenario_file(SMALLEST_FILE, &shrunk.scenario)])?;
     let smallest = Smallest::Scenario {
         nodes: shrunk.scenario.cluster.nodes,
-        faults: shrunk.scenario.faults.len(),
+        faults: shrunk.scenario.fault_count(),
         planned: shrunk.planned,
         tried: runs.len(),
         gave_up: shrunk.gave_up,

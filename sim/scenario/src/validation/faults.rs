@@ -79,12 +79,16 @@ impl ScenarioChecker<'_> {
         }
     }
 
-    fn check_times(&mut self, path: &str, fault: &Fault) {
-        if let Some(end) = self.scenario.duration.filter(|end| fault.at >= *end) {
-            let message = format!("the fault begins at {}, but the run ends at {end}", fault.at);
+    pub(super) fn check_start(&mut self, path: &str, subject: &str, at: Duration) {
+        if let Some(end) = self.scenario.duration.filter(|end| at >= *end) {
+            let message = format!("the {subject} begins at {at}, but the run ends at {end}");
             let help = "start it earlier, or lengthen `duration`";
             self.add_with_help(&format!("{path}.at"), message, help);
         }
+    }
+
+    fn check_times(&mut self, path: &str, fault: &Fault) {
+        self.check_start(path, "fault", fault.at);
         if fault.lasts.is_some_and(|lasts| lasts.0 == Span::ZERO) {
             let help = "without `for`, it lasts until the calm phase";
             self.add_with_help(&format!("{path}.for"), "the fault lasts 0s", help);
@@ -176,8 +180,9 @@ impl ScenarioChecker<'_> {
         let faults = &self.scenario.faults;
         let is_listed = usize::try_from(number).is_ok_and(|number| number < faults.len());
         if !is_listed && faults.iter().all(|fault| fault.dice.is_none()) {
-            let help = format!("the faults are numbered from 0 to {}", faults.len() - 1);
-            self.add(path, format!("there is no fault {number}"), Some(help));
+            let last = faults.len().checked_sub(1);
+            let help = last.map(|last| format!("the faults are numbered from 0 to {last}"));
+            self.add(path, format!("there is no fault {number}"), help);
         }
     }
 

@@ -4,7 +4,7 @@ mod fault_fields;
 mod faults;
 
 use super::located_mistake::MAX_MISTAKES;
-use super::{Delay, Mistake, Scenario, path_step};
+use super::{Delay, Fault, MAX_FAULTS, Members, Mistake, Scenario, Target, path_step};
 use interregnum_core::Span;
 use serde_json::Value;
 
@@ -46,6 +46,46 @@ impl ScenarioChecker<'_> {
         self.check_calm();
         for (index, fault) in self.scenario.faults.iter().enumerate() {
             self.check_fault(&format!("faults[{index}]"), fault);
+        }
+    }
+
+    /// Checks the changes in `workload.members`, for a system that can change its members.
+    pub fn check_members(&mut self) {
+        if !self.scenario.workload.contains_key(Members::FIELD) {
+            let faults = self.scenario.faults.iter().enumerate();
+            for (index, _) in faults.filter(|(_, fault)| aims_at_change(fault)) {
+                let message = "this fault aims at a change of members, but there is none";
+                self.add_with_help(&format!("faults[{index}]"), message, "add `workload.members`");
+            }
+        }
+        let members = self.scenario.members();
+        if members.changes.len() > MAX_FAULTS {
+            let message = format!("found {}, expected at most {MAX_FAULTS}", members.changes.len());
+            return self.add("workload.members.changes", message, None);
+        }
+        for (index, change) in members.changes.iter().enumerate() {
+            let path = format!("workload.members.changes[{index}]");
+            self.check_start(&path, "change", change.at);
+            if change.add > members.spares && !change.optional {
+                let message = format!(
+                    "found `{}`, expected at most the {} spares",
+                    change.add, members.spares
+                );
+                let help = "raise `workload.members.spares`, and `cluster.nodes` with it";
+                self.add_with_help(&format!("{path}.add"), message, help);
+            }
+            match &change.remove {
+                Some(target) => self.check_target(&format!("{path}.remove"), target),
+                None if change.add == 0 => {
+                    self.add_with_help(&path, "this changes nothing", "give `add` or `remove`");
+                }
+                None if change.switch_off => {
+                    let (path, help) =
+                        (format!("{path}.switch_off"), "add `remove`, or leave it out");
+                    self.add_with_help(&path, "no node is removed", help);
+                }
+                None => {}
+            }
         }
     }
 
@@ -168,4 +208,13 @@ impl ScenarioChecker<'_> {
             self.add(path, message, help);
         }
     }
+}
+
+fn aims_at_change(fault: &Fault) -> bool {
+    let is_of_change = |target: &Target| match target {
+        Target::Named(word) | Target::Any { word, .. } => Members::TARGET_WORDS.contains(&&**word),
+        _ => false,
+    };
+    fault.targets().into_iter().any(is_of_change)
+        || fault.when.as_ref().is_some_and(|when| when.seam == Members::CHANGE)
 }

@@ -187,6 +187,11 @@ impl<'s> Search<'s> {
     fn simplify(&mut self, mut best: FailingRun, max_cost: u64) -> FailingRun {
         for _ in 0..3 {
             let mut has_changed = false;
+            if let Some(smaller) = steps::without_unused_spares(&best.scenario)
+                && let Some(found) = self.try_seeds(smaller, &best, max_cost, 8)
+            {
+                best = found;
+            }
             // In this order, a removal does not move the parts that further edits name.
             for edit in self.steps.simplifications(&best).iter().rev() {
                 if !self.is_over()
@@ -218,7 +223,7 @@ impl<'s> Search<'s> {
         if !steps::needs_its_seed(&candidate) {
             seeds.extend(self.steps.seeds((3000 * count / events).clamp(1, count)));
         }
-        let affordable = max_cost / (candidate.faults.len() as u64 + 1);
+        let affordable = max_cost / (candidate.fault_count() as u64 + 1);
         let max_events = affordable.min(2 * events).saturating_sub(Size::BASE_EVENTS);
         let original = self.original_size;
         let is_small =

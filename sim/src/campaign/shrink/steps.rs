@@ -6,14 +6,15 @@ use crate::registry::AnySystem;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::time_until_calm;
 use crate::scenario::{
-    CalmPhase, Chaos, ChaosKind, ChaosSettings, Duration, Expectation, Fault, Ratio, Scenario, Seed,
+    CalmPhase, Chaos, ChaosKind, ChaosSettings, Duration, Expectation, Fault, Members, Ratio,
+    Scenario, Seed,
 };
 use interregnum_core::Span;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// The smallest cluster to try. With fewer nodes, no majority survives the loss of a node.
-const MIN_NODES: u8 = 3;
+/// The smallest number of members to try. With fewer nodes, no majority survives the loss of a node.
+const MIN_NODES: u32 = 3;
 
 const MILLI: Span = Span::millis(1);
 
@@ -72,6 +73,11 @@ impl<'s> Steps<'s> {
             scenario = Scenario { faults, beyond, calm, ..like.clone() };
         }
         scenario.faults.retain(|fault| fault.at < chaos.lasts);
+        scenario.edit_members(|members| {
+            let Members { changes, random, .. } = self.original.members();
+            (members.changes, members.random) = (changes, random);
+            members.changes.retain(|change| change.at < chaos.lasts);
+        });
         (scenario.duration, scenario.chaos, scenario.expect) =
             (Some(chaos.lasts), Some(chaos), Expectation::default());
         if self.below(2) > 0 {
@@ -102,7 +108,7 @@ impl<'s> Steps<'s> {
             }
             // Shorten a gap in which no fault begins or ends.
             11..14 => {
-                let times = scenario.faults.iter().flat_map(|fault| [fault.at.0, end_of(fault)]);
+                let times = starts(&scenario).chain(scenario.faults.iter().map(end_of));
                 let moment = self.rng.between(Span::ZERO, end);
                 let from = times.clone().filter(|time| *time < moment).fold(Span::ZERO, Span::max);
                 let to = times.filter(|time| *time >= moment).fold(end, Span::min);
@@ -152,6 +158,7 @@ impl<'s> Steps<'s> {
     pub(super) fn end_at_failure(&self, scenario: &mut Scenario, outcome: &Outcome) {
         let (failed_at, calm_at) = (failure_time(outcome), time_until_calm(scenario));
         scenario.faults.retain(|fault| fault.at.0 <= failed_at);
+        scenario.edit_members(|members| members.changes.retain(|change| change.at.0 <= failed_at));
         let unchosen = CalmPhase { within: scenario.calm.within, ..CalmPhase::default() };
         scenario.calm = outcome.calm.clone().filter(|_| calm_at <= failed_at).unwrap_or(unchosen);
         if failed_at < calm_at {
@@ -180,15 +187,19 @@ impl<'s> Steps<'s> {
         Some(())
     }
 
-    /// Returns the scenario without some random nodes, mostly with the smallest number.
+    /// Mostly returns the scenario without its unused spares. Otherwise returns it without some random members, mostly with
+    /// the smallest number.
     fn with_fewer_nodes(&mut self, scenario: &Scenario) -> Option<Scenario> {
-        let surplus = scenario.cluster.nodes.checked_sub(MIN_NODES + 1)?;
+        if let Some(smaller) = without_unused_spares(scenario).filter(|_| self.below(3) > 0) {
+            return Some(smaller);
+        }
+        let surplus = scenario.founders().len().checked_sub(MIN_NODES + 1)?;
         if loses_disks(scenario) {
             return None;
         }
         let spared = if self.below(3) > 0 { 0 } else { self.rng.word() % (u64::from(surplus) + 1) };
         (spared..=surplus.into()).try_fold(scenario.clone(), |larger, _| {
-            without_node(&larger, self.rng.word() % u64::from(larger.cluster.nodes))
+            without_node(&larger, self.rng.word() % u64::from(larger.founders().len()))
         })
     }
 
@@ -202,6 +213,8 @@ impl<'s> Steps<'s> {
             (0..count).map(move |index| (format!("/{name}/{index}"), None))
         };
         changes.extend(items("faults", scenario.faults.len()));
+        let member_changes = scenario.members().changes;
+        changes.extend(items("workload/members/changes", member_changes.len()));
         changes.extend(items("node_settings", scenario.node_settings.len()));
         // The settings of the original file are the subject of the test, so they stay.
         let settings = scenario
@@ -234,6 +247,7 @@ impl<'s> Steps<'s> {
             changes.extend(scenario.calm.hub.map(|_| ("/calm/hub".into(), None)));
         }
         find_details(&json!(scenario.faults), "/faults", &mut changes);
+        find_details(&json!(member_changes), "/workload/members/changes", &mut changes);
         changes
     }
 }
@@ -257,7 +271,10 @@ pub(super) fn edited(scenario: &Scenario, (path, value): &Edit) -> Option<Scenar
 
 /// Adds the JSON pointers of the optional details in faults, and those of times and shares with their rounded values.
 fn find_details(value: &Value, path: &str, changes: &mut Vec<Edit>) {
-    const OPTIONAL: [&str; 11] = [
+    const OPTIONAL: [&str; 14] = [
+        "add",
+        "remove",
+        "switch_off",
         "when",
         "within",
         "nth",
@@ -320,8 +337,14 @@ pub(super) fn failure_time(outcome: &Outcome) -> Span {
     outcome.violation.as_ref().map_or(Span::ZERO, |violation| Span::nanos(violation.at_ns))
 }
 
+/// Returns the times at which faults and changes of members begin.
+pub(super) fn starts(scenario: &Scenario) -> impl Iterator<Item = Span> + Clone {
+    let changes = scenario.members().changes.into_iter().map(|change| change.at.0);
+    scenario.faults.iter().map(|fault| fault.at.0).chain(changes)
+}
+
 fn last_start(scenario: &Scenario) -> Span {
-    scenario.faults.iter().map(|fault| fault.at.0).fold(Span::ZERO, Span::max)
+    starts(scenario).fold(Span::ZERO, Span::max)
 }
 
 fn end_of(fault: &Fault) -> Span {
@@ -345,15 +368,32 @@ fn change_times(scenario: &mut Scenario, new_time: impl Fn(Span) -> Span) {
         }
         end > Span::ZERO
     });
+    scenario.edit_members(|members| {
+        members.changes.iter_mut().for_each(|change| change.at.0 = rounded(new_time(change.at.0)));
+    });
     scenario.node_settings.iter_mut().for_each(|own| own.from.0 = rounded(new_time(own.from.0)));
     let calm_at = rounded(new_time(time_until_calm(scenario)));
     scenario.duration = Some(Duration(calm_at.max(last_start(scenario) + MILLI)));
 }
 
+/// Returns the scenario without the spares that its listed changes do not add, or `None` if there are none.
+pub(super) fn without_unused_spares(scenario: &Scenario) -> Option<Scenario> {
+    let members = scenario.members();
+    let unused =
+        members.changes.iter().fold(members.spares, |rest, it| rest.saturating_sub(it.add));
+    let mut smaller =
+        (unused > 0 && members.random == 0 && !loses_disks(scenario)).then(|| scenario.clone())?;
+    for _ in 0..unused {
+        smaller = without_node(&smaller, u64::from(smaller.cluster.nodes) - 1)?;
+    }
+    smaller.edit_members(|members| members.spares -= unused);
+    Some(smaller)
+}
+
 /// Returns the scenario without this node. Higher numbers, also those of shared disks, move down.
 fn without_node(scenario: &Scenario, node: u64) -> Option<Scenario> {
     let mut json = scenario.to_json().ok()?;
-    for path in ["/faults", "/node_settings", "/cluster/groups"] {
+    for path in ["/faults", "/workload/members/changes", "/node_settings", "/cluster/groups"] {
         if let Some(part) = json.pointer_mut(path) {
             renumber_nodes(part, node);
         }

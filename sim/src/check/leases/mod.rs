@@ -61,6 +61,8 @@ pub struct LeaseCheck<M: Machine, B> {
     /// The counts of L3.
     silence_counts: PropertyCounts,
     nodes: Vec<WatchedNode<B>>,
+    /// The number of nodes that can grant the lease.
+    member_count: u32,
     /// A claim to hold the lease for longer than its parameters allow.
     excessive_claim: Option<Failure>,
 }
@@ -99,6 +101,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
             majority_counts: PropertyCounts::new(&L2),
             silence_counts: PropertyCounts::new(&L3),
             nodes: vec![WatchedNode::new(parameters); usize::from(members)],
+            member_count: members.into(),
             excessive_claim: None,
         }
     }
@@ -107,6 +110,12 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
     #[must_use]
     pub fn with_parameters_of(self, parameters_of: ParametersOf<M>) -> Self {
         Self { parameters_of: Some(parameters_of), ..self }
+    }
+
+    /// Counts majorities of this number of nodes. The check must see no events of the others.
+    #[must_use]
+    pub fn with_member_count(self, member_count: u32) -> Self {
+        Self { member_count, ..self }
     }
 
     /// Returns the parameters that apply to a node.
@@ -146,7 +155,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
 
     /// Returns true if `nodes` is a majority. In a cluster of one node this is always true, because no grants are sent.
     fn is_majority(&self, nodes: NodeSet) -> bool {
-        self.nodes.len() < 2 || nodes.len() as usize * 2 > self.nodes.len()
+        self.member_count < 2 || nodes.len() * 2 > self.member_count
     }
 
     /// Returns a node other than `node` that currently claims to hold the lease, with its claim.
@@ -351,7 +360,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         let certain_grantors =
             self.grantors(view, |grant| grant.ballot == ballot && grant.is_certain);
         // A node in a cluster of one sends no request, so the limit of its claim is unknown.
-        if self.nodes.len() > 1 {
+        if self.member_count > 1 {
             match self.nodes.get(holder.index())?.hold_limit(ballot, local_now) {
                 Some(limit) => self.check_duration(view, holder, ballot, until, limit),
                 None => return Some(self.record_unrequested_claim(now, holder, ballot)),
@@ -452,7 +461,7 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         grantors: NodeSet,
         action: &str,
     ) -> Failure {
-        let total = self.nodes.len();
+        let total = self.member_count;
         let description = format!(
             "{node} {action}, and only {} of {total} nodes exclude others in its favour",
             grantors.len()

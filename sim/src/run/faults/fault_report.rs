@@ -8,7 +8,7 @@ use crate::cluster::FaultEffects;
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::run::plan::{CALM_FAULT, Plan};
-use crate::scenario::ChaosKind;
+use crate::scenario::{ChaosKind, Members};
 use interregnum_core::{NodeSet, Span};
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +20,7 @@ const SHORTLY_BEFORE: Span = Span::secs(2);
 pub(in crate::run) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) -> String {
     match fault_id {
         CALM_FAULT => format!("calm: {kind} on {nodes}"),
+        _ if kind == Members::CHANGE => format!("fault {fault_id}: {kind} of members to {nodes}"),
         _ => format!("fault {fault_id}: {kind} on {nodes}"),
     }
 }
@@ -116,7 +117,10 @@ impl FaultReport<'_> {
     /// Returns true if a fault after the first `listed_count` had an effect. The cuts of the calm phase do not count.
     pub(in crate::run) fn has_random_effect(&self, listed_count: usize) -> bool {
         let mut random = self.plan.faults.iter().zip(self.effects).skip(listed_count);
-        random.any(|(planned, effects)| planned.id != CALM_FAULT && effects.count > 0)
+        random.any(|(planned, effects)| {
+            let is_listed = planned.change.as_ref().is_some_and(|change| !change.optional);
+            planned.id != CALM_FAULT && !is_listed && effects.count > 0
+        })
     }
 
     /// Returns the number of faults of each kind: planned, begun, and with an effect.

@@ -27,8 +27,9 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{
     ANY_WRITE, Driver as _, Interruption, Miss, ReachedSeam, SeamWatch, single_links,
 };
+use crate::run::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{ChaosKind, Fault, FaultKind, SeamTrigger, Target, WRITE_SEAM};
+use crate::scenario::{ChaosKind, Fault, FaultKind, Members, SeamTrigger, Target, WRITE_SEAM};
 use crate::system::System;
 use effects::Onset;
 use interregnum_core::NodeSet;
@@ -69,11 +70,18 @@ impl<S: System> Run<'_, S> {
         if self.calm_since.is_some() {
             return;
         }
-        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
-        match &fault.when {
-            None => self.trigger(fault_index, &fault),
-            Some(when) => self.await_seam(fault_index, &fault, when),
+        let PlannedFault { fault, change, .. } = self.plan.faults[fault_index as usize].clone();
+        match (change, &fault.when) {
+            (Some(change), _) => self.begin_change(fault_index, &change),
+            (None, None) => self.trigger(fault_index, &fault),
+            (None, Some(when)) => self.await_seam(fault_index, &fault, when),
         }
+    }
+
+    /// Begins a fault that has waited for a change of members.
+    pub(super) fn trigger_at_change(&mut self, fault_index: u32) {
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
+        self.trigger(fault_index, &fault);
     }
 
     /// Resolves the target of a fault and begins it. If no node or process matches, nothing happens.
@@ -133,9 +141,9 @@ impl<S: System> Run<'_, S> {
         state.ends_at = fault.lasts.map(|lasts| now.after(lasts.0));
         let ends_at = state.ends_at;
         // The event contains the id and not the index in the plan, so that a plan written to a file gives the same run.
-        let id = self.plan.faults[fault_index as usize].id;
-        let kind = kind_in_events(fault, affected);
-        let began = Event::FaultBegan { index: id, kind, nodes: affected.nodes };
+        let planned = &self.plan.faults[fault_index as usize];
+        let kind = kind_in_events(planned, affected);
+        let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));
@@ -147,7 +155,7 @@ impl<S: System> Run<'_, S> {
         let state = &mut self.fault_states[fault_index as usize];
         (state.is_active, state.ended_at) = (false, Some(self.timeline.time()));
         let planned = &self.plan.faults[fault_index as usize];
-        let kind = kind_in_events(&planned.fault, &state.affected);
+        let kind = kind_in_events(planned, &state.affected);
         let ended = Event::FaultEnded { index: planned.id, kind };
         self.timeline.see(&self.cluster, &ended);
     }
@@ -156,6 +164,14 @@ impl<S: System> Run<'_, S> {
     /// the process that reaches the seam, and that process must be one of the fault's targets. Any other fault hits its
     /// targets as soon as any process reaches the seam, and so does a fault that names these processes in `reached_by`.
     fn await_seam(&mut self, fault_index: u32, fault: &Fault, when: &SeamTrigger) {
+        if let Some(within) = when.within {
+            let waits_until = self.timeline.time().after(within.0);
+            self.timeline.schedule(waits_until, ScheduledEvent::FaultEnds(fault_index));
+        }
+        if let Some(operator) = self.operator.as_mut().filter(|_| when.seam == Members::CHANGE) {
+            operator.waiting_faults.insert(fault_index, when.nth);
+            return;
+        }
         let kind = fault.fault_kind();
         let interruption = kind.and_then(interruption_by).filter(|_| fault.reached_by.is_none());
         let mut rng = self.fault_rng(fault_index);
@@ -177,10 +193,6 @@ impl<S: System> Run<'_, S> {
             interruption,
             after_effects: after_effects.and_then(|count| usize::try_from(count).ok()),
         });
-        if let Some(within) = when.within {
-            let waits_until = self.timeline.time().after(within.0);
-            self.timeline.schedule(waits_until, ScheduledEvent::FaultEnds(fault_index));
-        }
     }
 
     /// Begins a fault because a process has reached its seam. If the fault stops processes, the cluster has already
@@ -222,6 +234,9 @@ impl<S: System> Run<'_, S> {
     pub(super) fn end_fault(&mut self, fault_index: u32) {
         let now = self.timeline.time();
         self.cluster.stop_watching(fault_index);
+        if let Some(operator) = &mut self.operator {
+            operator.waiting_faults.remove(&fault_index);
+        }
         let state = &mut self.fault_states[fault_index as usize];
         // A fault that waited for a seam may have begun just before its waiting time ended. Then its own end is still
         // to come.
@@ -255,8 +270,12 @@ impl<S: System> Run<'_, S> {
 
 /// Returns the kind of a fault for checks. They may assume that calls and replies pass a `partition`, so one that cuts links of
 /// clients is a `loss` to them.
-fn kind_in_events(fault: &Fault, affected: &ResolvedTarget) -> &'static str {
-    if affected.cut_client_links.is_empty() { fault.kind_name() } else { ChaosKind::Loss.field() }
+fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static str {
+    match planned.change {
+        Some(_) => Members::CHANGE,
+        None if affected.cut_client_links.is_empty() => planned.fault.kind_name(),
+        None => ChaosKind::Loss.field(),
+    }
 }
 
 /// Returns the way in which a fault stops processes, if it does.

@@ -6,6 +6,7 @@
 use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
 use crate::run::Run;
+use crate::run::operator::Operator;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::scenario::{Target, split_role_and_part};
@@ -43,7 +44,7 @@ impl<S: System> Run<'_, S> {
 
     /// Like `resolve`, but makes random choices only among nodes that are not in `excluded`. For example, a target can
     /// combine two leaders. The second one is then another node than the first.
-    fn resolve_excluding(
+    pub(in crate::run) fn resolve_excluding(
         &self,
         target: &Target,
         excluded: &ResolvedTarget,
@@ -55,13 +56,12 @@ impl<S: System> Run<'_, S> {
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
         }
         let all_nodes = self.cluster.computers();
-        let candidates = all_nodes.difference(excluded.nodes);
+        let members = self.operator.as_ref().map_or(all_nodes, Operator::members);
+        let candidates = members.difference(excluded.nodes);
         let nodes = match target {
             Target::All => all_nodes,
-            Target::Majority => random_nodes(candidates, all_nodes.len() / 2 + 1, rng),
-            Target::Minority => {
-                random_nodes(candidates, all_nodes.len().saturating_sub(1) / 2, rng)
-            }
+            Target::Majority => random_nodes(candidates, members.len() / 2 + 1, rng),
+            Target::Minority => random_nodes(candidates, members.len().saturating_sub(1) / 2, rng),
             Target::Random(count) => random_nodes(candidates, u32::from(*count), rng),
             Target::Group(name) => {
                 let groups = &self.setup.scenario.cluster.groups;
@@ -119,7 +119,10 @@ impl<S: System> Run<'_, S> {
         argument: Option<&serde_json::Value>,
     ) -> Vec<ProcessId> {
         let (role, part) = split_role_and_part(role, self.system.target_words());
-        let holders = self.system.resolve(role, argument, self.timeline.view(&self.cluster));
+        let holders = match self.operator.as_ref().and_then(|operator| operator.nodes_named(role)) {
+            Some(nodes) => nodes.iter().map(ProcessId::main).collect(),
+            None => self.system.resolve(role, argument, self.timeline.view(&self.cluster)),
+        };
         let Some(part) = part else { return holders };
         let nodes: NodeSet = holders.iter().map(|id| id.node).collect();
         let indices =
@@ -175,7 +178,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns these nodes with all of their processes.
-    pub(super) fn whole_nodes(&self, nodes: NodeSet) -> ResolvedTarget {
+    pub(in crate::run) fn whole_nodes(&self, nodes: NodeSet) -> ResolvedTarget {
         let nodes = nodes.intersection(self.cluster.all_nodes());
         let process_indices =
             nodes.iter().flat_map(|node| self.cluster.processes_of(node)).collect();

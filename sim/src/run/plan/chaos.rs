@@ -8,7 +8,7 @@ use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
 use super::{FaultList, THIRD_PPM, episodes, hung_disks};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, Ratio};
+use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, Ratio};
 use interregnum_core::Span;
 
 /// The lowest number of kinds in a run with independent faults, if that many are allowed.
@@ -25,6 +25,7 @@ pub(super) struct RandomFaults {
     pub(super) untolerated_kinds: Vec<ChaosKind>,
     /// The length of the period without changes, if this run has one.
     pub(super) stable_period_length: Option<Span>,
+    pub(super) changes: Vec<MemberChange>,
 }
 
 /// Generates the faults of one seed.
@@ -68,6 +69,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
         generated.add_hung_disks(cluster, seed);
     }
+    if cluster.random_changes > 0 {
+        generated.add_changes(cluster, plan_rng);
+    }
     let kinds = generated.faults.iter().filter_map(|fault| fault.chaos_kind());
     generated
         .untolerated_kinds
@@ -104,6 +108,20 @@ impl RandomFaults {
             self.untolerated_kinds.push(kind);
         }
         self.faults.extend(generator.generate(chaos.lasts.0));
+    }
+
+    /// Adds changes of members, and the faults that aim at them. In half of the runs these are the only faults, because
+    /// others keep most changes from reaching their critical moments.
+    fn add_changes(&mut self, cluster: &ClusterInfo<'_>, mut rng: SeededRng) {
+        let is_alone = rng.chance(Ratio::ppm(500_000));
+        let (changes, faults) = episodes::changes::random_changes(cluster, rng);
+        if is_alone && !faults.is_empty() {
+            self.faults.clear();
+            self.untolerated_kinds.clear();
+            self.options = vec![("faults".to_owned(), "only around changes of members".to_owned())];
+        }
+        self.faults.extend(faults);
+        self.changes = changes;
     }
 
     fn add_hung_disks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {

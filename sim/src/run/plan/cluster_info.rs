@@ -36,6 +36,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) expendable_nodes: NodeSet,
     /// The length of the period without changes that some seeds have. `None` if no seed has one.
     pub(super) stable_period_length: Option<Span>,
+    /// The number of changes of members to choose.
+    pub(super) random_changes: u8,
 }
 
 impl<'s> ClusterInfo<'s> {
@@ -57,8 +59,11 @@ impl<'s> ClusterInfo<'s> {
                 && (chaos.limits == ChaosLimits::Beyond || tolerance.kinds.contains(kind))
         };
         let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
-        // Faults in the scenario file keep their times, so no period can be inserted.
-        let has_periods = chaos.settings == ChaosSettings::Drawn && scenario.faults.is_empty();
+        let random_changes = system.membership().map_or(0, |_| scenario.members().random);
+        // Changes and the faults in the scenario file keep their times, so no period can be inserted.
+        let has_periods = chaos.settings == ChaosSettings::Drawn
+            && scenario.fault_count() == 0
+            && random_changes == 0;
         Self {
             node_count,
             computer_count: scenario.cluster.nodes,
@@ -74,6 +79,7 @@ impl<'s> ClusterInfo<'s> {
             tolerance,
             expendable_nodes,
             stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
+            random_changes,
         }
     }
 

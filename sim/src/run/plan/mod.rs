@@ -7,7 +7,7 @@
 //! | `cluster_info` | the facts about the cluster and the system that limit the choice |
 //! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
-//! | `episodes` | a few faults that belong together |
+//! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
@@ -33,8 +33,8 @@ use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::run::staging::tolerance;
 use crate::scenario::{
-    ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, Network,
-    Partition, Ratio, Scenario, Target,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
+    Fault, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::{Chunk, Setup, System};
 use chaos::RandomFaults;
@@ -74,6 +74,8 @@ pub(crate) struct Plan {
     /// The kinds of faults that exceed what the system claims to survive. They were chosen at random or declared in the
     /// scenario.
     pub(crate) untolerated_kinds: Vec<ChaosKind>,
+    /// The number of members that random changes keep, so that damaged disks are a minority.
+    pub(crate) min_members: u32,
     /// The records that random faults may damage.
     damage_budget: DamageBudget,
 }
@@ -88,6 +90,8 @@ pub(crate) struct PlannedFault {
     /// Identifies the fault in traces, as a target of other faults, and as a source of random numbers. A file can set
     /// it (`dice`), so that the fault has the same effects after others were removed from the file.
     pub(crate) id: u32,
+    /// The change of members that this entry stands for. `fault` then has only its time.
+    pub(crate) change: Option<MemberChange>,
 }
 
 impl Plan {
@@ -100,11 +104,42 @@ impl Plan {
     ) -> Self {
         let tolerance = tolerance(system, setup);
         let budget = DamageBudget::random(counts.0, tolerance.damaged_copies, seed);
-        let generated = setup.scenario.chaos.as_ref().map(|chaos| {
+        let (scenario, damaged_copies) = (setup.scenario, tolerance.damaged_copies);
+        let members = system.membership().map(|_| scenario.members()).unwrap_or_default();
+        // Random changes are chosen with the faults that aim at them.
+        let only_changes = (members.random > 0).then(|| Chaos {
+            lasts: Duration(time_until_calm(scenario)),
+            kinds: Some(Vec::new()),
+            limits: ChaosLimits::Tolerated,
+            settings: ChaosSettings::Fixed,
+        });
+        let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
             let cluster = ClusterInfo::new(system, setup, chaos, counts, tolerance, &budget);
             chaos::random_faults(chaos, &cluster, seed)
         });
-        Self::new(setup.scenario, counts.0, budget, generated.unwrap_or_default(), seed)
+        let mut generated = generated.unwrap_or_default();
+        let random_changes = std::mem::take(&mut generated.changes);
+        let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
+        plan.add_changes(scenario, [members.changes, random_changes].concat());
+        let is_damaging = |planned: &PlannedFault| {
+            planned.begins_before(plan.calm_at)
+                && planned.fault.chaos_kind().is_some_and(ChaosKind::damages_data)
+        };
+        if plan.faults.iter().any(is_damaging) {
+            plan.min_members = (2 * damaged_copies + 1).min(scenario.founders().len());
+        }
+        plan
+    }
+
+    /// Adds changes of members. The ids of the listed ones follow those of the listed faults, whatever the seed.
+    fn add_changes(&mut self, scenario: &Scenario, changes: Vec<MemberChange>) {
+        let listed_ids = scenario.faults.len()..scenario.fault_count();
+        let ids = listed_ids.clone().chain(self.faults.len() + listed_ids.len()..);
+        for (change, id) in changes.into_iter().zip(ids) {
+            let id = change.dice.unwrap_or_else(|| to_u32(id));
+            let fault = Arc::new(Fault { at: change.at, ..Fault::default() });
+            self.faults.push(PlannedFault { fault, file_index: None, id, change: Some(change) });
+        }
     }
 
     /// Completes the plan without the types of the system, so that this code is compiled only once.
@@ -120,15 +155,16 @@ impl Plan {
             options,
             mut untolerated_kinds,
             stable_period_length,
+            changes: _,
         } = generated;
         let listed = scenario.faults.iter().cloned().enumerate();
         let mut faults: Vec<_> =
             listed.map(|(index, fault)| PlannedFault::from_file(index, fault)).collect();
         let limits = scenario.chaos.as_ref().map(|chaos| chaos.limits);
-        // Ids continue after those of the listed faults.
-        for (mut fault, id) in random_faults.into_iter().zip(to_u32(faults.len())..) {
+        // Ids continue after those of the listed faults and changes.
+        for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
             fault.limits = limits.filter(|_| fault.chaos_kind().is_some_and(damages_records));
-            faults.push(PlannedFault { fault: fault.into(), file_index: None, id });
+            faults.push(PlannedFault { fault: fault.into(), file_index: None, id, change: None });
         }
         untolerated_kinds.extend(&scenario.beyond);
         untolerated_kinds.sort_unstable();
@@ -144,7 +180,16 @@ impl Plan {
             (network.loss, network.duplicate) = (Ratio::default(), Ratio::default());
         }
         let random_choices = options;
-        Self { faults, calm_at, clocks, network, random_choices, untolerated_kinds, damage_budget }
+        Self {
+            faults,
+            calm_at,
+            clocks,
+            network,
+            random_choices,
+            untolerated_kinds,
+            min_members: 1,
+            damage_budget,
+        }
     }
 
     /// Returns true if a fault may damage a record of this chunk at `node`. Only random faults within the limits are
@@ -191,17 +236,25 @@ impl Plan {
     /// Returns `scenario` with all faults of this plan in its list, so that it gives the same run with the same seed.
     /// Each fault keeps its id, so that other faults can be removed without changing it.
     pub(crate) fn explicit(&self, scenario: &Scenario) -> Scenario {
-        let faults = self.faults.iter().filter(|planned| planned.begins_before(self.calm_at));
+        let begun = self.faults.iter().filter(|planned| planned.begins_before(self.calm_at));
+        let faults = begun.clone().filter(|planned| planned.change.is_none());
         let faults =
             faults.map(|planned| Fault { dice: Some(planned.id), ..Fault::clone(&planned.fault) });
-        Scenario {
+        let changes = begun.filter_map(|planned| {
+            let mut change = planned.change.clone()?;
+            change.dice = Some(planned.id);
+            Some(change)
+        });
+        let mut explicit = Scenario {
             duration: Some(Duration(self.calm_at.since(TrueTime::ZERO))),
             network: self.network.clone(),
             faults: faults.filter_map(valid_in_file).collect(),
             chaos: None,
             beyond: self.untolerated_kinds.clone(),
             ..scenario.clone()
-        }
+        };
+        explicit.edit_members(|members| (members.changes, members.random) = (changes.collect(), 0));
+        explicit
     }
 }
 
@@ -210,19 +263,24 @@ impl PlannedFault {
     pub(crate) fn by_calm_phase(at: TrueTime) -> Self {
         let at = Duration(at.since(TrueTime::ZERO));
         let fault = Fault { at, partition: Some(Partition::default()), ..Fault::default() };
-        Self { fault: Arc::new(fault), file_index: None, id: CALM_FAULT }
+        Self { fault: Arc::new(fault), file_index: None, id: CALM_FAULT, change: None }
     }
 
     /// Returns the kind of fault, as reports name it.
     pub(crate) fn kind(&self) -> &'static str {
-        if self.id == CALM_FAULT { "calm partition" } else { self.fault.kind_name() }
+        match self.change {
+            Some(_) => Members::CHANGE,
+            None if self.id == CALM_FAULT => "calm partition",
+            None => self.fault.kind_name(),
+        }
     }
 
     /// Returns a planned fault for one in the scenario file. If the file gives its id, the fault was originally chosen
     /// at random. Such a fault may have no effect, so it gets no `file_index`.
     fn from_file(index: usize, fault: Fault) -> Self {
         let file_index = fault.dice.is_none().then_some(index);
-        Self { file_index, id: fault.dice.unwrap_or_else(|| to_u32(index)), fault: Arc::new(fault) }
+        let id = fault.dice.unwrap_or_else(|| to_u32(index));
+        Self { file_index, id, fault: Arc::new(fault), change: None }
     }
 
     fn begins_before(&self, calm_at: TrueTime) -> bool {
@@ -268,7 +326,8 @@ pub fn time_until_calm(scenario: &Scenario) -> Span {
         return duration.0;
     }
     let end_of = |fault: &Fault| fault.at.0 + fault.lasts.map_or(Span::ZERO, |lasts| lasts.0);
-    let last_end = scenario.faults.iter().map(end_of).max();
+    let changes = scenario.members().changes.into_iter().map(|change| change.at.0);
+    let last_end = scenario.faults.iter().map(end_of).chain(changes).max();
     let after_listed_faults = last_end.map(|end| end + MIN_TIME_AFTER_FAULTS);
     let after_random_faults = scenario.chaos.as_ref().map(|chaos| chaos.lasts.0);
     after_listed_faults.into_iter().chain(after_random_faults).fold(MIN_DURATION, Span::max)

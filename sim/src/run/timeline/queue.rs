@@ -30,6 +30,8 @@ pub(crate) enum ScheduledEvent {
     FaultBegins(u32),
     /// The planned fault with this index ends.
     FaultEnds(u32),
+    /// The operator repeats the change of members with this index among the planned faults.
+    ChangeRepeats(u32),
     /// The calm phase begins.
     Calm,
     /// The run ends.

@@ -24,8 +24,6 @@ static FRESHNESS: Property = Property::invariant(
     "fresh reads",
     "a read shows every entry that a client knew to be committed before",
 );
-/// Where nodes can be removed, one of so many calls asks for it.
-const CALLS_PER_REMOVAL: usize = 50;
 /// The time that a client waits for an answer.
 const PATIENCE: Span = Span::millis(200);
 
@@ -67,14 +65,6 @@ pub struct RaftSettings {
     pub defect: Option<Defect>,
 }
 
-/// The requests of the clients. Half of the clients read.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct RaftLoad {
-    /// The number of nodes that clients remove from the cluster at random times, beginning with node 0.
-    pub removals: u8,
-}
-
 /// The system.
 #[derive(Debug)]
 pub struct TikvRaft;
@@ -82,7 +72,7 @@ pub struct TikvRaft;
 impl System for TikvRaft {
     type Process = Replica;
     type Settings = RaftSettings;
-    type Load = RaftLoad;
+    type Load = NoOptions;
     const ID: &'static str = "tikv-raft";
     const ABOUT: &'static str = "the replicated log of TiKV's raft crate";
 
@@ -92,29 +82,18 @@ impl System for TikvRaft {
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Replica>, Vec<Mistake>> {
         let (nodes, defect) = (setup.scenario.cluster.nodes, setup.settings.defect);
-        let bug = Planted::of(setup.mutant);
-        Ok(Deployment::one_each(nodes, |_| Config { nodes, defect, bug: bug.clone() }))
+        let (founders, bug) = (setup.scenario.founders(), Planted::of(setup.mutant));
+        Ok(Deployment::one_each(nodes, |_| Config { founders, defect, bug: bug.clone() }))
     }
 
     fn workload(
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Replica>>, Vec<Mistake>> {
-        let (removals, node_count) = (setup.load.removals, setup.scenario.cluster.nodes);
-        if removals >= node_count {
-            let message = format!("found {removals}, expected fewer than all {node_count} nodes");
-            return Err(vec![Mistake::new("workload.removals", message)]);
-        }
-        let nodes: Vec<_> = NodeId::first(node_count).collect();
-        let removable: Vec<_> = NodeId::first(removals).collect();
+        let nodes: Vec<_> = NodeId::first(setup.scenario.cluster.nodes).collect();
         let call = move |client: Client, clients: &mut ClientContext<'_, Replica>| {
             let node = *clients.rng().choose(&nodes).expect("a cluster has nodes");
-            let removed = clients.rng().choose(&removable).copied();
-            let call = match removed.filter(|_| clients.rng().index(CALLS_PER_REMOVAL) == Some(0)) {
-                Some(removed) => Call::Remove(removed),
-                None if client.0.is_multiple_of(2) => Call::Read,
-                None => Call::Write,
-            };
+            let call = if client.0.is_multiple_of(2) { Call::Read } else { Call::Write };
             clients.call(client, ProcessId::main(node), call);
         };
         Ok(Box::new(ClosedLoop { clients: 8, pause: Span::millis(20), patience: PATIENCE, call }))
@@ -155,12 +134,8 @@ impl System for TikvRaft {
         SufficientSets::majority(setup.scenario.cluster.nodes)
     }
 
-    /// A removal may be half done when the faults end. Then the remaining nodes may need any other node.
-    fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
-        match setup.load.removals {
-            0 => NodeSet::EMPTY,
-            _ => NodeSet::first(setup.scenario.cluster.nodes),
-        }
+    fn membership(&self) -> Option<&dyn Membership<Replica>> {
+        Some(self)
     }
 
     /// Several elections, each after the longest silence and with four syncs, and then clients that find the leader.
@@ -185,5 +160,24 @@ impl System for TikvRaft {
 
     fn exempt(&self) -> &'static [BugExemption] {
         EXEMPT
+    }
+}
+
+impl Membership<Replica> for TikvRaft {
+    fn change_call(&self, request: ChangeRequest) -> Option<Call> {
+        Some(Call::Change { from: request.from, to: request.to })
+    }
+
+    /// A node uses new members only once it has applied them. So the earlier ones are needed until a majority of the new ones
+    /// would apply them again after a restart.
+    fn members(&self, view: View<'_, Replica>) -> Option<(u64, NodeSet)> {
+        let known =
+            |process: ProcessId| Some((process.node, view.machine(process)?.durable_voters));
+        let known: Vec<_> = view.processes().filter_map(known).collect();
+        let is_settled = |(_, voters): &(u64, NodeSet)| {
+            let knowing = known.iter().filter(|(_, own)| own.1 == *voters).map(|(node, _)| *node);
+            knowing.collect::<NodeSet>().is_majority_of(*voters)
+        };
+        known.iter().map(|(_, own)| *own).filter(is_settled).max_by_key(|(index, _)| *index)
     }
 }

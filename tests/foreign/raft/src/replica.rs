@@ -31,8 +31,13 @@ pub enum Call {
     Write,
     /// Asks for the length of the log.
     Read,
-    /// Removes a node from the cluster.
-    Remove(NodeId),
+    /// Takes the next step from these voters to others.
+    Change {
+        /// The present voters.
+        from: NodeSet,
+        /// The wanted voters.
+        to: NodeSet,
+    },
 }
 
 /// An answer to a client.
@@ -58,7 +63,7 @@ pub enum Record {
 /// The configuration of a replica.
 #[derive(Debug)]
 pub struct Config {
-    pub(crate) nodes: u8,
+    pub(crate) founders: NodeSet,
     /// The defect of the crate that the replica does not work around.
     pub(crate) defect: Option<Defect>,
     pub(crate) bug: Planted,
@@ -82,6 +87,10 @@ pub struct Replica {
     reads: Vec<(u64, CallId)>,
     /// The number of ticks since all unanswered snapshots were last reported as lost.
     ticks: u8,
+    /// The applied index and its voters when the latest sync began, unless they were in a joint change.
+    syncing_voters: Option<(u64, NodeSet)>,
+    /// The same for the latest sync that has ended.
+    pub(crate) durable_voters: (u64, NodeSet),
 }
 
 impl fmt::Debug for Replica {
@@ -127,7 +136,7 @@ impl Machine for Replica {
             },
             ..RaftConfig::default()
         };
-        let voters = NodeId::first(config.nodes).map(raft_id).collect();
+        let voters = config.founders.iter().map(raft_id).collect();
         // The crate panics if the commit index is beyond the log. No node has relied on an entry that was not durable.
         let log = Log::read(image, voters, |commit, last| {
             config.bug.answer(Bug::TrustsCommit, commit.min(last), || commit)
@@ -145,6 +154,8 @@ impl Machine for Replica {
             unsynced_snapshot: None,
             reads: Vec::new(),
             ticks: 0,
+            syncing_voters: None,
+            durable_voters: (0, config.founders),
         }
     }
 
@@ -155,6 +166,7 @@ impl Machine for Replica {
                     cx.arm((), Window::exactly(TICK));
                 }
                 self.is_syncing = false;
+                self.durable_voters = self.syncing_voters.unwrap_or(self.durable_voters);
                 self.on_synced(ticket, cx);
             }
             Input::Disk { .. } => return cx.halt("the disk failed"),
@@ -170,6 +182,7 @@ impl Machine for Replica {
         }
         if !self.is_syncing && self.last_sync < self.latest_ready {
             (self.last_sync, self.is_syncing) = (self.latest_ready, true);
+            self.syncing_voters = self.voters().map(|all| (self.raft.raft.raft_log.applied, all));
             cx.sync(VOLUME, self.last_sync);
         }
         // It would lead on without accepting calls. But for the defect, it could first tell the others of its removal.
@@ -209,15 +222,42 @@ impl Replica {
         match call {
             Call::Write => drop(self.raft.propose(context, Vec::new())),
             Call::Read => self.raft.read_index(context),
-            Call::Remove(node) => {
-                let mut removal = ConfChangeSingle::default();
-                removal.set_change_type(ConfChangeType::RemoveNode);
-                removal.node_id = raft_id(node);
-                let mut change = ConfChangeV2::default();
-                change.set_changes(vec![removal].into());
-                drop(self.raft.propose_conf_change(context, change));
+            Call::Change { from, to } if self.is_leader() && self.voters() == Some(from) => {
+                // The crate would replace the proposal by an empty entry.
+                if !self.raft.raft.has_pending_conf() {
+                    drop(self.raft.propose_conf_change(Vec::new(), self.next_change(from, to)));
+                }
             }
+            Call::Change { .. } => {}
         }
+    }
+
+    /// Returns the voters, or `None` during a joint change.
+    fn voters(&self) -> Option<NodeSet> {
+        let members = self.raft.raft.prs().conf().to_conf_state();
+        let voters = members.voters.iter().copied().map(node_of);
+        members.voters_outgoing.is_empty().then(|| voters.collect())
+    }
+
+    /// New nodes first join as learners, one by one. Then all voters change at once, by a joint change if more than one differs.
+    fn next_change(&self, from: NodeSet, to: NodeSet) -> ConfChangeV2 {
+        let single = |kind, node| {
+            let mut single = ConfChangeSingle::default();
+            single.set_change_type(kind);
+            single.node_id = raft_id(node);
+            single
+        };
+        let is_unknown = |node: &NodeId| self.raft.raft.prs().get(raft_id(*node)).is_none();
+        let added = to.difference(from).iter().map(|node| single(ConfChangeType::AddNode, node));
+        let removed =
+            from.difference(to).iter().map(|node| single(ConfChangeType::RemoveNode, node));
+        let singles = match to.iter().find(is_unknown) {
+            Some(node) => vec![single(ConfChangeType::AddLearnerNode, node)],
+            None => added.chain(removed).collect(),
+        };
+        let mut change = ConfChangeV2::default();
+        change.set_changes(singles.into());
+        change
     }
 
     fn on_tick(&mut self, config: &Config, cx: &mut Context<'_, Self>) {
@@ -330,8 +370,11 @@ impl Replica {
 }
 
 fn send(message: Message, cx: &mut Context<'_, Replica>) {
-    let to = NodeId(u8::try_from(message.to - 1).expect("a node"));
-    cx.send(ProcessId::main(to), HashedByDebug(message));
+    cx.send(ProcessId::main(node_of(message.to)), HashedByDebug(message));
+}
+
+fn node_of(raft_id: u64) -> NodeId {
+    NodeId(u8::try_from(raft_id - 1).expect("a node"))
 }
 
 /// Returns the crate's number of a node. It counts from 1.

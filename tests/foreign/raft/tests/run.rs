@@ -22,3 +22,17 @@ fn the_crate_holds_and_a_seed_always_shows_the_same() {
         assert_eq!(run, prepared.run(seed), "the same, to the last fingerprint");
     }
 }
+
+#[test]
+fn the_crate_holds_while_its_members_change() {
+    let scenario = serde_json::from_str(include_str!("../scenarios/changes.json")).unwrap();
+    let prepared =
+        register(TikvRaft).prepare(&scenario).unwrap_or_else(|wrong| panic!("{wrong:?}"));
+    let mut changes = 0;
+    for seed in 0..200 {
+        let run = prepared.run(seed);
+        assert_eq!(run.observed, Observed::Held, "seed {seed}: {:?}", run.violation);
+        changes += run.counts.get("member_changes").unwrap_or(&0);
+    }
+    assert!(changes > 300, "only {changes} changes were completed");
+}

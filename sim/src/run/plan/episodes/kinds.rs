@@ -8,9 +8,9 @@ use crate::scenario::{
 use interregnum_core::Span;
 
 const UNWRITTEN: Moment = (SeamSide::Before, WRITE_SEAM);
-const WRITTEN: Moment = (SeamSide::After, WRITE_SEAM);
-const UNSYNCED: Moment = (SeamSide::Before, SYNC_SEAM);
-const SYNCED: Moment = (SeamSide::After, SYNC_SEAM);
+pub(super) const WRITTEN: Moment = (SeamSide::After, WRITE_SEAM);
+pub(super) const UNSYNCED: Moment = (SeamSide::Before, SYNC_SEAM);
+pub(super) const SYNCED: Moment = (SeamSide::After, SYNC_SEAM);
 const STARTING: Moment = (SeamSide::Before, START_SEAM);
 const STARTED: Moment = (SeamSide::After, START_SEAM);
 

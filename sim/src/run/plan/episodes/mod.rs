@@ -4,6 +4,7 @@
 //! Independent faults rarely meet like that, and many of them stop the cluster. An episode knows nothing of the protocol. Its
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
 
+pub(super) mod changes;
 mod kinds;
 mod script;
 
@@ -152,6 +153,7 @@ mod tests {
             tolerance: Tolerance::of(ChaosKind::ALL),
             expendable_nodes: NodeSet::EMPTY,
             stable_period_length: None,
+            random_changes: 0,
         }
     }
 

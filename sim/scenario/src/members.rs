@@ -1,0 +1,139 @@
+//! Changes of members. An operator makes them, so they are a part of the workload: `workload.members`.
+
+use crate::{Duration, Mistake, Scenario, Target, decode_settings, is_default};
+use interregnum_core::{NodeSet, Span};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, json};
+
+/// The spares of a cluster, and the changes of its members.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+#[doc(alias = "reconfiguration")]
+pub struct Members {
+    /// The number of nodes that run from the start, but are no members yet. They are the last ones of `cluster.nodes`.
+    pub spares: u8,
+    /// The changes to make. Unless it is `optional`, one without an effect makes the run inconclusive.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<MemberChange>,
+    /// The number of further changes, which the seed chooses. With `chaos`, faults aim at them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub random: u8,
+}
+
+/// One change of the members. It is repeated until it is complete, until another one has won, or until the calm phase.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct MemberChange {
+    /// The time at which the change begins.
+    pub at: Duration,
+    /// The number of unused spares that become members.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub add: u8,
+    /// The members that leave.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remove: Option<Target>,
+    /// Switches the removed nodes off for good once the change is complete, unless the calm phase has begun.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub switch_off: bool,
+    /// Allows the change to have no effect, or to add or remove only one node if more is impossible. Random changes are optional.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub optional: bool,
+    /// The number of this change's random generator. The stored scenario of a failure contains it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dice: Option<u32>,
+}
+
+impl Members {
+    /// The name of the field in `workload`.
+    pub const FIELD: &str = "members";
+    /// The target that names the nodes which the latest change adds.
+    pub const ADDED: &str = "added";
+    /// The target that names the nodes which the latest change removes.
+    pub const REMOVED: &str = "removed";
+    /// Both targets.
+    pub const TARGET_WORDS: [&str; 2] = [Self::ADDED, Self::REMOVED];
+    /// The seam at which a change begins. Reports show a change like a fault of this kind.
+    pub const CHANGE: &str = "change";
+    /// The count of the changes that were completed.
+    pub const COUNT: &str = "member_changes";
+
+    /// Reads the field of a scenario.
+    ///
+    /// # Errors
+    /// Returns every mistake with its path in the scenario.
+    pub fn decode(scenario: &Scenario) -> Result<Self, Vec<Mistake>> {
+        #[derive(Deserialize)]
+        struct Workload {
+            members: Members,
+        }
+        let Some(field) = scenario.workload.get(Self::FIELD) else { return Ok(Self::default()) };
+        let alone = Map::from_iter([(Self::FIELD.to_owned(), field.clone())]);
+        let Workload { members } = decode_settings("workload", &alone)?;
+        let nodes = scenario.cluster.nodes;
+        if members.spares >= nodes {
+            let message = format!("found `{}`, expected fewer than {nodes}", members.spares);
+            let mistake = Mistake::new("workload.members.spares", message);
+            return Err(vec![mistake.with_help("`cluster.nodes` counts members and spares")]);
+        }
+        Ok(members)
+    }
+}
+
+impl MemberChange {
+    /// Begins a change at this time of the run.
+    #[must_use]
+    pub fn at(time: Span) -> Self {
+        Self { at: Duration(time), ..Self::default() }
+    }
+
+    /// Adds this number of spares.
+    #[must_use]
+    pub fn adding(self, add: u8) -> Self {
+        Self { add, ..self }
+    }
+
+    /// Removes these members.
+    #[must_use]
+    pub fn removing(self, members: impl Into<Target>) -> Self {
+        Self { remove: Some(members.into()), ..self }
+    }
+
+    /// Switches the removed nodes off once the change is complete.
+    #[must_use]
+    pub fn switching_off(self) -> Self {
+        Self { switch_off: true, ..self }
+    }
+}
+
+impl Scenario {
+    /// Returns `workload.members`. Without a valid one, there are no spares and no changes.
+    #[must_use]
+    pub fn members(&self) -> Members {
+        let field = self.workload.get(Members::FIELD).filter(|field| field.is_object());
+        field.and_then(|field| Members::deserialize(field).ok()).unwrap_or_default()
+    }
+
+    /// Changes `workload.members`. A scenario that neither has nor gets spares or changes stays as it is.
+    pub fn edit_members(&mut self, edit: impl FnOnce(&mut Members)) {
+        let mut members = self.members();
+        edit(&mut members);
+        if members != self.members() {
+            self.workload.insert(Members::FIELD.to_owned(), json!(members));
+        }
+    }
+
+    /// Returns the members at the start: all nodes but the spares.
+    #[must_use]
+    pub fn founders(&self) -> NodeSet {
+        NodeSet::first(self.cluster.nodes.saturating_sub(self.members().spares))
+    }
+
+    /// Returns the number of listed faults and changes of members.
+    #[must_use]
+    pub fn fault_count(&self) -> usize {
+        self.faults.len() + self.members().changes.len()
+    }
+}

@@ -1,0 +1,258 @@
+//! Changes the members, as an operator would.
+//!
+//! A change is planned and reported like a fault: it begins when it is first requested, and ends when the members have
+//! changed. If they have changed in another way, a competing change has won.
+
+use super::Run;
+use super::faults::targets::ResolvedTarget;
+use super::outcome::Caveat;
+use super::timeline::ScheduledEvent;
+use super::verdict::IDLE_CHANGE;
+use crate::check::RoleLane;
+use crate::cluster::clock::TrueTime;
+use crate::cluster::event::CrashCause;
+use crate::cluster::rng::SeededRng;
+use crate::scenario::{MemberChange, Members, Scenario};
+use crate::system::{ChangeRequest, SufficientSets, System};
+use interregnum_core::{NodeSet, Span};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The shortest time between two calls of one change.
+const MIN_INTERVAL: Span = Span::millis(10);
+
+/// The operator's knowledge of the members.
+#[derive(Debug)]
+pub(super) struct Operator {
+    members: NodeSet,
+    version: u64,
+    /// The spares that have never been members.
+    spares: NodeSet,
+    /// The wanted members of each change that may still take effect, by its index among the planned faults.
+    requested: BTreeMap<u32, NodeSet>,
+    /// The requests that ended with the latest change, each with the time until it is next repeated. The time doubles, so they
+    /// also arrive at the leaders of the new members. The next change ends this, because it might restore the former members.
+    outdated: BTreeMap<u32, (ChangeRequest, Span)>,
+    /// The nodes that [`Members::TARGET_WORDS`] name.
+    latest: [NodeSet; 2],
+    /// The faults that wait for the beginning of a change, each with the number of changes still to come.
+    pub(super) waiting_faults: BTreeMap<u32, u32>,
+    /// The reason for each change that has ended without an effect.
+    failures: BTreeMap<u32, String>,
+    pub(super) lane: RoleLane,
+    pub(super) completed_count: u64,
+    call_count: u32,
+    /// The time between two calls of one change.
+    interval: Span,
+}
+
+impl Operator {
+    /// Returns `None` for a scenario with fixed members.
+    pub(super) fn new(scenario: &Scenario) -> Option<Self> {
+        scenario.workload.get(Members::FIELD)?;
+        let members = scenario.founders();
+        let mut lane = RoleLane::new("members", "were the members");
+        lane.begin(members.to_string(), TrueTime::ZERO);
+        Some(Self {
+            members,
+            version: 0,
+            spares: NodeSet::first(scenario.cluster.nodes).difference(members),
+            requested: BTreeMap::new(),
+            outdated: BTreeMap::new(),
+            latest: [NodeSet::EMPTY; 2],
+            waiting_faults: BTreeMap::new(),
+            failures: BTreeMap::new(),
+            lane,
+            completed_count: 0,
+            call_count: 0,
+            interval: scenario.network.delay.mean.0.times(4).max(MIN_INTERVAL),
+        })
+    }
+
+    pub(super) const fn members(&self) -> NodeSet {
+        self.members
+    }
+
+    /// Returns the nodes that a target word names, or `None` if it is no word of changes.
+    pub(super) fn nodes_named(&self, word: &str) -> Option<NodeSet> {
+        Some(self.latest[Members::TARGET_WORDS.iter().position(|known| *known == word)?])
+    }
+
+    const fn request(&self, to: NodeSet) -> ChangeRequest {
+        ChangeRequest { from: self.members, to, version: self.version }
+    }
+
+    /// Returns the wanted members, or the reason why there are none. `leaving` are the members that `remove` names.
+    fn wanted_members(
+        &self,
+        change: &MemberChange,
+        leaving: NodeSet,
+        (min_count, mut rng): (u32, SeededRng),
+        is_supported: &dyn Fn(ChangeRequest) -> bool,
+    ) -> Result<NodeSet, String> {
+        let unused = self.requested.values().fold(self.spares, |rest, to| rest.difference(*to));
+        let attempt = |add: u8, leaving: NodeSet| {
+            let joining: NodeSet = unused.iter().take(add.into()).collect();
+            let to = self.members.difference(leaving).union(joining);
+            if joining.len() < add.into() {
+                Err("too few unused spares were left".to_owned())
+            } else if to.len() < min_count || to == self.members {
+                Err("too few members would be left".to_owned())
+            } else if !is_supported(self.request(to)) {
+                Err(format!("the system cannot change from {} to {to} at once", self.members))
+            } else {
+                Ok(to)
+            }
+        };
+        if !change.optional {
+            if change.remove.is_some() && leaving.is_empty() {
+                return Err("`remove` named no member at that time".to_owned());
+            }
+            return attempt(change.add, leaving);
+        }
+        let mut smaller =
+            [(change.add.min(1), NodeSet::EMPTY), (0, leaving.iter().take(1).collect())];
+        rng.shuffle(&mut smaller);
+        let whole = attempt(change.add, leaving);
+        smaller.into_iter().fold(whole, |to, (add, leaving)| to.or_else(|_| attempt(add, leaving)))
+    }
+}
+
+impl<S: System> Run<'_, S> {
+    /// Begins the change with this index among the planned faults.
+    #[cold]
+    pub(super) fn begin_change(&mut self, index: u32, change: &MemberChange) {
+        self.follow_members();
+        let (Some(operator), Some(membership)) = (&self.operator, self.system.membership()) else {
+            return;
+        };
+        let (from, mut rng) = (operator.members, self.fault_rng(index));
+        let others = self.whole_nodes(self.cluster.computers().difference(from));
+        let leaving = change.remove.as_ref().map_or(NodeSet::EMPTY, |target| {
+            self.resolve_excluding(target, &others, &mut rng).nodes.intersection(from)
+        });
+        let min_count = if change.optional { self.plan.min_members } else { 1 };
+        let is_supported = |request| membership.change_call(request).is_some();
+        let wanted = operator.wanted_members(change, leaving, (min_count, rng), &is_supported);
+        let Some(operator) = &mut self.operator else { return };
+        let to = match wanted {
+            Ok(to) => to,
+            Err(reason) => return drop(operator.failures.insert(index, reason)),
+        };
+        operator.requested.insert(index, to);
+        operator.outdated.clear();
+        operator.latest = [to.difference(from), from.difference(to)];
+        operator.waiting_faults.values_mut().for_each(|count| *count = count.saturating_sub(1));
+        let due = Vec::from_iter(operator.waiting_faults.extract_if(.., |_, count| *count == 0));
+        let fault = Arc::clone(&self.plan.faults[index as usize].fault);
+        self.record_start(index, &fault, &ResolvedTarget { nodes: to, ..Default::default() });
+        self.repeat_change(index);
+        for (fault_index, _) in due {
+            self.trigger_at_change(fault_index);
+        }
+    }
+
+    /// Calls all present and wanted members. In the calm phase the operator only watches.
+    #[cold]
+    pub(super) fn repeat_change(&mut self, index: u32) {
+        self.follow_members();
+        let (Some(operator), Some(membership)) = (&mut self.operator, self.system.membership())
+        else {
+            return;
+        };
+        let (request, interval) =
+            match (operator.requested.get(&index), operator.outdated.get_mut(&index)) {
+                (Some(to), _) => (operator.request(*to), operator.interval),
+                (None, Some((request, interval))) => {
+                    (*request, std::mem::replace(interval, interval.times(2)))
+                }
+                (None, None) => return,
+            };
+        if let Some(call) = membership.change_call(request).filter(|_| self.calm_since.is_none()) {
+            for node in request.from.union(request.to).iter() {
+                operator.call_count = operator.call_count.wrapping_add(1);
+                let numbered = (operator.call_count, call.clone());
+                self.cluster.call_locally(node, numbered, &mut self.timeline);
+            }
+        }
+        self.timeline
+            .schedule(self.timeline.time().after(interval), ScheduledEvent::ChangeRepeats(index));
+    }
+
+    /// Asks the system for its members. If they have changed, all requested changes end.
+    pub(super) fn follow_members(&mut self) {
+        let (Some(operator), Some(membership)) = (&mut self.operator, self.system.membership())
+        else {
+            return;
+        };
+        let known = membership.members(self.timeline.view(&self.cluster));
+        let Some((version, members)) = known.filter(|known| known.0 > operator.version) else {
+            return;
+        };
+        let former = operator.request(members);
+        (operator.version, operator.members) = (version, members);
+        if former.from == members {
+            return;
+        }
+        operator.completed_count += 1;
+        operator.spares = operator.spares.difference(members);
+        operator.lane.begin(members.to_string(), self.timeline.time());
+        self.timeline.observers.service.members = Some(members);
+        let ended = std::mem::take(&mut operator.requested);
+        let repeat = |(index, to): (&u32, &NodeSet)| {
+            (*index, (ChangeRequest { to: *to, ..former }, operator.interval))
+        };
+        operator.outdated = ended.iter().map(repeat).collect();
+        let lost = ended.iter().filter(|(_, to)| **to != members);
+        let reason = format!("another change came first, and made {members} the members");
+        operator.failures.extend(lost.map(|(index, _)| (*index, reason.clone())));
+        for (index, to) in ended {
+            self.record_end(index);
+            if to == members {
+                self.complete_change(index, former.from.difference(members));
+            }
+        }
+    }
+
+    fn complete_change(&mut self, index: u32, removed: NodeSet) {
+        self.cluster.record_fault_effect(index);
+        let change = self.plan.faults[index as usize].change.as_ref();
+        // The calm phase has promised the checks that its nodes run.
+        if change.is_some_and(|change| change.switch_off) && self.calm_since.is_none() {
+            for process_index in self.whole_nodes(removed).process_indices {
+                self.cluster.keep_down(process_index, index, CrashCause::Power, &mut self.timeline);
+            }
+        }
+    }
+
+    /// Returns the sets from which the calm phase must each heal one: those of the members, and those of each change that
+    /// may still take effect. With fixed members, returns the system's own.
+    pub(super) fn healable_sets(&self) -> Vec<SufficientSets> {
+        let view = self.timeline.view(&self.cluster);
+        let (Some(operator), Some(membership)) = (&self.operator, self.system.membership()) else {
+            return vec![self.system.core(self.setup, view)];
+        };
+        let sets = [&operator.members].into_iter().chain(operator.requested.values());
+        sets.map(|set| SufficientSets { hub: false, ..membership.core_of(*set, view) }).collect()
+    }
+
+    /// Returns a caveat for each listed change that was not completed, and for random ones if no fault explains that none was.
+    pub(super) fn idle_changes(&self) -> Vec<Caveat> {
+        let Some(operator) = &self.operator else { return Vec::new() };
+        let changes = (0..).zip(&self.plan.faults);
+        let changes =
+            changes.filter_map(|(index, planned)| Some((index, planned.change.as_ref()?)));
+        let listed = changes.enumerate().filter(|(_, (_, change))| !change.optional);
+        let idle = listed.filter_map(|(number, (index, _))| {
+            let is_open = operator.requested.contains_key(&index);
+            let open = is_open.then_some("it was not complete at the end of the run");
+            let reason = operator.failures.get(&index).map(String::as_str).or(open)?;
+            Some(format!("changes[{number}] had no effect: {reason}"))
+        });
+        let has_random = self.setup.scenario.members().random > 0;
+        let random = (has_random && operator.completed_count == 0 && !self.had_faults())
+            .then(|| "random had no effect: no change was completed".to_owned());
+        let caveat = |text| Caveat::of_whole_run(format!("{IDLE_CHANGE}{text}"));
+        idle.chain(random).map(caveat).collect()
+    }
+}

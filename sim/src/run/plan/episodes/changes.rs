@@ -1,0 +1,133 @@
+//! Episodes with changes of members. Their faults name nodes by roles, because the members are not known in advance.
+
+use super::kinds::{SYNCED, UNSYNCED, WRITTEN};
+use super::script::{Script, when};
+use super::{add_background, random_longest_time};
+use crate::cluster::rng::SeededRng;
+use crate::run::plan::FaultList;
+use crate::run::plan::cluster_info::ClusterInfo;
+use crate::scenario::{Fault, MemberChange, Members, Partition, Target};
+use interregnum_core::Span;
+
+/// Returns the random changes of one run, and the faults that aim at them.
+pub(in crate::run::plan) fn random_changes(
+    cluster: &ClusterInfo<'_>,
+    mut rng: SeededRng,
+) -> (Vec<MemberChange>, FaultList) {
+    let longest = random_longest_time(cluster, &mut rng);
+    let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
+    if script.percent(30) {
+        add_background(&mut script);
+    }
+    let (count, mut changes) = (u64::from(cluster.random_changes), Vec::new());
+    while (changes.len() as u64) < count {
+        // Each change has its share of the time, and the first and the last share stay free.
+        let share = cluster.chaos_length.mul_div_floor(1, count + 2);
+        script.now = share.times(changes.len() as u64 + 1);
+        script.wait_within(share.max(Span::micros(1)));
+        changes.push(change(&mut script));
+        let second: Option<fn(&mut Script<'_>) -> MemberChange> = match script.up_to(10) {
+            1..=3 => Some(competing),
+            4..=5 => Some(missed),
+            _ => None,
+        };
+        match second.filter(|_| (changes.len() as u64) < count) {
+            Some(second) => changes.push(second(&mut script)),
+            None if script.percent(85) => interrupted(&mut script),
+            None => {}
+        }
+    }
+    (changes, script.faults)
+}
+
+/// Returns a change that begins now. Most add, remove or replace one node.
+fn change(script: &mut Script<'_>) -> MemberChange {
+    let (add, remove) =
+        script.one_of([(1, 0), (1, 0), (0, 1), (0, 1), (1, 1), (1, 1), (2, 2), (3, 3)]);
+    let mut change = MemberChange::at(script.now).adding(add);
+    change.remove = match remove {
+        0 => None,
+        1 if script.percent(50) => Some(leader(script)),
+        count => Some(Target::Random(count.min(script.cluster.computer_count))),
+    };
+    (change.optional, change.switch_off) = (true, remove > 0 && script.percent(50));
+    change
+}
+
+fn any(word: &str) -> Target {
+    Target::Any { word: word.to_owned(), other_than: None }
+}
+
+/// Returns a node with the system's first role, or any member if it has none.
+fn leader(script: &Script<'_>) -> Target {
+    script.cluster.roles.first().map_or(Target::Random(1), |role| any(role))
+}
+
+/// Returns a node that a change concerns.
+fn participant(script: &mut Script<'_>) -> Target {
+    match script.up_to(5) {
+        1 => leader(script),
+        2 | 3 => any(Members::ADDED),
+        4 => any(Members::REMOVED),
+        _ => Target::Random(1),
+    }
+}
+
+/// Nodes stop in the middle of a change, at one of their next writes or syncs. One may restart with records that are not
+/// durable, and then lose power.
+fn interrupted(script: &mut Script<'_>) {
+    for _ in 0..script.up_to(3) {
+        let node = if script.percent(25) { Target::All } else { participant(script) };
+        let (within, nth) = (script.long(), script.up_to(4) + script.up_to(4) - 1);
+        let down = if script.percent(65) { script.brief() } else { script.long() };
+        let (crash, power_loss) = (Fault::crash(node.clone()), script.power_loss(node));
+        match script.up_to(4) {
+            1 => script.add(when(crash, SYNCED, nth, within), down),
+            2 => {
+                script.add_brief(when(crash, WRITTEN, nth * 2, within));
+                let (now, later) = (script.now, script.short());
+                script.wait(later);
+                script.add(power_loss, down);
+                script.now = now;
+            }
+            _ => script.add(when(power_loss, UNSYNCED, nth, within), down),
+        }
+    }
+    if script.percent(30) {
+        let (node, away) = (participant(script), script.long());
+        let within = script.short();
+        script.wait_within(within);
+        script.add(Fault::isolate(node), away);
+    }
+}
+
+/// A node hears nothing of two changes in a row.
+fn missed(script: &mut Script<'_>) -> MemberChange {
+    let (node, gap, after) = (participant(script), script.long(), script.long());
+    let absence = if script.percent(70) { Fault::isolate(node) } else { Fault::pause(node) };
+    script.add(absence, gap + after);
+    script.wait(gap);
+    change(script)
+}
+
+/// The leader is cut off with a change that few nodes know, and its successor gets another one. A node that elects the
+/// successor hears no more of it, and is then the only one that the old leader hears. So it may elect that leader again.
+fn competing(script: &mut Script<'_>) -> MemberChange {
+    let (away, rejoined) = (script.long().max(script.long()), script.longest);
+    let side = Target::Together(vec![leader(script), any(Members::ADDED)]);
+    let (voter, random) = (Target::from(script.node()), Some(script.cluster.computer_count));
+    let deaf = |to: &Target, heard: Target| {
+        let target = Box::new(Target::Together(vec![to.clone(), heard]));
+        let from = Some(Target::OtherThan { target, random });
+        let partition = Partition { from, to: Some(to.clone()), ..Partition::default() };
+        Fault { partition: Some(partition), ..Fault::default() }
+    };
+    script.add(Fault::isolate(side.clone()), away);
+    script.add(deaf(&side, voter.clone()), away + rejoined);
+    // By now the entries from before the cut are written.
+    let settled = script.cluster.round_trip.times(3);
+    script.wait(settled);
+    let after_vote = Fault { reached_by: Some(voter.clone()), ..deaf(&voter, leader(script)) };
+    script.add(when(after_vote, SYNCED, 1, away), away + rejoined);
+    change(script)
+}
