@@ -164,7 +164,7 @@ fn mistakes_in_the_explore_block_are_reported_with_their_line() {
     for (text, wrong) in [
         (r#"{ "bounds": { "crashes": 31, "active": 9 } }"#, "explore.bounds.active"),
         (r#"{ "bounds": {}, "depth": 0 }"#, "explore.depth"),
-        (r#"{ "bounds": {}, "at_least": { "A10": 1 } }"#, "unknown invariant `A10`"),
+        (r#"{ "bounds": {}, "at_least": { "A99": 1 } }"#, "unknown invariant `A99`"),
     ] {
         let lines = "{ \"version\": 1, \"title\": \"t\", \"system\": \"paxos\",\n\"explore\": ";
         let (exit, _, printed) = run_on("scenario check", format!("{lines}{text}\n}}"));

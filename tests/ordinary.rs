@@ -10,6 +10,7 @@
 //! An ordinary scenario has 1 to 9 nodes, mean delays up to 300 ms, up to 20 % loss, duplicates, slow disks and clocks
 //! within the system's assumptions. A few of its settings and of the fields of its workload have extreme values, taken
 //! from the system's JSON schemas. A third of the scenarios have no faults, a third listed ones, a third random ones.
+//! A quarter have random changes of members, if the system has any.
 //!
 //! A scenario is counted as warned if `scenario check` says that its settings cannot work. It may then stall, but it
 //! must not violate an invariant. The exit code is 1 if a scenario failed, if more than a tenth were warned, or if
@@ -20,7 +21,7 @@ use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario};
 use interregnum_sim::run::outcome::Observed;
 use interregnum_sim::run::verdict::{Verdict, judge};
-use interregnum_sim::scenario::{ChaosKind, to_formatted_json};
+use interregnum_sim::scenario::{ChaosKind, Members, to_formatted_json};
 use rayon::prelude::*;
 use serde_json::{Map, Value, json};
 use std::ops::Range;
@@ -155,8 +156,15 @@ impl Generator {
     ) -> Option<LoadedScenario> {
         let load = |file: &Value| load_scenario(file.to_string().as_bytes(), registry).ok();
         let rate_ppm = self.pick(&[0, 0, 0, 100, 500, 20_000, 100_000]);
-        let [settings, workload] = [system.settings_schema(), system.workload_schema()]
-            .map(|schema| self.value(schema.as_value(), schema.as_value(), rate_ppm));
+        let [settings, mut workload] =
+            [system.settings_schema(), system.workload_schema()].map(|mut schema| {
+                let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
+                fields.map(|fields| fields.remove(Members::FIELD));
+                self.value(schema.as_value(), schema.as_value(), rate_ppm)
+            });
+        if system.changes_members() && seed % 4 == 3 {
+            workload[Members::FIELD] = json!({ "spares": self.pick(&[0, 1, 3]), "random": 3 });
+        }
         let seconds = self.pick(&[5, 10, 10, 30]);
         let mut file = json!({
             "version": 1, "title": "An ordinary scenario", "system": system.id(),
@@ -193,7 +201,8 @@ impl Generator {
 
     /// Returns up to three faults of the kinds that the system survives, one after the other. The last may never end.
     fn faults(&mut self, kinds: &[ChaosKind], system: &dyn AnySystem, seconds: u64) -> Value {
-        let roles = system.target_words().iter().map(|word| json!({ "any": word }));
+        let words = system.target_words().iter().filter(|it| !Members::TARGET_WORDS.contains(it));
+        let roles = words.map(|word| json!({ "any": word }));
         let targets: Vec<_> = roles.chain([json!({ "node": 0 }), json!({ "random": 1 })]).collect();
         let count = self.pick(&[1, 2, 3]);
         let slot_ms = seconds * 1_000 / (count + 1);

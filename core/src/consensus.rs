@@ -40,6 +40,11 @@ pub trait App: AppData + Default {
     fn fingerprint(&self) -> Fingerprint {
         Fingerprint::of(self)
     }
+
+    /// Returns true if no further entry may be applied, because other members continue from this state.
+    fn is_stopped(&self) -> bool {
+        false
+    }
 }
 
 /// A position in the agreed sequence, which starts at 1. The value 0 means that no slot was applied.

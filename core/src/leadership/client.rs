@@ -8,7 +8,7 @@ use super::message::{
     StopReason, Timer, Wish, WishNumber,
 };
 use super::rules::Rules;
-use super::{Config, LeadershipProcess, SERVICE};
+use super::{Config, LeadershipProcess, RoleLog, SERVICE};
 use crate::{CallId, Context, Deadline, Input, Layers, LocalTime, Span, StableHash, Window};
 use alloc::vec::Vec;
 use core::fmt;
@@ -55,9 +55,9 @@ impl Period {
 }
 
 impl<N: RoleKey> Client<N> {
-    pub(super) fn boot<R: Rules>(
+    pub(super) fn boot<R: Rules, L: RoleLog<R, N>>(
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Self {
         let mut client = Self { roles: LiteMap::new(), watches: LiteMap::new(), status_version: 0 };
         client.on_beat(config, cx);
@@ -84,11 +84,11 @@ impl<N: RoleKey> Client<N> {
         self.roles.keys().filter_map(move |role| Some((*role, self.leading_epoch(*role, now)?)))
     }
 
-    pub(super) fn step<R: Rules>(
+    pub(super) fn step<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        input: Input<LeadershipProcess<R, N, L>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         match input {
             Input::Timer(Layers::Upper(Timer::Beat)) => self.on_beat(config, cx),
@@ -129,17 +129,20 @@ impl<N: RoleKey> Client<N> {
     }
 
     /// Makes the regular check.
-    fn on_beat<R: Rules>(
+    fn on_beat<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
         self.send_status(cx);
     }
 
     /// Ends leadership whose deadline or period has passed, and sends the current status to the service.
-    fn send_status<R: Rules>(&mut self, cx: &mut Context<'_, LeadershipProcess<R, N>>) {
+    fn send_status<R: Rules, L: RoleLog<R, N>>(
+        &mut self,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
         let now = cx.now();
         for (id, role_state) in &mut self.roles {
             if role_state.leadership.is_some_and(|(_, until)| until.is_passed(now)) {
@@ -154,12 +157,12 @@ impl<N: RoleKey> Client<N> {
         cx.notify(SERVICE, Layers::Upper(Notice::Status(status)));
     }
 
-    fn on_call<R: Rules>(
+    fn on_call<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
         id: CallId,
         call: Call<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         match call {
             Call::Want { role, priority } => {
@@ -207,21 +210,21 @@ impl<N: RoleKey> Client<N> {
     }
 
     /// Wants to lead a role until the process ends.
-    pub(super) fn want<R: Rules>(
+    pub(super) fn want<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         role: N,
         priority: Priority,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         self.roles.entry(role).or_default().set_wish(Some(priority), cx);
         self.send_status(cx);
     }
 
     /// Gives up a role, and waits for it again after the clients that wait now.
-    pub(super) fn step_aside<R: Rules>(
+    pub(super) fn step_aside<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         role: N,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let role_state = self.roles.entry(role).or_default();
         let priority = role_state.wish.wants;
@@ -232,13 +235,13 @@ impl<N: RoleKey> Client<N> {
 
     /// Handles a user's request to lead a role, for one period or until a user asks the client to leave. If there are
     /// several requests, the highest priority and the longest time count until the client gives up the role.
-    fn on_want<R: Rules>(
+    fn on_want<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
         (role, priority): (N, Priority),
         period: Option<Span>,
         id: CallId,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let now = cx.now();
         let role_state = self.roles.entry(role).or_default();
@@ -264,13 +267,13 @@ impl<N: RoleKey> Client<N> {
     ///
     /// If a user asked the client to leave the role just before this election, the client does not want the role any
     /// more. It gives the role back by reporting the new epoch as left.
-    fn on_elected<R: Rules>(
+    fn on_elected<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
         id: N,
         epoch: Epoch,
         until: Deadline,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let role_state = self.roles.entry(id).or_default();
         if config.rules.is_left(epoch, role_state.wish.left) {
@@ -312,10 +315,10 @@ impl<N: RoleKey> Client<N> {
 
 impl RoleState {
     /// Changes the client's wish. `priority` is `None` if it no longer wants to lead.
-    fn set_wish<R: Rules, N: RoleKey>(
+    fn set_wish<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
         &mut self,
         priority: Option<Priority>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let nth = self.wish.number.nth + 1;
         (self.wish.wants, self.wish.number) = (priority, WishNumber { life: cx.life(), nth });
@@ -346,11 +349,11 @@ impl RoleState {
     }
 
     /// Gives up the role if the period has ended for which the client wanted it.
-    fn end_period_if_over<R: Rules, N: RoleKey>(
+    fn end_period_if_over<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
         &mut self,
         role: N,
         now: LocalTime,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         if self.period.is_over(now) {
             self.period = Period::Endless;
@@ -360,11 +363,11 @@ impl RoleState {
     }
 
     /// Ends the client's leadership of a role. It never acts again in that epoch.
-    fn stop_leading<R: Rules, N: RoleKey>(
+    fn stop_leading<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
         &mut self,
         role: N,
         reason: StopReason,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         if let Some((epoch, _)) = self.leadership.take() {
             self.wish.left = epoch;

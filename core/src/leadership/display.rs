@@ -1,9 +1,9 @@
 //! The one-line summary of a process's state for traces.
 
-use super::{LeadershipProcess, RoleKey, Rules};
+use super::{LeadershipProcess, RoleKey, RoleLog, Rules};
 use core::fmt;
 
-impl<R: Rules, N: RoleKey> fmt::Display for LeadershipProcess<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> fmt::Display for LeadershipProcess<R, N, L> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Service(service) => service.fmt(f),

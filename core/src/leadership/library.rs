@@ -4,7 +4,7 @@
 //! and both crash together. They share one timer, because both check their state at the same interval.
 
 use super::message::{Message, Notice, Priority, RoleId, RoleKey};
-use super::{Client, Config, LeadershipProcess, Rules, SERVICE, STORE, Service};
+use super::{Client, Config, LeadershipProcess, Log, RoleLog, Rules, SERVICE, STORE, Service};
 use crate::{Context, DiskImage, Effect, Host, Input, Layers, Machine, NodePart, StableHash};
 use alloc::collections::VecDeque;
 
@@ -13,19 +13,19 @@ const INNER_CLIENT: NodePart = NodePart(STORE.0 + 1);
 
 /// A service and its client in one process.
 #[derive(Clone, Debug, StableHash)]
-pub struct Library<R: Rules, N: RoleKey = RoleId> {
-    service: Service<R, N>,
+pub struct Library<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
+    service: Service<R, N, L>,
     client: Client<N>,
 }
 
 /// The undelivered notices between client and service, with their receivers.
 type Notices<N> = VecDeque<(NodePart, Notice<N>)>;
 
-impl<R: Rules, N: RoleKey> Library<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     pub(super) fn boot(
         config: &Config<R>,
-        image: &DiskImage<<LeadershipProcess<R, N> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Self {
         let mut notices = Notices::new();
         let client = collect_notices(&mut notices, cx, |cx| Client::boot(config, cx));
@@ -41,7 +41,7 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         config: &Config<R>,
         role: N,
         priority: Priority,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         self.run(config, cx, |library, cx| library.client.want(role, priority, cx));
     }
@@ -51,14 +51,14 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         &mut self,
         config: &Config<R>,
         role: N,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         self.run(config, cx, |library, cx| library.client.step_aside(role, cx));
     }
 
     /// Returns the service.
     #[must_use]
-    pub fn service(&self) -> &Service<R, N> {
+    pub fn service(&self) -> &Service<R, N, L> {
         &self.service
     }
 
@@ -71,8 +71,8 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
     pub(super) fn step(
         &mut self,
         config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        input: Input<LeadershipProcess<R, N, L>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         match input {
             // The client runs first, so that the service knows its current status.
@@ -95,8 +95,8 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
     fn run(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
-        action: impl FnOnce(&mut Self, &mut Context<'_, LeadershipProcess<R, N>>),
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        action: impl FnOnce(&mut Self, &mut Context<'_, LeadershipProcess<R, N, L>>),
     ) {
         let mut notices = Notices::new();
         collect_notices(&mut notices, cx, |cx| action(self, cx));
@@ -108,7 +108,7 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
         &mut self,
         config: &Config<R>,
         mut notices: Notices<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         while let Some((to, notice)) = notices.pop_front() {
             let notice = Layers::Upper(notice);
@@ -124,25 +124,27 @@ impl<R: Rules, N: RoleKey> Library<R, N> {
 }
 
 /// Runs the client or the service with `run`, and collects the notices that it sends.
-fn collect_notices<R: Rules, N: RoleKey, T>(
+fn collect_notices<R: Rules, N: RoleKey, L: RoleLog<R, N>, T>(
     notices: &mut Notices<N>,
-    cx: &mut Context<'_, LeadershipProcess<R, N>>,
-    run: impl FnOnce(&mut Context<'_, LeadershipProcess<R, N>>) -> T,
+    cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    run: impl FnOnce(&mut Context<'_, LeadershipProcess<R, N, L>>) -> T,
 ) -> T {
     let me = cx.me();
     run(&mut Context::new(me, &mut NoticeCollector { host: cx.host(), notices }))
 }
 
 /// The host of the client or the service. It also passes the notices to the outer host, so that they appear in traces.
-struct NoticeCollector<'h, R: Rules, N: RoleKey> {
-    host: &'h mut dyn Host<LeadershipProcess<R, N>>,
+struct NoticeCollector<'h, R: Rules, N: RoleKey, L: RoleLog<R, N>> {
+    host: &'h mut dyn Host<LeadershipProcess<R, N, L>>,
     notices: &'h mut Notices<N>,
 }
 
-impl<R: Rules, N: RoleKey> Host<LeadershipProcess<R, N>> for NoticeCollector<'_, R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Host<LeadershipProcess<R, N, L>>
+    for NoticeCollector<'_, R, N, L>
+{
     crate::machine::forward_all_but_emit!(host);
 
-    fn emit(&mut self, effect: Effect<LeadershipProcess<R, N>>) {
+    fn emit(&mut self, effect: Effect<LeadershipProcess<R, N, L>>) {
         if let Effect::Notify { to, notice: Layers::Upper(notice) } = &effect {
             self.notices.push_back((*to, notice.clone()));
         }

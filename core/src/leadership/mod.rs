@@ -10,7 +10,7 @@
 //! **Source.** The leader-election patent family of US 9,596,301, with corrections that were found by running it.
 //!
 //! **Assumptions.** The rate of every clock is within the configured bound. Notices between processes of a node may be
-//! delayed, lost or reordered. Membership is fixed.
+//! delayed, lost or reordered.
 //!
 //! **Guarantees.** Two clients never lead a role at the same time. The epochs of a role only grow. If the leader of a
 //! role ends, another client that wants the role is elected: immediately if only the client ended, and after the
@@ -38,7 +38,10 @@
 //! **Two forms.** Services and clients can be separate processes, which crash independently. Or a program contains the
 //! service as a library (`library`). Then both end together, and each program renews a session of its own.
 //!
-//! **Limits.** Membership cannot change. Roles need not be defined before use.
+//! **Changing members.** With [`ChangingLog`], the table and the state of each service outlast a change. A removed node's
+//! session expires as if the node had failed. Homes and stores stay on the founders.
+//!
+//! Roles need not be defined before use.
 
 mod client;
 mod client_state;
@@ -46,6 +49,7 @@ mod config;
 mod display;
 mod explore;
 mod library;
+mod log;
 mod message;
 mod roles;
 mod rules;
@@ -55,6 +59,7 @@ mod store;
 pub use client::{Client, RoleState};
 pub use config::{Config, ProcessLayout, Terms};
 pub use library::Library;
+pub use log::{ChangingLog, Log, RoleLog};
 pub use message::{
     Call, Change, Command, Epoch, Fact, LastKnownChange, LeaderChange, Message, News, Notice,
     Priority, Record, Reply, RoleId, RoleKey, RoleName, SessionId, Status, StopReason, Ticket,
@@ -65,13 +70,14 @@ pub use rules::{CorrectRules, Rules};
 pub use service::Service;
 pub use store::Store;
 
-use crate::paxos::{self, Paxos};
+use crate::paxos;
 use crate::starts::{self, CountsStarts, StartNumber};
 use crate::{
     Context, DiskImage, DiskPlace, Input, Layered, Layers, Machine, Never, NodeId, NodePart,
     StableHash,
 };
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::ops::Range;
 
 /// The names of the probes with which this protocol marks rare branches.
@@ -85,9 +91,6 @@ pub const PROBES: &[&str] = &[
     "leadership/yield-of-other-epoch",
 ];
 
-/// The log below the service.
-pub type Log<R, N = RoleId> = Paxos<Roles<R, N>, paxos::CorrectRules>;
-
 /// The process of a node that runs the service.
 pub const SERVICE: NodePart = NodePart::MAIN;
 /// The process of a node that runs the store. All later processes are clients.
@@ -95,25 +98,25 @@ pub const STORE: NodePart = NodePart(1);
 
 /// A process of a node.
 #[derive(Clone, Debug, StableHash)]
-pub enum LeadershipProcess<R: Rules, N: RoleKey = RoleId> {
+pub enum LeadershipProcess<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
     /// The local service.
-    Service(Box<Service<R, N>>),
+    Service(Box<Service<R, N, L>>),
     /// A store on which leaders act.
     Store(Store<N>),
     /// A program that wants to lead roles.
     Client(Client<N>),
     /// A program that wants to lead roles and contains the service.
-    Library(Box<Library<R, N>>),
+    Library(Box<Library<R, N, L>>),
 }
 
-impl<R: Rules, N: RoleKey> Machine for LeadershipProcess<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Machine for LeadershipProcess<R, N, L> {
     type Config = Config<R>;
-    type Message = Layers<paxos::Message<Roles<R, N>>, Message<R, N>>;
+    type Message = Layers<L::Message, Message<R, N>>;
     type Timer = Layers<paxos::Timer, Timer>;
-    type Record = Layers<paxos::Record<Roles<R, N>>, Record<N>>;
-    type Ticket = Layers<paxos::Ticket, Ticket<N>>;
-    type Call = Layers<paxos::Call<Roles<R, N>>, Call<N>>;
-    type Reply = Layers<paxos::Reply<Roles<R, N>>, Reply>;
+    type Record = Layers<L::Record, Record<N>>;
+    type Ticket = Layers<L::Ticket, Ticket<N>>;
+    type Call = Layers<L::Call, Call<N>>;
+    type Reply = Layers<L::Reply, Reply>;
     type Notice = Layers<Never, Notice<N>>;
     type Fact = Layers<paxos::Fact, Fact<N>>;
 
@@ -149,10 +152,10 @@ impl<R: Rules, N: RoleKey> Machine for LeadershipProcess<R, N> {
     }
 }
 
-impl<R: Rules, N: RoleKey> Layered<Log<R, N>> for LeadershipProcess<R, N> {
-    const VOLUMES: Range<u8> = 1..2;
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Layered<L> for LeadershipProcess<R, N, L> {
+    const VOLUMES: Range<u8> = 1..1 + L::VOLUME_COUNT;
 
-    fn layer(&self) -> Option<&Log<R, N>> {
+    fn layer(&self) -> Option<&L> {
         match self {
             Self::Service(service) => Some(service.log()),
             Self::Library(library) => Some(library.service().log()),
@@ -170,16 +173,24 @@ pub fn initial_records<R: Rules, N: RoleKey>(
     config: &Config<R>,
     node: NodeId,
 ) -> impl Iterator<Item = (DiskPlace, <LeadershipProcess<R, N> as Machine>::Record)> {
+    with_first_start::<R, N, Log<R, N>>(
+        paxos::record::initial_records(config.log.cluster_id(), node).to_vec(),
+    )
+}
+
+/// Like [`initial_records`], with the first records of any log.
+pub fn with_first_start<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
+    log_records: Vec<(DiskPlace, L::Record)>,
+) -> impl Iterator<Item = (DiskPlace, <LeadershipProcess<R, N, L> as Machine>::Record)> {
     let to_log_volume = |(place, record): (DiskPlace, _)| {
-        let volume = LeadershipProcess::<R, N>::outward(place.volume);
+        let volume = LeadershipProcess::<R, N, L>::outward(place.volume);
         (DiskPlace { volume, ..place }, Layers::Lower(record))
     };
-    let log_records = paxos::record::initial_records(config.log.cluster_id(), node);
-    let first_start = starts::initial_record::<LeadershipProcess<R, N>>();
+    let first_start = starts::initial_record::<LeadershipProcess<R, N, L>>();
     log_records.into_iter().map(to_log_volume).chain([first_start])
 }
 
-impl<R: Rules, N: RoleKey> CountsStarts for LeadershipProcess<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> CountsStarts for LeadershipProcess<R, N, L> {
     fn record(number: StartNumber) -> Self::Record {
         Layers::Upper(Record::Start(number))
     }

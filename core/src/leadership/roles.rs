@@ -139,6 +139,11 @@ impl<R: Rules, N: RoleKey> Default for Roles<R, N> {
 }
 
 impl<R: Rules, N: RoleKey> Roles<R, N> {
+    /// Returns the latest session of each node that ever had one.
+    pub fn sessions(&self) -> impl Iterator<Item = (NodeId, &Session)> {
+        self.sessions.iter().map(|(node, session)| (*node, session))
+    }
+
     /// Returns the latest session of a node.
     #[must_use]
     pub fn session(&self, node: NodeId) -> Option<&Session> {

@@ -27,6 +27,16 @@ pub trait Rules: AppData {
         duration
     }
 
+    /// Returns true if a service watches the session of a node, which may have been removed from the members.
+    fn watches_session(&self, is_member: bool) -> bool {
+        true
+    }
+
+    /// Returns true if a session may be reported as expired. The clients of a removed node may not know of its removal.
+    fn has_expired(&self, has_time_passed: bool, is_member: bool) -> bool {
+        has_time_passed
+    }
+
     /// Returns true if a session whose time has passed ends for good, so that a late renewal does not continue it.
     fn ends_lapsed(&self) -> bool {
         true

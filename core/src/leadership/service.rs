@@ -20,23 +20,24 @@ use super::message::{
 };
 use super::roles::Role;
 use super::rules::Rules;
-use super::{Config, LeadershipProcess, Log, SERVICE};
-use crate::consensus::{Consensus, ProposeError};
+use super::{Config, LeadershipProcess, Log, RoleLog, SERVICE};
+use crate::consensus::ProposeError;
 use crate::starts::StartCounter;
 use crate::{
     CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, Life, LocalTime,
-    Machine, NodeId, NodeMap, NodePart, ProcessId, StableHash, Window,
+    Machine, NodeId, NodePart, ProcessId, StableHash, Window,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::fmt;
+use core::marker::PhantomData;
 use litemap::LiteMap;
 
 /// The service of a node.
 #[derive(Clone, Debug, StableHash)]
-pub struct Service<R: Rules, N: RoleKey = RoleId> {
-    log: Box<Log<R, N>>,
+pub struct Service<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
+    log: Box<L>,
     /// The changes for which the log has no room yet. It is empty unless this node leads the log.
     backlog: Backlog<N>,
     starts: StartCounter,
@@ -55,7 +56,7 @@ pub struct Service<R: Rules, N: RoleKey = RoleId> {
     earlier_deadlines_end: Option<Deadline>,
     /// The time from which this node may take its home roles back.
     reclaim_after: Option<Deadline>,
-    seen_sessions: NodeMap<Option<SeenSession>>,
+    seen_sessions: LiteMap<NodeId, SeenSession>,
     clients: LiteMap<NodePart, ClientState<N>>,
     /// The last epoch of each role that a client of this node has left.
     last_left_epochs: LiteMap<N, Epoch>,
@@ -63,6 +64,8 @@ pub struct Service<R: Rules, N: RoleKey = RoleId> {
     sent_deadlines: LiteMap<N, (Epoch, Deadline)>,
     /// The epoch and target node of each role led here, when the service last reconciled the role.
     last_reconciled: LiteMap<N, (Epoch, Option<NodeId>)>,
+    #[stable_hash(skip)]
+    rules: PhantomData<fn() -> R>,
     /// The roles that no client leads or wants, with their last epochs, and the time from which each may be deleted.
     unused_roles: LiteMap<N, (Epoch, Deadline)>,
 }
@@ -77,16 +80,16 @@ struct SeenSession {
     expires_at: Deadline,
 }
 
-impl<R: Rules, N: RoleKey> Service<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     pub(super) fn boot(
         config: &Config<R>,
-        image: &DiskImage<<LeadershipProcess<R, N> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Self {
-        let starts = StartCounter::from_image::<LeadershipProcess<R, N>>(image);
+        let starts = StartCounter::from_image::<LeadershipProcess<R, N, L>>(image);
         starts.make_durable(image, cx);
-        let log_image = LeadershipProcess::<R, N>::image(image);
-        let log = cx.layer(|cx| Log::<R, N>::boot(&config.log, &log_image, cx));
+        let log_image = LeadershipProcess::<R, N, L>::image(image);
+        let log = cx.layer(|cx| L::boot(&config.log, &log_image, cx));
         cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
         Self {
             log: Box::new(log),
@@ -99,28 +102,29 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
             first_renewal_by: None,
             earlier_deadlines_end: None,
             reclaim_after: None,
-            seen_sessions: NodeMap::new(config.log.settings().members, |_| None),
+            seen_sessions: LiteMap::new(),
             clients: LiteMap::new(),
             last_left_epochs: LiteMap::new(),
             sent_deadlines: LiteMap::new(),
             last_reconciled: LiteMap::new(),
+            rules: PhantomData,
             unused_roles: LiteMap::new(),
         }
     }
 
     /// Returns the log as it is known on this node.
     #[must_use]
-    pub fn log(&self) -> &Log<R, N> {
+    pub fn log(&self) -> &L {
         &self.log
     }
 
     pub(super) fn step(
         &mut self,
         config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        input: Input<LeadershipProcess<R, N, L>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
-        match LeadershipProcess::<R, N>::inward(input) {
+        match LeadershipProcess::<R, N, L>::inward(input) {
             Ok(input) => self.step_log(config, input, cx),
             Err(Input::Timer(Layers::Upper(Timer::Beat))) => {
                 cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
@@ -164,8 +168,8 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
     fn step_log(
         &mut self,
         config: &Config<R>,
-        input: Input<Log<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        input: Input<L>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let (applied_before, leader_before) =
             (self.log.applied(), self.log.leader_hint(&config.log));
@@ -189,7 +193,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         call: CallId,
         role: N,
         to: NodeId,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let Some(&Role { epoch, holder: Some(_), .. }) = self.log.app().role(role) else {
             return cx.reply(call, Layers::Upper(Reply::NotLeader));
@@ -204,7 +208,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         config: &Config<R>,
         from: NodePart,
         status: Status<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let silent_from = Deadline::after(cx.now(), config.terms.silence());
         let state = client_state(&mut self.clients, from, silent_from);
@@ -229,7 +233,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         config: &Config<R>,
         part: NodePart,
         life: Life,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let silent_from = Deadline::after(cx.now(), config.terms.silence());
         let state = client_state(&mut self.clients, part, silent_from);
@@ -246,7 +250,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
     }
 
     /// Handles new entries of the log that concern this node's session, or the roles that are led or watched here.
-    fn on_applied(&mut self, config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N>>) {
+    fn on_applied(&mut self, config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N, L>>) {
         let (me, now) = (cx.me().node, cx.now());
         let (had_session, mut changes) = (self.session_until.is_some(), Vec::new());
         self.renew_session(config, me, now, false, &mut changes);
@@ -267,7 +271,11 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
 
     /// Renews this node's session, proposes to expire those of failed nodes, and reconciles all roles. This happens
     /// regularly, and when the log has a new leader.
-    fn reconcile_all(&mut self, config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N>>) {
+    fn reconcile_all(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
         let (me, now) = (cx.me().node, cx.now());
         let mut changes = Vec::new();
         self.renew_session(config, me, now, true, &mut changes);
@@ -293,7 +301,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         &mut self,
         config: &Config<R>,
         roles: BTreeSet<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let now = cx.now();
         // Without a guaranteed session, no client of this node may lead, so none is informed or proposed.
@@ -320,7 +328,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         until: Deadline,
         now: LocalTime,
         changes: &mut Vec<Change<N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let Some(role) = self.log.app().role(id) else { return };
         let is_repeated = self.last_reconciled.get(&id) == Some(&(role.epoch, role.moves_to));
@@ -435,7 +443,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         let table = self.log.app();
         let is_unused = |id: N, epoch| table.role(id).is_some_and(|role| role.is_unused(epoch));
         self.unused_roles.retain(|id, (epoch, _)| is_unused(*id, *epoch));
-        let leads_log = self.log.leading_ballot().is_some();
+        let leads_log = self.log.leads();
         for (id, role) in table.roles().filter(|(id, role)| is_unused(*id, role.epoch)) {
             let delete_after = Deadline::after(now, config.terms.session);
             let (epoch, delete_after) =
@@ -454,7 +462,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
     fn notify_watchers(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let table = self.log.app();
         for (part, state) in self.clients.iter_mut() {
@@ -475,7 +483,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         &mut self,
         config: &Config<R>,
         change: Change<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         let command = Command { rules: config.rules.clone(), change };
         let result = self.propose_to_log(config, &command, cx);
@@ -486,7 +494,10 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         if let Some(leader) = hint.filter(|_| trusts_hint) {
             return send_proposal(leader, command, false, cx);
         }
-        for node in config.log.others() {
+        // A spare or a removed node proposes nothing.
+        let mut others = self.log.members(&config.log);
+        let is_member = others.remove(cx.me().node);
+        for node in others.iter().filter(|_| is_member) {
             send_proposal(node, command.clone(), true, cx);
         }
     }
@@ -500,7 +511,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         &mut self,
         config: &Config<R>,
         command: &Command<R, N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Result<(), ProposeError> {
         if self.log.is_in_progress(command) {
             return Ok(());
@@ -516,7 +527,7 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
     fn propose_backlog(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         while let Some(change) = self.backlog.next() {
             // Since this service asked for one of its home roles, its session may have lapsed or its clients ended.
@@ -546,17 +557,17 @@ fn client_state<N: RoleKey>(
 
 /// Asks the service of another node to propose a command. With `pass_on`, a node that does not lead sends it on to the
 /// leader.
-fn send_proposal<R: Rules, N: RoleKey>(
+fn send_proposal<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
     node: NodeId,
     command: Command<R, N>,
     pass_on: bool,
-    cx: &mut Context<'_, LeadershipProcess<R, N>>,
+    cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
 ) {
     let to = ProcessId { node, part: SERVICE };
     cx.send(to, Layers::Upper(Message::Propose { command, pass_on }));
 }
 
-impl<R: Rules, N: RoleKey> fmt::Display for Service<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> fmt::Display for Service<R, N, L> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.session_until {
             Some(until) => write!(f, "has a session until {until:?}")?,

@@ -7,15 +7,17 @@
 
 use super::message::{Epoch, Message, Record, RoleId, RoleKey, Ticket};
 use super::rules::Rules;
-use super::{Config, LeadershipProcess};
+use super::{Config, LeadershipProcess, RoleLog};
 use crate::{
     Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layers, Machine, SlotContent,
     StableHash, Volume,
 };
 use alloc::collections::BTreeMap;
 
-/// The volume of the store.
-const VOLUME: Volume = Volume::Local(2);
+/// Returns the volume of the store. It follows that of the service and those of the log.
+const fn volume<R: Rules, N: RoleKey, L: RoleLog<R, N>>() -> Volume {
+    Volume::Local(1 + L::VOLUME_COUNT)
+}
 
 /// The state of a store. Traces print it with the names of its fields.
 #[derive(Clone, Debug, StableHash)]
@@ -29,13 +31,13 @@ pub struct Store<N: RoleKey = RoleId> {
 }
 
 impl<N: RoleKey> Store<N> {
-    pub(super) fn boot<R: Rules>(
+    pub(super) fn boot<R: Rules, L: RoleLog<R, N>>(
         config: &Config<R>,
-        image: &DiskImage<<LeadershipProcess<R, N> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Self {
         let mut store = Self { seen: BTreeMap::new(), free: DiskSlot(0), ready: false };
-        for (slot, content) in image.range(VOLUME, 0..u64::MAX) {
+        for (slot, content) in image.range(volume::<R, N, L>(), 0..u64::MAX) {
             store.free = config.rules.slot_after(slot);
             if let SlotContent::Intact {
                 record: Layers::Upper(Record::Seen { role, epoch }), ..
@@ -51,16 +53,16 @@ impl<N: RoleKey> Store<N> {
             }
         }
         if config.rules.becomes_ready(store.free > DiskSlot(0)) {
-            cx.sync(VOLUME, Layers::Upper(Ticket::Found));
+            cx.sync(volume::<R, N, L>(), Layers::Upper(Ticket::Found));
         }
         store
     }
 
-    pub(super) fn step<R: Rules>(
+    pub(super) fn step<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
-        input: Input<LeadershipProcess<R, N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        input: Input<LeadershipProcess<R, N, L>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         match input {
             Input::Message { from, message: Layers::Upper(Message::Act { role, epoch, call }) } => {
@@ -72,15 +74,18 @@ impl<N: RoleKey> Store<N> {
                     let is_first = *highest_epoch == Epoch::default();
                     *highest_epoch = epoch;
                     if config.rules.writes_epoch(is_first) {
-                        let place = DiskPlace { volume: VOLUME, slot: self.free };
+                        let place = DiskPlace { volume: volume::<R, N, L>(), slot: self.free };
                         cx.write(place, Layers::Upper(Record::Seen { role, epoch }));
                         self.free = DiskSlot(self.free.0 + 1);
                     }
                 }
-                cx.sync(VOLUME, Layers::Upper(Ticket::Seen { to: from, role, epoch, call }));
+                cx.sync(
+                    volume::<R, N, L>(),
+                    Layers::Upper(Ticket::Seen { to: from, role, epoch, call }),
+                );
             }
             Input::Disk { ticket: Layers::Upper(ticket), outcome } => {
-                if outcome == DiskOutcome::Synced {
+                if matches!(outcome, DiskOutcome::Synced) {
                     self.on_synced(config, ticket, cx);
                 } else {
                     cx.halt("the store cannot remember what it has seen");
@@ -90,11 +95,11 @@ impl<N: RoleKey> Store<N> {
         }
     }
 
-    fn on_synced<R: Rules>(
+    fn on_synced<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
         ticket: Ticket<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N>>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         match ticket {
             Ticket::Found => self.ready = true,

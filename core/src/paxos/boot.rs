@@ -26,9 +26,9 @@ use core::marker::PhantomData;
 
 /// The snapshot below the log. The log starts directly above it. The disk may hold records of a few earlier
 /// slots, but they do not show which entries were chosen.
-struct BaseSnapshot<A: App> {
+pub(super) struct BaseSnapshot<A: App> {
     /// The snapshot, or `None` before the first one.
-    snapshot: Option<Arc<Snapshot<A>>>,
+    pub(super) snapshot: Option<Arc<Snapshot<A>>>,
     /// The index of its place in `SNAPSHOTS`.
     index: u8,
 }
@@ -119,7 +119,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 current_write: None,
                 erased_below: LogSlot::FIRST,
             },
-            election: Election::new(config.settings().members, promised),
+            election: Election::new(config.members(), promised),
             role: Role::Follower,
             rules: PhantomData,
         }
@@ -298,7 +298,7 @@ fn find_damage<A: App, R: Rules>(
 }
 
 /// Finds the snapshot that the pointer names. Returns `None` if it is lost.
-fn find_base<A: App>(image: &DiskImage<Record<A>>) -> Option<BaseSnapshot<A>> {
+pub(super) fn find_base<A: App>(image: &DiskImage<Record<A>>) -> Option<BaseSnapshot<A>> {
     match image.record(POINTER) {
         Some(Record::Pointer { applied: LogSlot::ZERO, place, .. }) => {
             Some(BaseSnapshot { snapshot: None, index: *place })

@@ -84,6 +84,9 @@ pub struct Config<R> {
     cluster: ClusterId,
     tag: ClusterId,
     settings: Settings,
+    /// The nodes that `settings.members` counts. They are the first ones, except in later eras.
+    #[stable_hash(skip)]
+    members: NodeSet,
 }
 
 /// The reason why settings were rejected.
@@ -148,12 +151,40 @@ impl<R> Config<R> {
         if settings.batch == 0 || settings.in_flight == 0 {
             return Err(ConfigError::Window);
         }
+        Ok(Self::of_members(rules, me, settings, NodeSet::first(members)))
+    }
+
+    fn of_members(rules: R, me: NodeId, settings: Settings, members: NodeSet) -> Self {
         let to_cluster_id =
             |Fingerprint(hash)| ClusterId(u64::try_from(hash >> 64).unwrap_or(settings.cluster));
-        let cluster = to_cluster_id(Fingerprint::of(&(settings.cluster, members)));
+        let cluster = to_cluster_id(Fingerprint::of(&(settings.cluster, settings.members)));
         // Nodes with different lease terms must not take part in one lease.
-        let tag = to_cluster_id(Fingerprint::of(&(settings.cluster, members, settings.lease)));
-        Ok(Self { rules, me, cluster, tag, settings })
+        let tag =
+            to_cluster_id(Fingerprint::of(&(settings.cluster, settings.members, settings.lease)));
+        Self { rules, me, cluster, tag, settings, members }
+    }
+
+    /// Returns the same configuration for another node. [`Eras`](super::Eras) treats a node that is no member as a spare.
+    #[must_use]
+    pub fn for_node(self, me: NodeId) -> Self {
+        Self { me, ..self }
+    }
+
+    /// Returns the configuration in an era. Each era is a cluster of its own, and era 0 is the present one.
+    pub(super) fn in_era(&self, number: u64, members: NodeSet) -> Self
+    where
+        R: Clone,
+    {
+        let cluster = self.settings.cluster.wrapping_add(number);
+        let count = u8::try_from(members.len()).unwrap_or(u8::MAX);
+        let settings = Settings { cluster, members: count, ..self.settings.clone() };
+        Self::of_members(self.rules.clone(), self.me, settings, members)
+    }
+
+    /// Returns the nodes of the cluster.
+    #[must_use]
+    pub const fn members(&self) -> NodeSet {
+        self.members
     }
 
     /// Returns this node's id.
@@ -188,14 +219,15 @@ impl<R> Config<R> {
 
     /// Returns every other node.
     pub fn others(&self) -> impl Iterator<Item = NodeId> + use<R> {
-        let me = self.me;
-        NodeId::first(self.settings.members).filter(move |node| *node != me)
+        let mut others = self.members;
+        others.remove(self.me);
+        others.iter()
     }
 
     /// Returns true if `process` is another node's consensus process in this cluster. `me` is this process.
     #[must_use]
     pub fn is_peer(&self, me: ProcessId, process: ProcessId) -> bool {
-        process.node.0 < self.settings.members && process.part == me.part && process != me
+        self.members.contains(process.node) && process.part == me.part && process != me
     }
 
     /// Returns the number of slots above its log start for which a node accepts entries. It fetches later ones in

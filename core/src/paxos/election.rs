@@ -57,7 +57,7 @@ pub(super) struct ElectionView {
 
 impl Election {
     /// Returns the state after boot. The owner of the last promised ballot probably leads, but has not answered yet.
-    pub(super) fn new(members: u8, promised: Ballot) -> Self {
+    pub(super) fn new(members: NodeSet, promised: Ballot) -> Self {
         Self {
             heartbeat_round: 0,
             may_lead: true,
@@ -65,7 +65,7 @@ impl Election {
             elected: promised,
             is_happy: false,
             abstain_rounds: 0,
-            views: NodeMap::new(members, |_| None),
+            views: NodeMap::new(members.iter().last().map_or(0, |last| last.0 + 1), |_| None),
             applied_at_round_start: LogSlot::ZERO,
         }
     }

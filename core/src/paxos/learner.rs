@@ -51,19 +51,28 @@ impl<A: App, R: Rules> Paxos<A, R> {
         self.apply_chosen(config, cx);
     }
 
-    /// Applies all chosen entries that are next in order.
+    /// Applies all chosen entries that are next in order, until one stops the application.
     pub(super) fn apply_chosen(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         while let Some(slot) = self.next_to_apply(config) {
             let Some(slot_state) = self.log.get(slot) else {
                 return;
             };
+            if self.replica.app.is_stopped() {
+                let is_stop = matches!(slot_state.entry, LogEntry::Order(_));
+                if !(cx.has_bug("applies-after-stop") || is_stop && cx.has_bug("second-stop-wins"))
+                {
+                    return;
+                }
+            }
             let result = self.replica.apply(slot, &slot_state.entry);
             self.last_applied = slot;
             if self.leading_ballot().is_some() {
                 let reply = reply_to(&slot_state.entry, result);
                 self.finish_proposals(config, slot, reply, cx);
             }
-            self.take_snapshot_if_due(config, cx);
+            if !self.replica.app.is_stopped() {
+                self.take_snapshot_if_due(config, cx);
+            }
         }
     }
 

@@ -12,6 +12,7 @@
 //! | `snapshot` | replaces the beginning of the log with a snapshot |
 //! | `client` | turns requests into log entries and answers them |
 //! | `lease` | lets the leader answer reads from its own state |
+//! | `eras` | changes the members, by a machine around this one |
 //!
 //! **For readers who know Raft.** A *ballot* is a term that belongs to one node. A *promise* is a vote for it. A *slot*
 //! is a log index. A *chosen* entry is committed. Unlike in Raft, a node may lead even if committed entries are missing
@@ -28,7 +29,7 @@
 //! leader-election patent family of US 9,596,301; Omni-Paxos (EuroSys '23) for elections under partial
 //! connectivity; "Protocol-Aware Recovery for Consensus-Based Storage" (FAST '18) for damaged disks.
 //!
-//! **Assumptions.** The membership is fixed. A completed sync makes all earlier writes durable. At most one of
+//! **Assumptions.** The members of one `Paxos` are fixed. A completed sync makes all earlier writes durable. At most one of
 //! the two copies of a promise is damaged. With leases, the rate error of every clock stays within the
 //! configured bound.
 //!
@@ -56,7 +57,7 @@
 //! - If a disk completes no sync for more than `settings.stall_rounds` rounds, its node neither counts itself towards a
 //!   majority nor runs for leader.
 //!
-//! **Not implemented:** membership changes; forwarding of requests (clients follow the leader hint); several
+//! **Not implemented:** forwarding of requests (clients follow the leader hint); several
 //! entries in one accept message.
 
 mod acceptor;
@@ -65,6 +66,7 @@ mod client;
 pub mod config;
 mod display;
 mod election;
+pub mod eras;
 mod explore;
 pub mod fact;
 mod learner;
@@ -79,6 +81,7 @@ pub mod rules;
 mod snapshot;
 
 pub use config::{Config, ConfigError, Lease, Settings};
+pub use eras::Eras;
 pub use fact::{Damage, Fact, StepDownReason};
 pub use message::{
     Ballot, Batch, Body, Call, ClusterId, Message, Promise, ReadMode, Reply, ReportedEntry,

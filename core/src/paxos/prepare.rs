@@ -219,7 +219,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         // If too many nodes lost the entry even without refusals, a new ballot would not help: only waiting
         // does.
         let refusals_block = |nodes_with_loss: NodeSet| {
-            let intact_nodes = NodeSet::first(members).difference(nodes_with_loss);
+            let intact_nodes = config.members().difference(nodes_with_loss);
             is_quorum(intact_nodes) && !is_quorum(intact_nodes.difference(refusing_nodes))
         };
         let next_slot = self.last_applied.next();

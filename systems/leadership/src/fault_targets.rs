@@ -2,11 +2,13 @@
 
 use crate::clients::Users;
 use crate::planted_bugs::Planted;
-use crate::process::Process;
-use interregnum_core::leadership::{LeadershipProcess, RoleId, Roles, SERVICE};
-use interregnum_core::{ProcessId, paxos};
-use interregnum_paxos::stack;
+use crate::process::{Process, TableLog};
+use interregnum_core::Layers;
+use interregnum_core::ProcessId;
+use interregnum_core::leadership::{LeadershipProcess, RoleId, SERVICE};
+use interregnum_core::leadership::{Message, Notice, Record};
 use interregnum_sim::check::View;
+use interregnum_sim::cluster::event::Event;
 use interregnum_sim::scenario::Scenario;
 use serde_json::Value;
 
@@ -20,10 +22,10 @@ pub(super) const TARGET_WORDS: &[&str] = &["holder", "holder-service", "log-lead
 pub(super) const PROCESS_WORDS: &[&str] = &["holder", "holder-service"];
 
 /// Returns the processes that a target word means now.
-pub(super) fn resolve(
+pub(super) fn resolve<L: TableLog>(
     word: &str,
     argument: Option<&Value>,
-    view: View<'_, Process>,
+    view: View<'_, Process<L>>,
 ) -> Vec<ProcessId> {
     let role = argument.and_then(role_of);
     let is_leader = |process: &ProcessId| {
@@ -39,9 +41,7 @@ pub(super) fn resolve(
     match word {
         "holder" => holders.collect(),
         "holder-service" => holders.map(|holder| ProcessId { part: SERVICE, ..holder }).collect(),
-        "log-leader" => {
-            stack::leader::<_, Roles<Planted>, paxos::CorrectRules>(view).into_iter().collect()
-        }
+        "log-leader" => L::leader(view).into_iter().collect(),
         _ => Vec::new(),
     }
 }
@@ -67,4 +67,36 @@ pub(super) fn wrong_argument(scenario: &Scenario, word: &str, argument: &Value) 
 fn role_of(argument: &Value) -> Option<RoleId> {
     let fields = argument.as_object().filter(|fields| fields.len() == 1)?;
     u32::try_from(fields.get("role")?.as_u64()?).ok().map(RoleId)
+}
+
+pub(super) fn message_class<T>(
+    message: &Layers<T, Message<Planted>>,
+    of_log: fn(&T) -> &'static str,
+) -> &'static str {
+    match message {
+        Layers::Lower(message) => of_log(message),
+        Layers::Upper(Message::Propose { .. }) => "propose",
+        Layers::Upper(Message::Act { .. }) => "act",
+        Layers::Upper(Message::Acted { .. }) => "acted",
+    }
+}
+
+pub(super) fn record_kind<T>(
+    record: &Layers<T, Record>,
+    of_log: fn(&T) -> &'static str,
+) -> &'static str {
+    match record {
+        Layers::Lower(record) => of_log(record),
+        Layers::Upper(Record::Start(_)) => "starts",
+        Layers::Upper(Record::Seen { .. }) => "epoch",
+    }
+}
+
+pub(super) const fn seam(event: &Event<'_, Process<impl TableLog>>) -> Option<&'static str> {
+    match event {
+        Event::Noticed { notice: Layers::Upper(Notice::Elected { .. }), .. } => Some("told"),
+        Event::Sent { message: Layers::Upper(Message::Act { .. }), .. } => Some("acts"),
+        Event::Noticed { notice: Layers::Upper(Notice::Yield { .. }), .. } => Some("yields"),
+        _ => None,
+    }
 }

@@ -8,11 +8,10 @@
 
 use crate::forgetting::role_entry;
 use crate::leader_terms::{EndReason, LeaderTerms};
-use crate::process::{Process, is_library, process_name};
+use crate::process::{Process, TableLog, is_library, is_no_member, process_name};
 use crate::properties::{SI1, SI2, SI3, V2};
 use crate::proposals::{is_latest_renewal, proposed_change};
 use crate::role_liveness::RoleLiveness;
-use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
 };
@@ -80,7 +79,7 @@ impl LeaderCheck {
         &self,
         role: RoleId,
         client: ProcessId,
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
     ) -> Option<(ProcessId, KnownLeader)> {
         let leaders = self
             .leaders
@@ -91,7 +90,7 @@ impl LeaderCheck {
     }
 
     /// Returns true if the role has a leader that wants it. A leader that does not want the role only blocks it.
-    fn has_willing_leader(&self, role: RoleId, view: View<'_, Process>) -> bool {
+    fn has_willing_leader(&self, role: RoleId, view: View<'_, Process<impl TableLog>>) -> bool {
         let mut leaders = self.leaders.iter().filter(|((led_role, _), _)| *led_role == role);
         leaders.any(|(role_client, leader)| {
             let (_, client) = role_client;
@@ -106,7 +105,7 @@ impl LeaderCheck {
         (role, epoch): (RoleId, Epoch),
         client: ProcessId,
         action: &str,
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
         judge: &mut Judge,
     ) {
         // The property is exercised only if the role has had more than one leader.
@@ -133,7 +132,12 @@ impl LeaderCheck {
     }
 
     /// Checks SI1 when a change is proposed. The table cannot tell if the leaders that it removes may still lead.
-    fn check_proposal(&mut self, change: Change, view: View<'_, Process>, judge: &mut Judge) {
+    fn check_proposal(
+        &mut self,
+        change: Change,
+        view: View<'_, Process<impl TableLog>>,
+        judge: &mut Judge,
+    ) {
         let removes = |role: RoleId, client: ProcessId, leader: &KnownLeader| match change {
             Change::Leave { role: freed, epoch } => (freed, epoch) == (role, leader.epoch),
             Change::Expire { node, session, seq } => {
@@ -181,7 +185,7 @@ impl LeaderCheck {
         client: ProcessId,
         life: Life,
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
         judge: &mut Judge,
     ) {
         let now = view.now();
@@ -227,7 +231,12 @@ impl LeaderCheck {
 
     /// Records which client the log has elected, according to the service on the client's node. The elected client may
     /// be cut off and never lead.
-    fn record_elected(&mut self, client: ProcessId, status: &Status, view: View<'_, Process>) {
+    fn record_elected(
+        &mut self,
+        client: ProcessId,
+        status: &Status,
+        view: View<'_, Process<impl TableLog>>,
+    ) {
         let service = ProcessId { part: SERVICE, ..client };
         let Some(LeadershipProcess::Service(service)) = view.machine(service) else { return };
         for &id in status.roles.keys() {
@@ -244,7 +253,7 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
         judge: &mut Judge,
     ) {
         for (&role, wish) in &status.roles {
@@ -259,11 +268,12 @@ impl LeaderCheck {
             if is_wanted {
                 self.terms.record_wanted(role);
             }
-            if is_wanted && self.liveness.is_promised_a_leader(client) {
+            let is_promised = self.liveness.is_promised_a_leader(client);
+            if !is_wanted || is_promised && is_no_member(client.node, view) {
+                self.liveness.on_withdrawn(role, client);
+            } else if is_promised {
                 let has_willing_leader = self.has_willing_leader(role, view);
                 self.liveness.on_wanted((role, client), has_willing_leader, judge);
-            } else if !is_wanted {
-                self.liveness.on_withdrawn(role, client);
             }
         }
     }
@@ -276,7 +286,7 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         wish: &Wish,
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
         judge: &mut Judge,
     ) {
         self.last_left_epochs.insert((role, client), wish.left);
@@ -303,7 +313,7 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
         judge: &mut Judge,
     ) {
         if self.resumed.contains(&client) {
@@ -330,7 +340,7 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         reason: EndReason,
-        view: View<'_, Process>,
+        view: View<'_, Process<impl TableLog>>,
     ) -> EndReason {
         let Some(leader) = self.leaders.get(&(role, client)) else { return reason };
         let passed_at = view.passed_at(leader.deadline, client.node);
@@ -349,7 +359,7 @@ impl LeaderCheck {
 
     /// Ends the terms of leaders after their deadline. Such leaders report nothing themselves: the process hangs, or no
     /// renewal has reached it.
-    fn end_overdue_terms(&mut self, view: View<'_, Process>) {
+    fn end_overdue_terms(&mut self, view: View<'_, Process<impl TableLog>>) {
         self.terms_checked_at = view.now();
         let is_overdue = |client: ProcessId, leader: &KnownLeader| {
             leader.deadline.is_passed(view.local_time(client.node))
@@ -363,7 +373,7 @@ impl LeaderCheck {
     }
 
     /// Forgets the state of a process that has ended.
-    fn on_ended(&mut self, process: ProcessId, view: View<'_, Process>) {
+    fn on_ended(&mut self, process: ProcessId, view: View<'_, Process<impl TableLog>>) {
         if process.part == SERVICE {
             self.service_ended_at.insert(process.node, view.now());
         }
@@ -380,9 +390,9 @@ impl LeaderCheck {
     }
 }
 
-impl CopyableRule<Process> for LeaderCheck {
+impl<L: TableLog> CopyableRule<Process<L>> for LeaderCheck {
     /// Leaves out V2, because a search has no calm phase.
-    fn fold(&self, view: View<'_, Process>, into: &mut FingerprintHasher) {
+    fn fold(&self, view: View<'_, Process<L>>, into: &mut FingerprintHasher) {
         for ((role, client), leader) in &self.leaders {
             into.set_reference_time(view.local_time(client.node));
             (*role, *client, leader.epoch, leader.deadline).fold(into);
@@ -392,7 +402,7 @@ impl CopyableRule<Process> for LeaderCheck {
     }
 }
 
-impl CheckRule<Process> for LeaderCheck {
+impl<L: TableLog> CheckRule<Process<L>> for LeaderCheck {
     const PROPERTIES: &[Property] = &[SI1, SI2, SI3, V2];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Noticed,
@@ -410,7 +420,12 @@ impl CheckRule<Process> for LeaderCheck {
         vec![(V2, self.liveness.bound)]
     }
 
-    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+    fn observe(
+        &mut self,
+        event: &Event<'_, Process<L>>,
+        view: View<'_, Process<L>>,
+        judge: &mut Judge,
+    ) {
         if let Some(change @ (Change::Leave { .. } | Change::Expire { .. })) =
             proposed_change(event)
         {
@@ -462,7 +477,7 @@ impl CheckRule<Process> for LeaderCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, Process>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, Process<L>>, judge: &mut Judge) {
         self.end_overdue_terms(view);
         self.liveness.finish(judge);
     }
@@ -481,7 +496,7 @@ impl CheckRule<Process> for LeaderCheck {
 }
 
 /// Returns true if the node cannot reach a majority.
-fn is_cut_off(node: NodeId, view: View<'_, Process>) -> bool {
+fn is_cut_off(node: NodeId, view: View<'_, Process<impl TableLog>>) -> bool {
     let nodes = view.nodes();
     let reaches = |other: &NodeId| {
         *other == node || view.is_connected(node, *other) && view.is_connected(*other, node)

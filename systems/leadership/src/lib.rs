@@ -36,8 +36,9 @@
 //! | `priorities` | checks that the client with the highest priority is elected: V14 |
 //! | `leader_notices` | checks what services tell leaders, and which sessions they ask for: SI10, SI11, SI12, SI13 |
 //! | `leader_terms` | the terms of all leaders, for reports |
-//! | `fault_targets` | the fault targets `holder`, `holder-service` and `log-leader` |
+//! | `fault_targets` | the targets of faults: roles, messages, records and seams |
 //! | `planted_bugs` | the planted bugs |
+//! | `changing` | the system for scenarios in which the members change |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
 //! The checks of Paxos judge the log below the service.
@@ -46,6 +47,7 @@
 //! have lost. All other faults may affect any number of nodes at once.
 
 mod calls;
+mod changing;
 mod clients;
 mod ended_waits;
 mod expected_roles;
@@ -80,7 +82,7 @@ pub use settings::LeadershipSettings;
 
 use healthy_nodes::HealthyNodes;
 use interregnum_core::leadership::{
-    self, Config, Fact, MIN_RENEWALS, Message, Notice, Record, Reply, Roles, SERVICE, STORE, Terms,
+    self, Config, Fact, MIN_RENEWALS, Reply, Roles, SERVICE, STORE, Terms,
 };
 use interregnum_core::paxos;
 use interregnum_core::{DiskPlace, Layers, Machine, NodeId, NodePart, ProcessId, Span};
@@ -97,7 +99,7 @@ use interregnum_sim::system::{
     Chunk, EndOfClaims, RandomSettings, Setup, SufficientSets, System, Tolerance, Workload,
     concat_names,
 };
-use process::{PART_NAMES, Process};
+use process::{PART_NAMES, Process, TableLog};
 use serde_json::Value;
 use service_restarts::ServiceRestarts;
 use unused_roles::UnusedRoles;
@@ -109,7 +111,8 @@ pub struct LeadershipSystem;
 /// Returns the system with its planted bugs, for the registry.
 #[must_use]
 pub fn register() -> Box<dyn AnySystem> {
-    Registration::of(LeadershipSystem).searchable().hosted().done()
+    let fixed = Registration::of(LeadershipSystem).searchable().hosted().done();
+    Registration::of(changing::ChangingLeadership).with_fixed_members(fixed).done()
 }
 
 /// The faults that any number of nodes may have at once. Wall-clock jumps are missing because the system reads no wall
@@ -139,6 +142,9 @@ const MESSAGE_CLASSES: [&str; stack::MESSAGE_CLASSES.len() + 3] =
 const RECORD_KINDS: [&str; stack::RECORD_KINDS.len() + 2] =
     concat_names(stack::RECORD_KINDS, &["starts", "epoch"]);
 
+const NOTICE_PROPERTIES: &[Property] =
+    <leader_notices::LeaderNoticeCheck as CheckRule<Process>>::PROPERTIES;
+
 type RoleTable = Roles<Planted>;
 
 impl System for LeadershipSystem {
@@ -158,11 +164,11 @@ impl System for LeadershipSystem {
         use self::properties::{F1, F5, SI4, SI5, SI7, SI9, SI14, V4, V14, V18};
         use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7};
         [
-            leaders::LeaderCheck::PROPERTIES,
+            <leaders::LeaderCheck as CheckRule<Process>>::PROPERTIES,
             &[SI4, SI5, F1, SI7, V4, V14],
             role_table::RoleTableCheck::PROPERTIES,
             &[SI9, SI14, F5, V18],
-            leader_notices::LeaderNoticeCheck::PROPERTIES,
+            NOTICE_PROPERTIES,
             &[A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7],
         ]
         .concat()
@@ -212,20 +218,7 @@ impl System for LeadershipSystem {
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
         let leader_bound = setup.settings.leader_bound(setup.load, setup.scenario);
-        let calm_bound = self.calm_bound(setup);
-        let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
-        let mut checks: Vec<Box<dyn Check<Process>>> = vec![
-            leaders::LeaderCheck::new(leader_bound, calm_length).into_copyable_check(),
-            release::ReleaseCheck::default().into_copyable_check(),
-            stores::StoreCheck::default().into_copyable_check(),
-        ];
-        if setup.load.users > 0 {
-            let clients_served = ClientsServed::new(&properties::V2, calm_bound);
-            checks.push(Box::new(clients_served.counting(Self::is_answer)));
-        }
-        if setup.load.watchers > 0 {
-            checks.push(watchers::WatcherCheck::default().into_copyable_check());
-        }
+        let mut checks = role_checks(setup, leader_bound, self.calm_bound(setup));
         // These checks measure real time, which a search does not have.
         if setup.scenario.explore.is_none() {
             checks.extend(real_time_checks(setup, leader_bound));
@@ -234,10 +227,7 @@ impl System for LeadershipSystem {
             &setup.settings.log,
             setup.scenario,
         ));
-        if setup.mutant.is_some() {
-            let counter = |config: &Config<Planted>| Some(config.rules.counter());
-            checks.push(Box::new(DeviationCounter::new(counter)));
-        }
+        checks.extend(deviation_counter(setup));
         checks
     }
 
@@ -281,7 +271,7 @@ impl System for LeadershipSystem {
     }
 
     fn is_answer(reply: &<Process as Machine>::Reply) -> bool {
-        matches!(reply, Layers::Upper(Reply::Elected { .. } | Reply::Acted { accepted: true, .. }))
+        is_answer(reply)
     }
 
     fn resolve(
@@ -314,29 +304,15 @@ impl System for LeadershipSystem {
     }
 
     fn message_class(message: &<Process as Machine>::Message) -> &'static str {
-        match message {
-            Layers::Lower(message) => stack::message_class(message),
-            Layers::Upper(Message::Propose { .. }) => "propose",
-            Layers::Upper(Message::Act { .. }) => "act",
-            Layers::Upper(Message::Acted { .. }) => "acted",
-        }
+        fault_targets::message_class(message, stack::message_class)
     }
 
     fn record_kind(record: &<Process as Machine>::Record) -> &'static str {
-        match record {
-            Layers::Lower(record) => stack::record_kind(record),
-            Layers::Upper(Record::Start(_)) => "starts",
-            Layers::Upper(Record::Seen { .. }) => "epoch",
-        }
+        fault_targets::record_kind(record, stack::record_kind)
     }
 
     fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
-        match event {
-            Event::Noticed { notice: Layers::Upper(Notice::Elected { .. }), .. } => Some("told"),
-            Event::Sent { message: Layers::Upper(Message::Act { .. }), .. } => Some("acts"),
-            Event::Noticed { notice: Layers::Upper(Notice::Yield { .. }), .. } => Some("yields"),
-            _ => None,
-        }
+        fault_targets::seam(event)
     }
 
     fn glance(process: &Process) -> String {
@@ -389,6 +365,39 @@ impl System for LeadershipSystem {
     }
 }
 
+/// Returns the checks of roles that apply to runs and searches, whatever the log.
+fn role_checks<L: TableLog>(
+    setup: &Setup<'_, LeadershipSystem>,
+    leader_bound: Span,
+    calm_bound: Span,
+) -> Vec<Box<dyn Check<Process<L>>>> {
+    let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
+    let mut checks = vec![
+        leaders::LeaderCheck::new(leader_bound, calm_length).into_copyable_check(),
+        release::ReleaseCheck::default().into_copyable_check(),
+        stores::StoreCheck::default().into_copyable_check(),
+    ];
+    if setup.load.users > 0 {
+        let clients_served = ClientsServed::new(&properties::V2, calm_bound);
+        checks.push(Box::new(clients_served.counting(is_answer)));
+    }
+    if setup.load.watchers > 0 {
+        checks.push(watchers::WatcherCheck::default().into_copyable_check());
+    }
+    checks
+}
+
+fn deviation_counter<L: TableLog>(
+    setup: &Setup<'_, LeadershipSystem>,
+) -> Option<Box<dyn Check<Process<L>>>> {
+    let counter = |config: &Config<Planted>| Some(config.rules.counter());
+    setup.mutant.map(|_| Box::new(DeviationCounter::new(counter)) as _)
+}
+
+const fn is_answer<T>(reply: &Layers<T, Reply>) -> bool {
+    matches!(reply, Layers::Upper(Reply::Elected { .. } | Reply::Acted { accepted: true, .. }))
+}
+
 /// Returns the checks that a search omits.
 fn real_time_checks(
     setup: &Setup<'_, LeadershipSystem>,
@@ -413,7 +422,7 @@ fn real_time_checks(
     let may_judge = |properties: &[Property]| {
         setup.mutant.is_none_or(|bug| properties.iter().any(|property| property.id == bug.expected))
     };
-    if has_notices && may_judge(leader_notices::LeaderNoticeCheck::PROPERTIES) {
+    if has_notices && may_judge(NOTICE_PROPERTIES) {
         checks.push(leader_notices::LeaderNoticeCheck::default().into_check());
     }
     if may_judge(role_table::RoleTableCheck::PROPERTIES) {

@@ -122,6 +122,12 @@ interregnum_sim::planted_bugs! {
         "a restarted store writes its next epoch over its last record, which may belong to another role";
     "S69" = "refuses-latest-epoch", caught by "F1":
         "a store refuses actions of the highest epoch that it has seen";
+    "M25" = "stop-frees-roles", caught by "SI1":
+        "the session of a removed node ends at once";
+    "M26" = "watches-only-members", caught by "V2":
+        "only the sessions of members expire";
+    "M27" = "era-begins-empty", caught by "A10":
+        "the next era begins with an empty table";
 
     exempt
     "E8" = "session-on-wall-clock": "no part of the system reads a wall clock";
@@ -185,6 +191,10 @@ interregnum_sim::planted_rules! {
         SeqAgain => last_renewal.max(1);
     fn expiry_wait(duration: Span, own_duration: Span) -> Span:
         WaitsByOwn => own_duration;
+    fn watches_session(is_member: bool) -> bool:
+        "M26" => is_member;
+    fn has_expired(has_time_passed: bool, is_member: bool) -> bool:
+        "M25" => has_time_passed || !is_member;
     fn may_give_back(has_deadline_passed: bool) -> bool:
         GivesBackEarly => true;
     fn remembers_ends() -> bool:

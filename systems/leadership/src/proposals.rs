@@ -1,21 +1,19 @@
 //! The changes that services propose, as evidence for checks.
 
-use crate::process::Process;
-use interregnum_core::consensus::{Consensus, LogEntry};
+use crate::process::{Process, TableLog};
 use interregnum_core::leadership::{Change, LeadershipProcess, Message, SessionId};
-use interregnum_core::{Layers, NodeId, ProcessId, paxos};
+use interregnum_core::{Layers, NodeId, ProcessId};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::event::Event;
 
 /// Returns the change that is sent to a service or written to the log in this event. The service that leads the log sends
 /// no proposals of its own.
-pub(super) const fn proposed_change(event: &Event<'_, Process>) -> Option<Change> {
+pub(super) fn proposed_change<L: TableLog>(event: &Event<'_, Process<L>>) -> Option<Change> {
     match event {
-        Event::Sent { message: Layers::Upper(Message::Propose { command, .. }), .. }
-        | Event::Written {
-            record: Layers::Lower(paxos::Record::Accepted { entry: LogEntry::Order(command), .. }),
-            ..
-        } => Some(command.change),
+        Event::Sent { message: Layers::Upper(Message::Propose { command, .. }), .. } => {
+            Some(command.change)
+        }
+        Event::Written { record: Layers::Lower(record), .. } => L::accepted_change(record),
         _ => None,
     }
 }
@@ -25,7 +23,7 @@ pub(super) const fn proposed_change(event: &Event<'_, Process>) -> Option<Change
 pub(super) fn is_latest_renewal(
     node: NodeId,
     (id, renewal): (SessionId, u64),
-    view: View<'_, Process>,
+    view: View<'_, Process<impl TableLog>>,
 ) -> bool {
     let service = match view.machine(ProcessId::main(node)) {
         Some(LeadershipProcess::Service(service)) => service,

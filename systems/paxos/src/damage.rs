@@ -3,7 +3,7 @@
 //! This depends only on what faults did to the disks, never on what a machine reports.
 
 use interregnum_core::paxos::record::{FORMAT, PROMISED, SlotPurpose, VOLUME, purpose};
-use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, StableHash};
+use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, StableHash, Volume};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::event::{Event, Harm};
 use interregnum_sim::scenario::{ChaosKind, Scenario};
@@ -33,27 +33,33 @@ pub(super) fn chunk(place: DiskPlace) -> Chunk {
 ///
 /// Example: of five nodes, n0, n1 and n2 have accepted an entry, which is thus chosen, and n0 has lost its copy. The
 /// majority of n0, n3 and n4 has no copy left. Every set of four nodes includes n1 or n2.
-pub(super) fn healable_nodes<M: Machine>(members: u8, view: View<'_, M>) -> SufficientSets {
-    let mut voters = NodeSet::first(members);
+pub(super) fn healable_nodes<M: Machine>(
+    members: NodeSet,
+    chunk: fn(DiskPlace) -> Chunk,
+    view: View<'_, M>,
+) -> SufficientSets {
+    let mut voters = members;
     let mut damaged_copies: LiteMap<u64, NodeSet> = LiteMap::new();
-    for node in NodeId::first(members) {
-        let mut promise_copies = 2_u8;
+    for node in members.iter() {
+        // Each volume has one record in two copies.
+        let (mut is_lost, mut half_lost) = (view.had_disk_replaced(node), Vec::new());
         for place in view.damaged_places(node) {
             match chunk(place) {
-                Chunk::Identity => promise_copies = 0,
-                Chunk::Spare { .. } => promise_copies = promise_copies.saturating_sub(1),
+                Chunk::Identity => is_lost = true,
+                Chunk::Spare { .. } if half_lost.contains(&place.volume) => is_lost = true,
+                Chunk::Spare { .. } => half_lost.push(place.volume),
                 Chunk::Replicated(slot) => {
                     damaged_copies.entry(slot).or_insert(NodeSet::EMPTY).insert(node);
                 }
             }
         }
-        if promise_copies == 0 || view.had_disk_replaced(node) {
+        if is_lost {
             voters.remove(node);
         }
     }
     let lost_copies =
         damaged_copies.values().map(|nodes| nodes.intersection(voters).len()).max().unwrap_or(0);
-    let majority = u32::from(members) / 2 + 1;
+    let majority = members.len() / 2 + 1;
     if voters.len() < majority + lost_copies {
         // Some slot may stay undecided for good, whichever nodes are healed. Liveness therefore demands nothing.
         return SufficientSets { among: NodeSet::EMPTY, at_least: 0, hub: true };
@@ -102,8 +108,8 @@ pub(super) fn may_occur(scenario: &Scenario, kinds: &[ChaosKind]) -> bool {
 }
 
 /// Returns true if a process of `node` that starts now cannot read the format record, or neither copy of its promise.
-pub(super) fn has_lost_memory<M: Machine>(view: View<'_, M>, node: NodeId) -> bool {
-    let can_read = |place| view.can_read(node, place);
+pub(super) fn has_lost_memory<M: Machine>(view: View<'_, M>, node: NodeId, volume: Volume) -> bool {
+    let can_read = |place| view.can_read(node, DiskPlace { volume, ..place });
     !can_read(FORMAT) || !PROMISED.into_iter().any(can_read)
 }
 

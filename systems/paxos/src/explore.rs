@@ -10,7 +10,7 @@ use interregnum_core::{Fingerprint, Machine};
 use interregnum_sim::system::{ExplorableSystem, Setup, System};
 
 /// The number of calls that each client can make.
-const CALLS_PER_CLIENT: u64 = 8;
+pub(super) const CALLS_PER_CLIENT: u64 = 8;
 
 impl ExplorableSystem for PaxosSystem {
     /// Each client alternately writes a value that no other client writes, and reads. All clients use the same key.
@@ -31,7 +31,7 @@ impl ExplorableSystem for PaxosSystem {
     }
 }
 
-fn call(client: u32, nth: u64) -> Call<Kv> {
+pub(super) fn call(client: u32, nth: u64) -> Call<Kv> {
     let (id, request) = (ClientId(client), RequestId(nth));
     if nth.is_multiple_of(2) {
         let query = KvQuery::Get { key: 0 };

@@ -75,13 +75,13 @@ pub(super) const SEAMS: &[&str] = &[
 ];
 
 /// Returns the seam that a process of the layer has just reached, if any.
-pub(super) fn seam<M, L>(event: &Event<'_, M>) -> Option<&'static str>
-where
-    M: Machine<Ticket = Ticket>,
-    L: PaxosLayer<M>,
-{
+/// `own_ticket` returns the layer's ticket.
+pub(super) fn seam<M: Machine, L: PaxosLayer<M>>(
+    event: &Event<'_, M>,
+    own_ticket: fn(&M::Ticket) -> Option<&Ticket>,
+) -> Option<&'static str> {
     Some(match event {
-        Event::DiskDone { ticket, end: DiskResult::Synced, .. } => match ticket {
+        Event::DiskDone { ticket, end: DiskResult::Synced, .. } => match own_ticket(ticket)? {
             Ticket::Promised { .. } => "promise-durable",
             Ticket::Accepted { .. } => "accepted-durable",
             Ticket::Snapshot { .. } => "snapshot-durable",

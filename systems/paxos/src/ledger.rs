@@ -66,6 +66,17 @@ impl<A: App> Ledger<A> {
         }
     }
 
+    /// Returns the ledger of these members among `node_count` nodes, whose logs begin at `first_slot`.
+    pub(super) fn of_era(node_count: u8, members: NodeSet, first_slot: LogSlot) -> Self {
+        let start = |node| if members.contains(node) { first_slot } else { LogSlot(u64::MAX) };
+        let (quorum, log_starts) = (members.len() / 2 + 1, NodeMap::new(node_count, start));
+        Self { quorum, members, first_slot, log_starts, ..Self::new(node_count) }
+    }
+
+    pub(super) const fn members(&self) -> NodeSet {
+        self.members
+    }
+
     /// Returns the first slot kept.
     pub(super) const fn first_slot(&self) -> LogSlot {
         self.first_slot

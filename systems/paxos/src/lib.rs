@@ -16,6 +16,7 @@
 //! | `uncounted_acceptances`, `losses` | the effects of damaged disks on the evidence |
 //! | `damage` | the effects of damaged disks on which nodes may vote |
 //! | `fault_targets` | classes of messages, kinds of records, and seams (moments at which a fault can begin) |
+//! | `eras` | the system and the checks for scenarios in which the members change: A10, A11, V24 |
 //! | `stack` | functions for systems that contain Paxos as a layer |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of public items |
@@ -24,7 +25,7 @@
 //! within their bound. Everything else may fail at any number of nodes at once. Safety must hold under all
 //! such faults, and liveness as long as a majority keeps its promises.
 //!
-//! There are no wall clocks and no changes of membership.
+//! There are no wall clocks.
 
 mod acceptors;
 mod answers;
@@ -34,6 +35,7 @@ mod claims;
 mod clients;
 mod compat;
 mod damage;
+pub mod eras;
 pub mod evidence;
 mod explore;
 mod fault_targets;
@@ -108,7 +110,8 @@ pub struct PaxosSystem;
 /// Returns the system with its planted bugs, for the registry.
 #[must_use]
 pub fn register() -> Box<dyn AnySystem> {
-    Registration::of(PaxosSystem).searchable().hosted().done()
+    let fixed = Registration::of(PaxosSystem).searchable().hosted().done();
+    Registration::of(eras::ChangingPaxos).searchable().with_fixed_members(fixed).done()
 }
 
 /// The faults that Paxos survives at any number of nodes at once.
@@ -197,9 +200,8 @@ impl System for PaxosSystem {
     }
 
     /// Returns the faults that Paxos tolerates with these settings. Without leases, safety does not depend on clocks.
-    /// Membership is fixed, so a node that loses its disk is never replaced.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        let damaged_copies = u32::from(setup.scenario.cluster.nodes.saturating_sub(1)) / 2;
+        let damaged_copies = setup.scenario.founders().len().saturating_sub(1) / 2;
         let tolerance = Tolerance { damaged_copies, ..Tolerance::of(TOLERATED_FAULTS) };
         match setup.settings.lease {
             Some(_) => {
@@ -214,7 +216,7 @@ impl System for PaxosSystem {
     }
 
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets {
-        damage::healable_nodes(setup.scenario.cluster.nodes, view)
+        damage::healable_nodes(setup.scenario.founders(), damage::chunk, view)
     }
 
     fn chunk(&self, _: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
@@ -264,7 +266,7 @@ impl System for PaxosSystem {
     }
 
     fn seam(event: &Event<'_, Self::Process>) -> Option<&'static str> {
-        fault_targets::seam::<_, PaxosAlone<Kv>>(event)
+        fault_targets::seam::<_, PaxosAlone<Kv>>(event, |ticket| Some(ticket))
     }
 
     fn glance(process: &Self::Process) -> String {

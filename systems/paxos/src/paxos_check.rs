@@ -9,7 +9,7 @@ use super::progress::LivenessBounds;
 use super::property_judge::PropertyJudge;
 use super::uncounted_acceptances::UncountedAcceptances;
 use interregnum_core::paxos::{Body, Record, record};
-use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
+use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash, Volume};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKinds};
@@ -51,10 +51,27 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         }
     }
 
+    /// Judges an event of a node whose log is on `volume`. The event itself must name volume 0.
+    #[inline]
+    pub(super) fn observe_on(
+        &mut self,
+        volume: Volume,
+        event: &Event<'_, M>,
+        view: View<'_, M>,
+        report: &mut Report,
+    ) {
+        match self.disk_reliability {
+            DiskReliability::Sound => self.judge(event, view.now(), report),
+            DiskReliability::MayFail => {
+                self.judge_with_failing_disks(event, (view, volume), report)
+            }
+        }
+    }
+
     /// Passes an event to the judge. Accepts, acknowledgements and durable acceptances are two thirds of a steady run,
     /// so they are recognised here, in the same way as in [`decode`].
     #[inline]
-    fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
+    pub(super) fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
         let judge = &mut self.property_judge;
         match *event {
             Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
@@ -80,10 +97,10 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     fn judge_with_failing_disks(
         &mut self,
         event: &Event<'_, M>,
-        view: View<'_, M>,
+        (view, volume): (View<'_, M>, Volume),
         report: &mut Report,
     ) {
-        if !self.track_disk_faults(event, view, report) {
+        if !self.track_disk_faults(event, (view, volume), report) {
             self.judge(event, view.now(), report);
         }
     }
@@ -106,14 +123,14 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     fn track_disk_faults(
         &mut self,
         event: &Event<'_, M>,
-        view: View<'_, M>,
+        (view, volume): (View<'_, M>, Volume),
         report: &mut Report,
     ) -> bool {
         if self.track_acceptances(event, view.now(), report) {
             return true;
         }
         let Event::Booted { process: ProcessId { node, .. }, .. } = *event else { return false };
-        if !has_lost_memory(view, node) {
+        if !has_lost_memory(view, node, volume) {
             return false;
         }
         let booted = decode::<M, L>(event);
@@ -165,10 +182,7 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
 
     #[inline]
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        match self.disk_reliability {
-            DiskReliability::Sound => self.judge(event, view.now(), report),
-            DiskReliability::MayFail => self.judge_with_failing_disks(event, view, report),
-        }
+        self.observe_on(record::VOLUME, event, view, report);
     }
 
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {

@@ -196,8 +196,65 @@ interregnum_sim::planted_bugs! {
     "P44" = "erases-before-pointer", caught by "A6":
         "a node erases its log when the snapshot is durable, but not yet the pointer to it",
         or by [("A3", "a majority loses the entries"), ("A1", "a promise omits the erased slots")];
+    "M1" = "applies-after-stop", caught by "A5":
+        "a node applies the entries after a stop to its slots and sessions",
+        or by [("A10", "the handover has another slot than the stop")];
+    "M2" = "second-stop-wins", caught by "A10":
+        "a stop that follows another one in the log replaces it";
+    "M3" = "hands-over-unchosen-stop", caught by "A10":
+        "a leader hands over as soon as it has proposed a stop";
+    "M4" = "handover-drops-sessions", caught by "A10":
+        "the handover lacks the sessions of clients",
+        or by [("A7", "a snapshot differs from the replay")];
+    "M5" = "stops-for-earlier-era", caught by "A10":
+        "a leader proposes a stop that names an earlier era";
+    "M6" = "leads-on-after-stop", caught by "L1":
+        "a leader keeps its lease until it has written the next era",
+        or by [("A9", "a read misses a write of the next era"), ("A11", "the leader acts in the old era")];
+    "M7" = "hands-over-empty-state", caught by "A10":
+        "a node that cannot read its snapshot hands over the empty state with which it has started";
+    "M8" = "era-record-first", caught by "A11":
+        "a node writes the era record before the new log is durable";
+    "M9" = "era-copies-together", caught by "A11":
+        "a node writes both copies of the era record under one sync";
+    "M10" = "volume-not-erased", caught by "A11":
+        "a node begins a new log on a volume without erasing it";
+    "M11" = "era-copy-not-repaired", caught by "A11":
+        "a restart does not complete the second copy of the era record";
+    "M12" = "era-record-not-synced", caught by "A11":
+        "a restart relies on a copy of the era record that was never synced";
+    "M13" = "erases-old-era-first", caught by "A11":
+        "a node erases the old log before the new era's record is durable";
+    "M14" = "enters-era-again", caught by "A11":
+        "a node accepts the handover of the era that it is in";
+    "M15" = "restarts-with-founders", caught by "A11":
+        "after a restart, a node takes the founders for the members",
+        or by [("A10", "the node announces other members"), ("V1", "the node ignores the other members")];
+    "M16" = "ignores-disk-number", caught by "A11":
+        "a node with a new disk takes the place of its predecessor";
+    "M17" = "volume-by-parity", caught by "A11":
+        "a node chooses the volume by the parity of the era";
+    "M18" = "earlier-era-sync-counts", caught by "A1":
+        "a sync of the old era's log counts for the new one",
+        or by [("A5", "a leader counts its own acceptance")];
+    "M19" = "never-announces", caught by "V24":
+        "a node sends the handover only to nodes that ask for it",
+        or by [("V1", "no majority of the new members hears of the era")];
+    "M20" = "off-when-chosen", caught by "V1":
+        "the operator switches the removed nodes off as soon as the stop is chosen",
+        or by [("V24", "no healed node can hand over")];
+    "M21" = "removed-node-is-silent", caught by "V24":
+        "a removed node does not pass the handover on",
+        or by [("V1", "no new member hears of the era")];
+    "M22" = "only-next-era", caught by "V24":
+        "a node accepts only the handover of the era after its own",
+        or by [("V1", "too few members can enter the era")];
+    "M23" = "announces-no-addresses", caught by "V24":
+        "the announcement of an era lacks the addresses of its nodes",
+        or by [("V1", "too few members can enter the era")];
 
     exempt
+    "M24" = "id-used-again": "a simulated node keeps its id, and `Era::admits` refuses a stop that gives it to another";
     "P28" = "non-leader-acknowledges":
         "only a leader counts acceptances, and it announces a chosen entry after applying it, so \
          no node can acknowledge an entry that the lease holder has not applied";

@@ -151,3 +151,32 @@ pub(super) const NOTATION: &[(&str, &str)] = &[
         "records on disk; promises have two copies, vol0#1 and vol0#2",
     ),
 ];
+
+/// All nodes begin an era from the same stop.
+pub const A10: Property = Property {
+    id: "A10",
+    name: "an era continues its predecessor",
+    formula: "if a message or a durable record describes era e + 1, then a stop that names era e is chosen in era e, and \
+              the first such stop gives its slot, its members and its state. No snapshot of era e + 1 is older than that \
+              stop, and no stop gives the id of an earlier node to another one",
+    kind: PropertyKind::Invariant,
+};
+
+/// A restart finds a whole log of the node's era.
+pub const A11: Property = Property {
+    id: "A11",
+    name: "a node enters an era once, and for good",
+    formula: "a node writes an era's record only when a new log of that era is durable on an erased volume, and only while \
+              it writes no other copy. It confirms an era and takes part in it only when both copies are durable, and \
+              only with the disk that was admitted. It never erases the volume of its present era, writes the record of an \
+              earlier one, or overwrites the only copy that it could read at its start",
+    kind: PropertyKind::Invariant,
+};
+
+/// The handover spreads.
+pub const V24: Property = Property {
+    id: "V24",
+    name: "members enter the newest era",
+    formula: "after the faults, if a healed node has entered an era, every healed member of that era enters it in time",
+    kind: PropertyKind::Liveness,
+};

@@ -20,7 +20,7 @@ use super::progress::{LivenessBounds, RecoveryJudge};
 use super::reference::ReferenceReplay;
 use super::retention::RetentionJudge;
 use super::states::StateJudge;
-use interregnum_core::consensus::{App, LogEntry, LogSlot, Operation};
+use interregnum_core::consensus::{App, LogEntry, LogSlot, Operation, Replica};
 use interregnum_core::paxos::record::EntryArea;
 use interregnum_core::paxos::{Ballot, Batch, Promise, Reply, ReportedEntry, Snapshot};
 use interregnum_core::{CallId, NodeId, NodeSet, StableHash};
@@ -68,10 +68,10 @@ impl<A: App> PropertyJudge<A> {
     pub fn new(members: u8, bounds: LivenessBounds) -> Self {
         Self {
             ledger: Ledger::new(members),
-            reference: ReferenceReplay::new(),
+            reference: ReferenceReplay::new(LogSlot::ZERO, Replica::default()),
             acceptors: AcceptorJudge::new(members),
             ballots: BallotJudge::new(members),
-            retention: RetentionJudge::new(members),
+            retention: RetentionJudge::new(members, NodeSet::first(members)),
             accepts: AcceptJudge::new(),
             claims: ClaimJudge::new(members),
             states: StateJudge::new(members),
@@ -87,6 +87,24 @@ impl<A: App> PropertyJudge<A> {
             snapshots_taken: 0,
             snapshots_installed: 0,
         }
+    }
+
+    /// Makes this new judge that of an era: only `members` take part, and their logs begin after `base`.
+    pub(super) fn begin_era(&mut self, node_count: u8, members: NodeSet, base: Snapshot<A>) {
+        self.ledger = Ledger::of_era(node_count, members, base.applied.next());
+        self.retention = RetentionJudge::new(node_count, members);
+        self.acceptors.drop_below(base.applied.next());
+        self.reference = ReferenceReplay::new(base.applied, base.replica);
+    }
+
+    /// Returns the last slot of the chosen prefix, and the state after it.
+    pub(super) const fn chosen_state(&self) -> (LogSlot, &Replica<A>) {
+        (self.reference.chosen_upto(), self.reference.latest_replica())
+    }
+
+    /// Returns the state after `slot`, if all slots up to it are chosen and still kept.
+    pub(super) fn state_after(&mut self, slot: LogSlot) -> Option<&Replica<A>> {
+        self.reference.state_after(&self.ledger, slot)
     }
 
     /// Sets whether a refusal by a busy leader counts as an answer for V1.

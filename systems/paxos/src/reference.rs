@@ -33,8 +33,9 @@ pub(super) struct ReferenceReplay<A: App> {
 }
 
 impl<A: App> ReferenceReplay<A> {
-    pub(super) fn new() -> Self {
-        let initial = ReplicaState { slot: LogSlot::ZERO, replica: Replica::default() };
+    /// Begins with the state after `slot`.
+    pub(super) fn new(slot: LogSlot, replica: Replica<A>) -> Self {
+        let initial = ReplicaState { slot, replica };
         Self { latest: initial.clone(), checkpoints: VecDeque::from([initial]), last_rebuilt: None }
     }
 
@@ -48,13 +49,13 @@ impl<A: App> ReferenceReplay<A> {
         &self.latest.replica
     }
 
-    /// Applies all entries that have become chosen next in the ledger, and passes each to `observe_entry`.
+    /// Applies all entries that have become chosen next in the ledger, up to a stop, and passes each to `observe_entry`.
     pub(super) fn advance(
         &mut self,
         ledger: &mut Ledger<A>,
         mut observe_entry: impl FnMut(&LogEntry<A>),
     ) {
-        loop {
+        while !self.latest.replica.app.is_stopped() {
             let slot = self.latest.slot.next();
             let Some(evidence) = ledger.evidence_mut(slot) else { return };
             let Some(chosen) = evidence.chosen() else { return };

@@ -53,18 +53,18 @@ pub(super) struct RetentionJudge {
 }
 
 impl RetentionJudge {
-    pub(super) fn new(members: u8) -> Self {
+    pub(super) fn new(node_count: u8, members: NodeSet) -> Self {
         let disk = DiskSnapshots {
             snapshots: [LogSlot::ZERO; 2],
             pointed_place: 0,
             applied: LogSlot::ZERO,
             log_start: LogSlot::FIRST,
         };
-        let members = u32::from(members);
+        let members = members.len();
         Self {
             retention_counts: PropertyCounts::new(&A3),
             truncation_counts: PropertyCounts::new(&A6),
-            disks: vec![disk; members as usize],
+            disks: vec![disk; node_count.into()],
             min_holders: members - members / 2,
             retained_upto: LogSlot::ZERO,
         }

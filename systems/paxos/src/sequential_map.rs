@@ -5,7 +5,7 @@
 //! slots that answers name. This check needs neither, so it also covers errors in the ledger, the reference replay and
 //! the slots. Clients must not be able to tell the service from a single copy.
 
-use interregnum_core::consensus::{Operation, RequestId};
+use interregnum_core::consensus::{App, Operation, RequestId};
 use interregnum_core::kv::{Kv, KvCommand, KvOutput, KvQuery};
 use interregnum_core::paxos::{Call, ReadMode, Reply};
 use interregnum_core::{Machine, StableHash};
@@ -69,11 +69,31 @@ impl Sequential for SequentialMap {
     }
 }
 
-impl<M: Machine<Call = Call<Kv>, Reply = Reply<Kv>>> OperationDecoder<M> for SequentialMap {
+/// The map, or an application around it.
+pub trait MapApp: App {
+    /// Returns the call as one of the map, if it is one.
+    fn map_call(call: &Call<Self>) -> Option<Call<Kv>>;
+    /// Returns the reply as one of the map.
+    fn map_reply(reply: &Reply<Self>) -> Reply<Kv>;
+}
+
+impl MapApp for Kv {
+    fn map_call(call: &Call<Self>) -> Option<Call<Kv>> {
+        Some(call.clone())
+    }
+
+    fn map_reply(reply: &Reply<Self>) -> Reply<Kv> {
+        reply.clone()
+    }
+}
+
+impl<A: MapApp, M: Machine<Call = Call<A>, Reply = Reply<A>>> OperationDecoder<M>
+    for SequentialMap
+{
     /// The service remembers each client's latest request, so all calls for one request count as one operation. Only a
     /// read of the leader's state may be answered anew for each call.
-    fn asked(call: &Call<Kv>) -> Option<RequestedOperation<Operation<Kv>>> {
-        let (RequestId(request), op, repeats) = match call {
+    fn asked(call: &Call<A>) -> Option<RequestedOperation<Operation<Kv>>> {
+        let (RequestId(request), op, repeats) = match &A::map_call(call)? {
             Call::Submit { request, command, .. } => (*request, Operation::Command(*command), true),
             Call::Read { request, query, mode, .. } => {
                 (*request, Operation::Query(*query), *mode == ReadMode::Log)
@@ -82,8 +102,8 @@ impl<M: Machine<Call = Call<Kv>, Reply = Reply<Kv>>> OperationDecoder<M> for Seq
         Some(RequestedOperation { op, request: Some(request), repeats })
     }
 
-    fn answered(reply: &Reply<Kv>) -> Option<CallOutcome<KvOutput>> {
-        Some(match reply {
+    fn answered(reply: &Reply<A>) -> Option<CallOutcome<KvOutput>> {
+        Some(match &A::map_reply(reply) {
             Reply::Applied { output, .. } | Reply::Read { output, .. } => {
                 CallOutcome::Gave(*output)
             }

@@ -113,7 +113,7 @@ impl PaxosSettings {
         let mut mistakes = self.mistakes(scenario);
         let settings = CoreSettings {
             cluster: 1,
-            members: scenario.cluster.nodes,
+            members: scenario.cluster.nodes.saturating_sub(scenario.members().spares),
             heartbeat: self.heartbeat_range(scenario),
             abdication_rounds: self.abdication_rounds,
             lease: self.lease(),
@@ -124,8 +124,9 @@ impl PaxosSettings {
             in_flight: self.window,
             mirror: self.mirror,
         };
-        match Config::new(rules, me, settings) {
-            Ok(config) if mistakes.is_empty() => return Ok(config),
+        let is_spare = (settings.members..scenario.cluster.nodes).contains(&me.0);
+        match Config::new(rules, if is_spare { NodeId(0) } else { me }, settings) {
+            Ok(config) if mistakes.is_empty() => return Ok(config.for_node(me)),
             Ok(_) => {}
             // `mistakes` covers nearly everything that the protocol refuses, in the scenario's own terms.
             Err(error) if mistakes.is_empty() => {

@@ -13,7 +13,7 @@ use super::settings::PaxosSettings;
 use super::workload::KvLoad;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Fact, Message, Paxos, Record, Rules};
-use interregnum_core::{DiskPlace, Layered, ProcessId, Span};
+use interregnum_core::{DiskPlace, Layered, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
 use interregnum_sim::cluster::event::Event;
 use interregnum_sim::scenario::{Mistake, Scenario};
@@ -86,7 +86,7 @@ where
     A: App,
     R: Rules,
 {
-    view.with_layer(|view| damage::healable_nodes(members, view))
+    view.with_layer(|view| damage::healable_nodes(NodeSet::first(members), damage::chunk, view))
 }
 
 /// Returns the chunk that a place on a node's disk belongs to, if the place is on the volume of Paxos.

@@ -2,7 +2,7 @@
 
 use interregnum_core::Span;
 use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{Duration, Ratio, Scenario};
+use interregnum_sim::scenario::{Duration, Members, Ratio, Scenario};
 use interregnum_sim::system::ClientSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -68,9 +68,11 @@ impl KvLoad {
     }
 
     /// Returns the longest time, once there is a leader, until each client has an answer to a call that it made after
-    /// the faults. Fewer than half of the nodes are not healed and may know no leader.
+    /// the faults. Spares, removed nodes and fewer than half of the members are not healed and may know no leader.
     pub(super) fn patience(&self, scenario: &Scenario) -> Span {
-        self.client_settings(scenario).longest_wait(scenario.cluster.nodes.saturating_sub(1) / 2)
+        let others = scenario.cluster.nodes.saturating_sub(1);
+        let is_fixed = !scenario.workload.contains_key(Members::FIELD);
+        self.client_settings(scenario).longest_wait(if is_fixed { others / 2 } else { others })
     }
 }
 

@@ -7,7 +7,7 @@ mod renewals;
 mod search;
 mod table;
 
-use crate::support::{held, mistakes, scenario_of};
+use crate::support::{from_file, held, mistakes, scenario_of};
 use interregnum_leadership::register;
 use interregnum_sim::registry::{Registry, load_scenario};
 use serde_json::{Value, json};
@@ -23,6 +23,13 @@ fn clusters_of_any_size_have_leaders() {
         let outcome = held(&scenario(&fields), 1);
         assert!(outcome.counts.get("acted").is_some_and(|acted| *acted > 100), "{nodes}");
     }
+}
+
+#[test]
+fn roles_have_one_leader_while_the_members_change() {
+    let swarm = from_file(include_str!("../../../scenarios/leadership/swarm-members.json"));
+    let changes = |seed| held(&swarm, seed).counts.get("member_changes").copied();
+    assert!((0..4).filter_map(changes).sum::<u64>() >= 4);
 }
 
 #[test]

@@ -48,8 +48,9 @@ fn no_wall_clock_is_read() {
         reads_wall_clock(&core.join("machine.rs")),
         "the function that reads a wall clock has this name"
     );
-    let sources = fs::read_dir(core.join("paxos")).expect("the machine");
-    let sources: Vec<_> = sources.map(|source| source.expect("a file").path()).collect();
+    let sources = ["paxos", "paxos/eras"].map(|folder| fs::read_dir(core.join(folder)).unwrap());
+    let sources = sources.into_iter().flatten().map(|source| source.expect("a file").path());
+    let sources: Vec<_> = sources.filter(|source| !source.ends_with("eras")).collect();
     assert!(sources.len() > 10);
     for source in sources {
         assert!(!reads_wall_clock(&source), "{}", source.display());

@@ -1,14 +1,13 @@
 //! The sessions of nodes: the service renews that of its own node, and reports those of others that have expired.
 
 use super::{SeenSession, Service};
-use crate::consensus::Consensus;
-use crate::leadership::Config;
 use crate::leadership::message::{Change, RoleKey, SessionId};
 use crate::leadership::rules::Rules;
+use crate::leadership::{Config, RoleLog};
 use crate::{Deadline, LocalTime, NodeId};
 use alloc::vec::Vec;
 
-impl<R: Rules, N: RoleKey> Service<R, N> {
+impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     /// Renews this node's session, or opens a new one. If no renewal `is_due`, this happens only for the first renewal
     /// of a new session, or after the old session has lapsed.
     pub(super) fn renew_session(
@@ -112,15 +111,24 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
         now: LocalTime,
         changes: &mut Vec<Change<N>>,
     ) {
-        for (node, seen) in self.seen_sessions.iter_mut() {
-            let session = self.log.app().session(node).filter(|session| session.is_open);
-            let Some(session) = session else {
-                *seen = None;
+        // The table also has the sessions of removed nodes, whose clients may still lead.
+        let members = self.log.members(&config.log);
+        for (node, session) in self.log.app().sessions() {
+            if !session.is_open || !config.rules.watches_session(members.contains(node)) {
+                self.seen_sessions.remove(&node);
                 continue;
-            };
+            }
             let (id, renewal) = (session.id, session.seq);
-            match seen.filter(|seen| (seen.session, seen.renewal) == (id, renewal)) {
-                Some(seen) if seen.expires_at.is_passed(now) => {
+            match self
+                .seen_sessions
+                .get(&node)
+                .filter(|seen| (seen.session, seen.renewal) == (id, renewal))
+            {
+                Some(seen)
+                    if config
+                        .rules
+                        .has_expired(seen.expires_at.is_passed(now), members.contains(node)) =>
+                {
                     changes.push(Change::Expire { node, session: id, seq: renewal });
                 }
                 Some(_) => {}
@@ -128,7 +136,8 @@ impl<R: Rules, N: RoleKey> Service<R, N> {
                     let waiting_time =
                         config.rules.expiry_wait(session.lasts, config.terms.session);
                     let expires_at = Deadline::after(now, waiting_time);
-                    *seen = Some(SeenSession { session: id, renewal, expires_at });
+                    self.seen_sessions
+                        .insert(node, SeenSession { session: id, renewal, expires_at });
                 }
             }
         }

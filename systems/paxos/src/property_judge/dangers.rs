@@ -152,7 +152,7 @@ impl<A: App> PropertyJudge<A> {
         // A node sends no message for a promise to itself.
         let mut promised = self.acceptors.nodes_that_promised(ballot);
         promised.insert(leader);
-        if promised.len() as usize * 2 <= self.judged_announcements.len() {
+        if !promised.is_majority_of(self.ledger.members()) {
             let summary = format!("{leader} leads in {ballot}, which only {promised} promised");
             self.hold_back(Failure::new(&A4, summary).because(
                 now,

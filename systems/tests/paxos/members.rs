@@ -1,0 +1,110 @@
+//! Tests of changes of members: the operator, its targets, the calm phase and the reduction.
+
+use crate::support::{decode, from_file, held, judged, prepare, scenario_of, with};
+use interregnum_sim::campaign::shrink::shrink_run;
+use interregnum_sim::registry::{Registry, load_scenario};
+use interregnum_sim::run::monitor::NoMonitor;
+use interregnum_sim::run::outcome::Observed;
+use interregnum_sim::run::verdict::Verdict;
+use serde_json::{Value, json};
+
+const SWARM: &str = include_str!("../../../scenarios/paxos/swarm-members.json");
+
+/// Returns a scenario with three members and two spares.
+fn changing(changes: &Value, faults: &Value) -> Value {
+    let workload = json!({ "members": { "spares": 2, "changes": changes } });
+    let fields = json!({ "cluster": { "nodes": 5 }, "workload": workload, "duration": "4s" });
+    with(&scenario_of("paxos", &fields), "faults", faults.clone())
+}
+
+fn replacement() -> Value {
+    json!({ "at": "1s", "add": 1, "remove": { "node": 0 } })
+}
+
+#[test]
+fn faults_aim_at_the_nodes_and_the_beginning_of_a_change() {
+    let faults = json!([
+        { "at": "0s", "for": "1s", "when": { "seam": "change" }, "pause": { "target": "added" } },
+        { "at": "2s", "for": "1s", "crash": { "target": "removed" } },
+    ]);
+    let (outcome, judgement) = judged(&changing(&json!([replacement()]), &faults), 1);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert_eq!(outcome.counts["member_changes"], 1);
+    let [added, removed] = &outcome.scripted[..] else { panic!("{:?}", outcome.scripted) };
+    assert!(added.whom.contains("n3") && added.at_ns == Some(1_000_000_000), "{added:?}");
+    assert!(removed.whom.contains("n0"), "{removed:?}");
+}
+
+#[test]
+fn the_calm_phase_heals_old_and_new_members_of_an_open_change() {
+    let all_new = json!([{ "at": "2s", "add": 2, "remove": { "nodes": [0, 1, 2] } }]);
+    let cut = json!([{ "at": "1s", "partition": { "groups": [{ "node": 0 }, { "node": 1 }, { "node": 2 }] } }]);
+    for seed in 0..4 {
+        let healed = held(&changing(&all_new, &cut), seed).calm.unwrap().healed.unwrap();
+        assert!(healed.len() >= 4 && healed.ends_with(&[3, 4]), "{healed:?}");
+    }
+}
+
+#[test]
+fn a_change_without_an_effect_is_inconclusive() {
+    let later = |change: Value| json!([replacement(), with(&change, "at", json!("3s"))]);
+    for (changes, reason) in [
+        (later(json!({ "add": 2 })), "too few unused spares"),
+        (later(json!({ "remove": { "node": 0 } })), "named no member"),
+        (later(json!({ "remove": "all" })), "too few members"),
+        (json!([replacement(), { "at": "1s", "add": 1 }]), "another change came first"),
+    ] {
+        let (_, judgement) = judged(&changing(&changes, &json!([])), 1);
+        assert_eq!(judgement.verdict, Verdict::Inconclusive, "{reason}");
+        assert!(judgement.reasons[0].contains(reason), "{judgement:?}");
+    }
+    let alone = json!({ "cluster": { "nodes": 1 }, "workload": { "members": { "random": 3 } } });
+    let (_, judgement) = judged(&scenario_of("paxos", &alone), 1);
+    assert!(judgement.reasons[0].contains("no change was completed"), "{judgement:?}");
+}
+
+#[test]
+fn mistakes_name_the_change_or_the_systems_that_have_changes() {
+    let registry =
+        Registry::new().with(interregnum_paxos::register()).with(interregnum_register::register());
+    let (sound, none) = (changing(&json!([replacement()]), &json!([])), json!([]));
+    let idle = json!({ "faults": [{ "at": "1s", "crash": { "target": "removed" } }] });
+    for (scenario, expected) in [
+        (with(&sound, "system", json!("register")), "these systems can: `paxos`"),
+        (with(&sound, "workload.members.spares", json!(5)), "expected fewer than 5"),
+        (changing(&json!([{ "at": "1s", "add": 3 }]), &none), "changes[0].add"),
+        (changing(&json!([{ "at": "1s" }]), &none), "changes nothing"),
+        (changing(&json!([{ "at": "9s", "add": 1 }]), &none), "the run ends at 4s"),
+        (changing(&json!([{ "at": "1s", "remove": { "fault": 3 } }]), &none), "no fault 3"),
+        (scenario_of("paxos", &idle), "add `workload.members`"),
+    ] {
+        let mistakes = load_scenario(scenario.to_string().as_bytes(), &registry).err();
+        assert!(format!("{mistakes:?}").contains(expected), "{expected}: {mistakes:?}");
+    }
+}
+
+#[test]
+fn changes_written_out_give_the_same_run() {
+    let mut mixed = changing(&json!([{ "at": "1s", "remove": { "random": 1 } }]), &json!([]));
+    (mixed["chaos"], mixed["workload"]["members"]["random"]) = (json!({ "for": "4s" }), json!(3));
+    let (prepared, mut changes) = (prepare(&mixed), 0);
+    for seed in 0..10 {
+        let (explicit, original) = (prepared.explicit(seed).unwrap(), prepared.run(seed));
+        assert_eq!(explicit.members().random, 0);
+        assert_eq!(held(&explicit.to_json().unwrap(), seed).fingerprint, original.fingerprint);
+        changes += original.counts.get("member_changes").unwrap_or(&0);
+    }
+    assert!(changes > 10, "{changes}");
+}
+
+#[test]
+fn a_reduced_failure_has_only_the_spares_that_it_adds() {
+    let scenario = with(&from_file(SWARM), "mutant", json!("paxos/era-record-first"));
+    let prepared = prepare(&scenario);
+    let failed = (0..20).map(|seed| prepared.run(seed)).find(|run| run.observed != Observed::Held);
+    let system = interregnum_paxos::register();
+    let reduced = shrink_run(&*system, &decode(&scenario), &failed.unwrap(), &NoMonitor).unwrap();
+    let members = reduced.scenario.members();
+    assert_eq!(reduced.scenario.fault_count(), 1, "{:?}", reduced.scenario);
+    assert_eq!(members.spares, members.changes[0].add);
+}
