@@ -51,7 +51,7 @@ impl Operator {
     pub(super) fn new(scenario: &Scenario) -> Option<Self> {
         scenario.workload.get(Members::FIELD)?;
         let members = scenario.founders();
-        let mut lane = RoleLane::new("members", "were the members");
+        let mut lane = RoleLane::new("members", "belonged to the members");
         lane.begin(members.to_string(), TrueTime::ZERO);
         Some(Self {
             members,
