@@ -87,6 +87,8 @@ pub struct Replica {
     reads: Vec<(u64, CallId)>,
     /// The number of ticks since all unanswered snapshots were last reported as lost.
     ticks: u8,
+    /// True if the members have changed since the latest snapshot. A new node refuses a snapshot that does not name it.
+    is_snapshot_outdated: bool,
     /// The applied index and its voters when the latest sync began, unless they were in a joint change.
     syncing_voters: Option<(u64, NodeSet)>,
     /// The same for the latest sync that has ended.
@@ -154,6 +156,7 @@ impl Machine for Replica {
             unsynced_snapshot: None,
             reads: Vec::new(),
             ticks: 0,
+            is_snapshot_outdated: false,
             syncing_voters: None,
             durable_voters: (0, config.founders),
         }
@@ -193,7 +196,9 @@ impl Machine for Replica {
         for (_, id) in self.reads.extract_if(.., |(index, _)| *index <= applied) {
             cx.reply(id, Reply::Length(applied));
         }
-        if applied >= self.raft.store().start() + ENTRIES_PER_SNAPSHOT {
+        let entries = if self.is_snapshot_outdated { 1 } else { ENTRIES_PER_SNAPSHOT };
+        if applied >= self.raft.store().start() + entries {
+            self.is_snapshot_outdated = false;
             let members = self.raft.raft.prs().conf().to_conf_state();
             let snapshot = self.raft.mut_store().compact(applied, members).clone();
             cx.write(slot(SNAPSHOT), Record::Snapshot(HashedByDebug(snapshot)));
@@ -350,6 +355,7 @@ impl Replica {
         if entry.get_entry_type() == EntryType::EntryConfChangeV2 {
             let change = ConfChangeV2::parse_from_bytes(&entry.data).expect("a change of members");
             self.raft.apply_conf_change(&change).expect("a change that leaves a voter");
+            self.is_snapshot_outdated = true;
         }
         if let Ok(id) = entry.context.as_ref().try_into() {
             cx.reply(CallId(u64::from_le_bytes(id)), Reply::Committed(entry.index));

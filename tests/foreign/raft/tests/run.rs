@@ -5,9 +5,12 @@ use interregnum_sim::campaign::conformance;
 use interregnum_sim::prelude::{Registry, register};
 use interregnum_sim::run::outcome::Observed;
 
+const CHANGES: &str = include_str!("../scenarios/changes.json");
+
 #[test]
 fn the_adapter_is_what_every_system_must_be() {
-    let faults = conformance(&Registry::new().with(register(TikvRaft)), &[]);
+    let files = [("changes.json".to_owned(), CHANGES.to_owned())];
+    let faults = conformance(&Registry::new().with(register(TikvRaft)), &files);
     assert!(faults.is_empty(), "{faults:#?}");
 }
 
@@ -25,7 +28,7 @@ fn the_crate_holds_and_a_seed_always_shows_the_same() {
 
 #[test]
 fn the_crate_holds_while_its_members_change() {
-    let scenario = serde_json::from_str(include_str!("../scenarios/changes.json")).unwrap();
+    let scenario = serde_json::from_str(CHANGES).unwrap();
     let prepared =
         register(TikvRaft).prepare(&scenario).unwrap_or_else(|wrong| panic!("{wrong:?}"));
     let mut changes = 0;
