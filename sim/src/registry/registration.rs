@@ -10,6 +10,7 @@ use interregnum_core::SharesDisks;
 use interregnum_core::encoded::EncodableMachine;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::Value;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 /// Prepares a system for the registry.
@@ -37,7 +38,8 @@ pub struct Registration<S: System> {
     search_functions: Option<SearchFunctions<S>>,
     as_live: Option<AsLive<S>>,
     /// The system for scenarios without `workload.members`, if that is another one.
-    with_fixed_members: Option<Box<dyn AnySystem>>,
+    /// The wrapper keeps a registration as unwind-safe as `S`, on which programs may rely.
+    with_fixed_members: Option<AssertUnwindSafe<Box<dyn AnySystem>>>,
     /// The system's own names, and those of changes of members if it has them.
     target_words: &'static [&'static str],
     seams: &'static [&'static str],
@@ -68,7 +70,7 @@ impl<S: System> Registration<S> {
     /// names. It is for a protocol that changes its members by a layer around its machine.
     #[must_use]
     pub fn with_fixed_members(self, system: Box<dyn AnySystem>) -> Self {
-        Self { with_fixed_members: Some(system), ..self }
+        Self { with_fixed_members: Some(AssertUnwindSafe(system)), ..self }
     }
 
     /// Adds support for running the system's processes on real computers.
