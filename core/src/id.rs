@@ -108,6 +108,7 @@ debug_as_display!(CallId);
 /// assert!(votes.len() > cluster.len() / 2, "a majority");
 /// ```
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct NodeSet(u128);
 
 impl NodeSet {

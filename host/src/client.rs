@@ -43,7 +43,7 @@ impl Client {
         });
         let hello = Hello { cluster, peer: Peer::Client };
         let (timeouts, counters) = (Timeouts::default(), Arc::default());
-        let link = Link { keys, hello, timeouts, counters, progress: None, on_frame };
+        let link = Link { keys, hello, timeouts, counters, progress: None, on_frame, route: None };
         Self { calls: link.open(address) }
     }
 

@@ -4,7 +4,7 @@
 use crate::faults::{FaultInjector, NodeFaults};
 use crate::listener::NodeEvent;
 use interregnum_core::encoded::EncodedMachine;
-use interregnum_core::{CallId, Life, NodePart};
+use interregnum_core::{CallId, Life, NodePart, ProcessId};
 use std::sync::mpsc::SyncSender;
 use std::time::Duration;
 
@@ -66,6 +66,11 @@ pub trait NodeHooks {
     /// nothing urgent to store syncs less often.
     fn sync_interval(&mut self, _record: &[u8]) -> Duration {
         Duration::ZERO
+    }
+
+    /// Returns the addresses that the machine has learned in a batch of inputs. Its messages of that batch already use them.
+    fn new_addresses(&mut self, _machine: &EncodedMachine) -> Vec<(ProcessId, String)> {
+        Vec::new()
     }
 
     /// Sees the machine after each batch of inputs.

@@ -101,6 +101,13 @@ impl DataFolder {
         sync_folder(path)
     }
 
+    /// Returns true if a node was created in the folder.
+    #[must_use]
+    pub fn exists(path: &Path) -> bool {
+        // A folder that cannot be read may contain one.
+        path.join(DISK_FILE).try_exists().unwrap_or(true)
+    }
+
     /// Opens the folder of a node before it starts, and counts the start.
     ///
     /// # Errors

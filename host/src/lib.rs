@@ -55,6 +55,7 @@ pub use error::Error;
 pub use faults::{ClockFaults, DiskFault, DiskOperation, LinkEffect, LinkFault, NodeFaults};
 pub use folder::{DataFolder, Identity};
 pub use keys::{Key, Keys};
+pub use listener::answer_calls;
 pub use local::LocalProcess;
 pub use node::{ClusterSettings, Node};
 pub use random::random_number;

@@ -51,11 +51,20 @@ pub(crate) enum Peer {
 /// A frame between two processes that is not for their machines.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Control {
-    /// The first frame after [`Hello`].
+    /// The last frame before the first message.
     Starts(Vec<Report>),
     Report(Report),
     /// The answer to the starts of a process that has gone back in time.
     Outdated,
+    /// The first frame after [`Hello`], if the sender's cluster can change its members.
+    Route(Route),
+}
+
+/// The two ends of a connection. A new node may have the address of a removed one, and may not know the sender yet.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Route {
+    pub(crate) receiver: ProcessId,
+    pub(crate) sender_address: String,
 }
 
 impl Control {
@@ -95,6 +104,7 @@ pub(crate) struct Link {
     /// `None` if no reports are sent.
     pub(crate) progress: Option<Arc<Progress>>,
     pub(crate) on_frame: OnFrame,
+    pub(crate) route: Option<Route>,
 }
 
 struct Connection {
@@ -137,6 +147,9 @@ impl Link {
         let stream = TcpStream::connect_timeout(&address, self.timeouts.acknowledgement)?;
         let (reader, mut writer) = secure::connect(stream, &self.keys, self.timeouts)?;
         writer.add_frame(&encode(&self.hello).map_err(io::Error::other)?);
+        if let Some(route) = &self.route {
+            writer.add_frame(&Control::Route(route.clone()).to_frame());
+        }
         if let Some(progress) = &self.progress {
             writer.add_frame(&Control::Starts(progress.starts.clone()).to_frame());
         }

@@ -10,14 +10,15 @@ use crate::disk::Completion;
 use crate::folder::Identity;
 use crate::keys::Keys;
 use crate::links::{
-    Control, Hello, Peer, RETRY_INTERVAL, batches, decode_frame, frames_of, send_frames,
+    Control, Hello, Peer, RETRY_INTERVAL, Route, batches, decode_frame, encode_frame, frames_of,
+    send_frames,
 };
-use crate::progress::Progress;
+use crate::progress::{Progress, Report, Reports};
 use crate::secure::{self, Reader, Timeouts, Writer};
 use interregnum_core::encoded::decode;
-use interregnum_core::{CallId, Life, NodePart, ProcessId};
+use interregnum_core::{CallId, Life, NodeId, NodePart, ProcessId};
 use std::collections::VecDeque;
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -39,6 +40,8 @@ const MAX_QUEUED_ANSWERS: usize = 256;
 pub(crate) enum NodeEvent {
     /// A message arrived.
     Message { from: ProcessId, life: Life, number: u64, message: Vec<u8> },
+    /// A process has connected, and has named its address.
+    Connected { from: ProcessId, address: String },
     /// A call arrived. Its answers go to `answer_queue`, if they are needed.
     Call { id: CallId, call: Vec<u8>, answer_queue: Option<SyncSender<Vec<u8>>> },
     /// A read or sync completed, or the disk failed.
@@ -74,15 +77,68 @@ impl Drop for OpenConnection<'_> {
     }
 }
 
+/// Answers the calls of [`Client`](crate::Client)s for a node that has no id yet. Once `answer` gives a result beside its reply,
+/// returns that result and frees the address.
+///
+/// # Errors
+/// If the address is in use.
+pub fn answer_calls<T>(
+    address: SocketAddr,
+    cluster: u64,
+    keys: Keys,
+    mut answer: impl FnMut(&[u8]) -> (Vec<u8>, Option<T>),
+) -> Result<T, Error> {
+    check_keys(address, &keys)?;
+    let socket =
+        TcpListener::bind(address).map_err(|error| Error::new(format!("{address}: {error}")))?;
+    socket.set_nonblocking(true).map_err(Error::new)?;
+    let (events, received) = sync_channel(MAX_QUEUED_ANSWERS);
+    let listener = Arc::new(Listener {
+        // No member has this id.
+        identity: Identity { cluster, process: ProcessId::main(NodeId(u8::MAX)) },
+        keys,
+        timeouts: Timeouts::default(),
+        events,
+        counters: Arc::default(),
+        progress: Arc::new(Progress::new(
+            Vec::new(),
+            Report { start: 0, changes: 0 },
+            Reports::new(),
+        )),
+        open_connections: 0.into(),
+        unauthenticated: Mutex::default(),
+    });
+    loop {
+        let streams = socket.incoming().map_while(Result::ok);
+        // Some systems pass the mode of the socket on.
+        streams
+            .filter(|stream| stream.set_nonblocking(false).is_ok())
+            .for_each(|stream| listener.accept(stream));
+        if let Ok(NodeEvent::Call { id, call, answer_queue: Some(queue) }) =
+            received.recv_timeout(RETRY_INTERVAL)
+        {
+            let (reply, result) = answer(&call);
+            let _ = queue.try_send(encode_frame(id.0, &reply));
+            if let Some(result) = result {
+                return Ok(result);
+            }
+        }
+    }
+}
+
+fn check_keys(address: SocketAddr, keys: &Keys) -> Result<(), Error> {
+    if keys.are_secret() || address.ip().is_loopback() {
+        return Ok(());
+    }
+    Err(Error::new(format!(
+        "{address}: without a secret key, a node listens only on loopback addresses"
+    )))
+}
+
 impl Listener {
     /// Accepts connections in a new thread, and passes on their messages and calls.
     pub(crate) fn start(self, socket: TcpListener) -> Result<(), Error> {
-        let address = socket.local_addr().map_err(Error::new)?;
-        if !self.keys.are_secret() && !address.ip().is_loopback() {
-            return Err(Error::new(format!(
-                "{address}: without a secret key, a node listens only on loopback addresses"
-            )));
-        }
+        check_keys(socket.local_addr().map_err(Error::new)?, &self.keys)?;
         let listener = Arc::new(self);
         thread::spawn(move || {
             for stream in socket.incoming() {
@@ -169,6 +225,13 @@ impl Listener {
                     let _ = send_frames(&mut writer, &[Control::Outdated.to_frame()]);
                     // Closing the connection with unread data could destroy that answer.
                     return frames.for_each(drop);
+                }
+                (Some(Control::Route(route)), _) if route.receiver != self.identity.process => {
+                    // After closing the connection, the sender would open one for each message.
+                    return frames.for_each(drop);
+                }
+                (Some(Control::Route(Route { sender_address: address, .. })), _) => {
+                    let _ = self.events.send(NodeEvent::Connected { from, address });
                 }
                 (Some(Control::Report(report)), _) => self.progress.keep(from, report),
                 (None, Some((number, content))) => {

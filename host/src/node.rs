@@ -61,6 +61,7 @@ pub struct Node {
     cluster: ClusterSettings,
     /// The address of each process, which may contain a host name.
     addresses: BTreeMap<ProcessId, String>,
+    reply_address: Option<String>,
     timeouts: Timeouts,
     listener: TcpListener,
     counters: Arc<ConnectionCounters>,
@@ -104,6 +105,7 @@ impl Node {
             machine_config,
             folder,
             addresses: addresses.collect(),
+            reply_address: None,
             timeouts: Timeouts::default(),
             cluster,
             listener,
@@ -120,6 +122,13 @@ impl Node {
     pub fn with_host_names(mut self, names: impl IntoIterator<Item = (ProcessId, String)>) -> Self {
         self.addresses.extend(names);
         self
+    }
+
+    /// Tells each receiver this address, so that it accepts and answers this process without knowing it. Other processes at
+    /// the receiver's address then ignore the messages. It is for clusters whose members change; see [`NodeHooks::new_addresses`].
+    #[must_use]
+    pub fn with_reply_address(self, address: String) -> Self {
+        Self { reply_address: Some(address), ..self }
     }
 
     /// Sets the longest round trip between nodes, from 100 ms to 10 s; the default is 1 s. A connection that takes longer is
@@ -190,8 +199,10 @@ impl Node {
             counters: self.connection_counters(),
             progress: Some(Arc::clone(progress)),
             on_frame,
+            route: None,
         };
-        Ok(Peers::new((identity.process, life), self.addresses.clone(), link))
+        let (addresses, reply_address) = (self.addresses.clone(), self.reply_address.clone());
+        Ok(Peers::new((identity.process, life), addresses, reply_address, link))
     }
 
     fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
@@ -290,6 +301,9 @@ impl RunningNode<'_> {
         self.handle_local_effects();
         loop {
             self.recorder.flush();
+            for (process, address) in self.hooks.new_addresses(&machine) {
+                self.peers.set_address(process, address);
+            }
             self.carry_out_effects()?;
             self.hooks.observe(&machine);
             if let Some(reason) = self.halt_reason {
@@ -338,6 +352,12 @@ impl RunningNode<'_> {
         step_machine: StepMachine<'_>,
     ) -> Result<(), Error> {
         let (recorded, input) = match event {
+            NodeEvent::Connected { from, address } => {
+                if !self.peers.contains(from) {
+                    self.peers.set_address(from, address);
+                }
+                return Ok(());
+            }
             NodeEvent::Message { from, .. } if !self.peers.contains(from) => return Ok(()),
             NodeEvent::Message { from, life, number, message } => {
                 let checksum = checksum(&message);

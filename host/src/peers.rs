@@ -2,7 +2,7 @@
 //!
 //! A connection is opened before its first message, because most processes talk to few others.
 
-use crate::links::{Hello, Link, Peer};
+use crate::links::{Hello, Link, Peer, Route};
 use interregnum_core::{Life, NodePart, ProcessId};
 use std::collections::BTreeMap;
 use std::sync::mpsc::SyncSender;
@@ -15,6 +15,8 @@ pub(crate) struct Peers {
     own_process: ProcessId,
     life: Life,
     addresses: BTreeMap<ProcessId, String>,
+    /// The address at which the others can answer this process, if they may not know it.
+    reply_address: Option<String>,
     /// The pattern of the connections for messages.
     link: Link,
     /// The queue for messages to each process.
@@ -27,10 +29,11 @@ impl Peers {
     pub(crate) fn new(
         (own_process, life): (ProcessId, Life),
         addresses: BTreeMap<ProcessId, String>,
+        reply_address: Option<String>,
         link: Link,
     ) -> Self {
         let (messages, notices) = (BTreeMap::new(), BTreeMap::new());
-        Self { own_process, life, addresses, link, messages, notices }
+        Self { own_process, life, addresses, reply_address, link, messages, notices }
     }
 
     /// Returns true if the cluster has this process.
@@ -38,10 +41,22 @@ impl Peers {
         self.addresses.contains_key(&process)
     }
 
+    /// Adds a process, or replaces its address and its connection.
+    pub(crate) fn set_address(&mut self, process: ProcessId, address: String) {
+        if self.addresses.get(&process) != Some(&address) {
+            self.addresses.insert(process, address);
+            self.messages.remove(&process);
+        }
+    }
+
     /// Returns the queue for messages to a process. Returns `None` if the cluster has no such process.
     pub(crate) fn message_queue(&mut self, to: ProcessId) -> Option<&FrameQueue> {
         let address = self.addresses.get(&to)?;
-        Some(self.messages.entry(to).or_insert_with(|| self.link.clone().open(address.clone())))
+        Some(self.messages.entry(to).or_insert_with(|| {
+            let route = |sender_address| Route { receiver: to, sender_address };
+            Link { route: self.reply_address.clone().map(route), ..self.link.clone() }
+                .open(address.clone())
+        }))
     }
 
     /// Returns the queue for notices to a process of this node. Returns `None` if the node has no such process.

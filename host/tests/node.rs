@@ -317,3 +317,64 @@ fn synced_records_outlast_a_full_journal_and_a_damaged_one_is_refused() {
     std::fs::remove_file(&journal).unwrap();
     assert!(DataFolder::open(&data).unwrap_err().to_string().contains("journal: No such file"));
 }
+
+/// Sends a message to the node that a call names, and answers the call with the senders of all messages so far.
+#[derive(Debug, Default)]
+struct Greeter(Vec<NodeId>);
+
+impl Machine for Greeter {
+    type Config = ();
+    type Message = ();
+    type Timer = ();
+    type Record = ();
+    type Ticket = ();
+    type Call = u8;
+    type Reply = Vec<NodeId>;
+    type Notice = Never;
+    type Fact = Never;
+
+    fn boot((): &(), _: &DiskImage<()>, _: &mut Context<'_, Self>) -> Self {
+        Self::default()
+    }
+
+    fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
+        match input {
+            Input::Call { id, call } => {
+                cx.send(ProcessId::main(NodeId(call)), ());
+                cx.reply(id, self.0.clone());
+            }
+            Input::Message { from, .. } => self.0.push(from.node),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn a_new_node_answers_strangers_but_ignores_messages_for_its_predecessor() {
+    let folder = tempfile::tempdir().unwrap();
+    let keys = Keys::create(&folder.path().join("key")).unwrap();
+    let addresses = [free_address(), free_address(), free_address()];
+    // Node 0 takes the third address for that of node 7. Node 2, which has it, knows no other node.
+    let mut callers = [(0, 7), (1, 2), (2, 2)].map(|(id, known)| {
+        let (process, address) = (ProcessId::main(NodeId(id)), addresses[usize::from(id)]);
+        let data = folder.path().join(id.to_string());
+        DataFolder::create(&data, Identity { process, ..IDENTITY }, &[]).unwrap();
+        let processes = [(process, address), (ProcessId::main(NodeId(known)), addresses[2])].into();
+        let cluster = ClusterSettings { processes, keys: keys.clone(), recording_limit: 0 };
+        let node = Node::new(
+            EncodedMachineConfig::of::<Greeter>(()),
+            DataFolder::open(&data).unwrap(),
+            cluster,
+        );
+        let node = node.unwrap().with_reply_address(address.to_string());
+        thread::spawn(move || node.run().unwrap());
+        Caller::new(address, IDENTITY.cluster, &keys)
+    });
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let mut senders_at = |node: usize, to| callers[node].call::<Vec<NodeId>>(to);
+    while senders_at(1, 2).len() < 20 {
+        assert!(Instant::now() < deadline, "node 2 does not answer node 1");
+        senders_at(0, 7);
+        assert!(!senders_at(2, 1).contains(&NodeId(0)));
+    }
+}

@@ -1,6 +1,7 @@
 //! The command line.
 
-use crate::cluster::{Member, Place, parse_member, parse_term, parse_time};
+use crate::cluster::Place;
+use crate::settings::{Member, parse_member, parse_name, parse_term, parse_time};
 use clap::{Parser, Subcommand, ValueEnum};
 use interregnum_core::Span;
 use interregnum_core::leadership::RoleName;
@@ -22,6 +23,8 @@ pub(crate) struct Args {
 pub(crate) enum Command {
     /// Found a cluster in the current folder, or with --node create the data folder of a further computer
     Init(InitArgs),
+    /// Create a spare on this computer, which `regent members` can add to the cluster
+    Join(JoinArgs),
     /// Run the service of a node
     Serve(ServeArgs),
     /// Wait for a role, and run a program while it has the role
@@ -35,6 +38,9 @@ pub(crate) enum Command {
     Move(MoveArgs),
     /// Stop all programs of a node, and start none there until --undo; the node may be down
     Drain(DrainArgs),
+    /// Add, remove or replace nodes while the programs keep running; without a list, print the members
+    #[command(after_help = MEMBERS_HELP)]
+    Members(MembersArgs),
     /// Convert the recordings of a cluster on this computer for `interregnum judge`
     Export(ExportArgs),
     #[command(hide = true)]
@@ -54,6 +60,42 @@ Exit codes:
   76             the role was lost (--once)
   126, 127       the program cannot be executed, or was not found";
 
+const MEMBERS_HELP: &str = "\
+To replace node c by d, copy cluster.toml and key to d's computer, and run there:
+  regent join d=10.0.0.4:7400
+  regent serve &
+  regent members a,b,d=10.0.0.4:7400
+
+Exit code 0 means that the change is complete, and that removed nodes can be switched off. Otherwise repeat the command.";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct JoinArgs {
+    /// The new node, such as d=10.0.0.4:7400; it may have the name and address of the node that it replaces
+    #[arg(value_name = "NAME=ADDRESS", value_parser = parse_member)]
+    pub(crate) spare: Member,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct MembersArgs {
+    /// All future members, such as a,b,d=10.0.0.4:7400; nodes that `regent status` shows need no address
+    #[arg(value_delimiter = ',', value_name = "NAME[=ADDRESS]", value_parser = parse_wanted)]
+    pub(crate) nodes: Vec<WantedNode>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct WantedNode {
+    pub(crate) name: String,
+    pub(crate) address: Option<String>,
+}
+
+fn parse_wanted(text: &str) -> Result<WantedNode, String> {
+    match text.contains('=') {
+        true => parse_member(text)
+            .map(|Member { name, address }| WantedNode { name, address: Some(address) }),
+        false => parse_name(text.trim()).map(|name| WantedNode { name, address: None }),
+    }
+}
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct InitArgs {
     /// The nodes, such as a=10.0.0.1:7400,b=10.0.0.2:7400,c=c.example.org:7400
@@ -62,7 +104,7 @@ pub(crate) struct InitArgs {
     /// The time after which a silent node loses its roles, from 1s to 1h [default: 10s]
     #[arg(long, value_name = "TIME", value_parser = parse_term)]
     pub(crate) term: Option<Span>,
-    /// Found the cluster anew, with higher epochs: to replace a lost disk, or to change the nodes
+    /// Found the cluster anew, with higher epochs, after the loss of a majority or a restore; all programs stop
     #[arg(long)]
     pub(crate) again: bool,
     /// Record the inputs of all processes, for `regent export`

@@ -1,16 +1,20 @@
 //! The machines of the election, and their times. All times follow from the term.
 
+use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::encoded::{EncodedMachineConfig, encode, encode_records};
 use interregnum_core::leadership::{
-    self, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey, RoleName, Terms,
+    self, ChangingLog, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey,
+    RoleName, Terms,
 };
+use interregnum_core::paxos::eras::{self, DiskNumber};
 use interregnum_core::{DiskPlace, Layers, Machine, NodeId, Ppm, Span, Window, paxos};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
-pub(crate) type Process<N = RoleName> = LeadershipProcess<CorrectRules, N>;
-pub(crate) type Service = leadership::Service<CorrectRules, RoleName>;
+type Log<N = RoleName> = ChangingLog<CorrectRules, N>;
+pub(crate) type Process<N = RoleName> = LeadershipProcess<CorrectRules, N, Log<N>>;
+pub(crate) type Service = leadership::Service<CorrectRules, RoleName, Log>;
 pub(crate) type Call<N = RoleName> = <Process<N> as Machine>::Call;
 pub(crate) type Record = <Process as Machine>::Record;
 pub(crate) type Notice = <Process as Machine>::Notice;
@@ -22,6 +26,7 @@ pub(crate) const CLOCK_ERROR: Ppm = Ppm(100_000);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Election {
     pub(crate) node: NodeId,
+    /// The number of founders. A client does not use it.
     pub(crate) node_count: u8,
     pub(crate) term: Span,
 }
@@ -58,6 +63,13 @@ pub(crate) fn encode_call<N: RoleKey + Serialize + DeserializeOwned>(
     encode::<Call<N>>(&Layers::Upper(call)).expect("a call has an encoding")
 }
 
+/// Returns the call that asks the leader of the log for a change of the members.
+pub(crate) fn encode_stop(stop: eras::Stop) -> Vec<u8> {
+    let (client, request) = (ClientId(0), RequestId(stop.era + 1));
+    let call = paxos::Call::Submit { client, request, command: eras::Command::Stop(stop.into()) };
+    encode::<Call>(&Layers::Lower(call)).expect("a call has an encoding")
+}
+
 impl Election {
     fn config(self) -> Config<CorrectRules> {
         // The host keeps clusters apart, so the log's own number stays the default, as in the simulator.
@@ -67,10 +79,10 @@ impl Election {
             stall_rounds: 2,
             ..paxos::Settings::default()
         };
-        let log = paxos::Config::new(paxos::CorrectRules, self.node, settings);
+        let log = paxos::Config::new(paxos::CorrectRules, NodeId(0), settings);
         Config {
             rules: CorrectRules,
-            log: log.expect("the nodes and the term were checked"),
+            log: log.expect("the nodes and the term were checked").for_node(self.node),
             terms: Terms { session: self.term, rate: CLOCK_ERROR, beat: beat(self.term) },
             form: ProcessLayout::Processes,
             homes: None,
@@ -81,12 +93,46 @@ impl Election {
         EncodedMachineConfig::of::<Process<N>>(self.config())
     }
 
-    /// Returns the records of the service before its first start.
+    /// Returns the records of the service before its first start. Founders do not use `disk`.
     pub(crate) fn initial_records<N: RoleKey + Serialize + DeserializeOwned>(
         self,
+        disk: DiskNumber,
     ) -> Vec<(DiskPlace, Vec<u8>)> {
+        let log = eras::initial_records(&self.config().log, disk);
         let records: Vec<_> =
-            leadership::initial_records::<_, N>(&self.config(), self.node).collect();
+            leadership::with_first_start::<CorrectRules, N, Log<N>>(log).collect();
         encode_records(&records).expect("records have an encoding")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use interregnum_core::encoded::{Encodable, decode};
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+
+    type Fixed = LeadershipProcess<CorrectRules, RoleName>;
+
+    /// Requires that bytes which a node with fixed members decodes mean the same to one with eras. Returns true if it does.
+    fn means_the_same<F: Encodable, C: Encodable>(bytes: &[u8]) -> bool {
+        let (fixed, changing) = (decode::<F>(bytes), decode::<C>(bytes));
+        let (fixed, changing) = (fixed.map(|it| encode(&it)), changing.map(|it| encode(&it)));
+        assert!(fixed.is_none() || fixed == changing, "{bytes:?}");
+        fixed.is_some()
+    }
+
+    proptest! {
+        #![proptest_config(Config { cases: 8, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn era_zero_has_the_bytes_of_fixed_members(all in prop::collection::vec(prop::collection::vec(0..14_u8, 1..12), 3_000)) {
+            let (mut messages, mut records) = (0, 0);
+            for bytes in all.iter().map(|rest| [&[0], &rest[..]].concat()) {
+                messages += u32::from(means_the_same::<<Fixed as Machine>::Message, <Process as Machine>::Message>(&bytes));
+                records += u32::from(means_the_same::<<Fixed as Machine>::Record, Record>(&bytes));
+            }
+            prop_assert!(messages > 0 && records > 0);
+        }
     }
 }

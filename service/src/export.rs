@@ -1,17 +1,21 @@
 //! `regent export`: converts the recordings of a cluster into a folder for `interregnum judge`.
 //!
 //! The simulator numbers its roles. So the recordings are executed twice: with names, which must give the messages that
-//! really arrived, and with numbers in the order of the names, which gives the messages that the simulator expects.
+//! really arrived, and with numbers in the order of the names, which gives the messages that the simulator expects. The
+//! second time, the disks have the simulator's numbers, too.
 
 use crate::args::ExportArgs;
 use crate::cluster::{Cluster, KEY_FILE, Place, SETTINGS_FILE, write_whole};
-use crate::election::{self, CLOCK_ERROR, Election, Process, encode_call, heartbeat};
+use crate::election::{self, CLOCK_ERROR, Election, Process, encode_call, encode_stop, heartbeat};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
+use crate::roster::{KnownNode, Roster};
+use crate::serve::ProgramFile;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
 use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
+use interregnum_core::paxos::eras::{self, DiskNumber, Stop};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
-use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span};
+use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span, paxos};
 use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -28,11 +32,15 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
             args.out.display()
         )));
     }
-    let mut recordings = read_recordings(&cluster)?;
+    let roster = ProgramFile::newest_roster(&cluster)?;
+    let mut recordings = read_recordings(&cluster, &roster)?;
     let mut leaders = Leaders::default();
-    let executed = execute::<RoleName>(&cluster, &recordings, &mut |process, at, machine| {
-        leaders.observe(process, at, machine)
-    });
+    let executed = execute::<RoleName>(
+        &cluster,
+        &recordings,
+        &|node| DiskNumber(roster.nodes[&node].disk),
+        &mut |process, at, machine| leaders.observe(process, at, machine),
+    );
     if !executed.is_ok_and(|executed| executed == recordings) {
         return Err(Failure::failed(
             "the processes behave differently when they are executed again; all starts must be recorded completely, with \
@@ -40,10 +48,19 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
         ));
     }
     let roles = number_roles(&mut recordings);
-    let mut recordings = execute::<RoleId>(&cluster, &recordings, &mut |_, _, _| {})?;
+    let mut recordings = execute::<RoleId>(
+        &cluster,
+        &recordings,
+        &|node| eras::Member::plain(node).disk,
+        &mut |_, _, _| {},
+    )?;
     mark_ends(&mut recordings, cluster.settings.term);
-    let summary = format!("{}{}", leaders.describe(&cluster), legend(&cluster, &roles));
-    write_folder(&recordings, &scenario(&cluster, &recordings, &roles, &summary), &args.out)?;
+    let summary = format!("{}{}", leaders.describe(&roster), legend(&roster, &roles));
+    write_folder(
+        &recordings,
+        &scenario((&cluster, &roster), &recordings, &roles, &summary),
+        &args.out,
+    )?;
     log::result(format!("{summary}\nJudge the recording with:"));
     log::result(format!("  interregnum judge {0} --out {0}/report", args.out.display()));
     Ok(exit::SUCCESS)
@@ -71,31 +88,33 @@ impl Leaders {
     }
 
     /// Returns a sentence for each of the first leaders.
-    fn describe(&self, cluster: &Cluster) -> String {
+    fn describe(&self, roster: &Roster) -> String {
         let mut elected: Vec<_> =
             self.elected.iter().map(|((role, _), (at, node))| (*at, *node, *role)).collect();
         elected.sort();
         let sentence = |(at, node, role): &(Span, NodeId, RoleName)| {
-            format!(
-                "At {}, node {} begins to lead {role}. ",
-                log::rounded(*at),
-                cluster.name(*node)
-            )
+            format!("At {}, node {} begins to lead {role}. ", log::rounded(*at), roster.name(*node))
         };
         elected.iter().take(MAX_NAMED_LEADERS).map(sentence).collect()
     }
 }
 
-fn read_recordings(cluster: &Cluster) -> Result<Vec<Recording>, Failure> {
+fn read_recordings(cluster: &Cluster, roster: &Roster) -> Result<Vec<Recording>, Failure> {
     if !cluster.settings.record {
         return Err(Failure::usage(format!(
             "nothing is recorded; that needs `record = true` in {SETTINGS_FILE} from the first start on"
         )));
     }
     let mut recordings = Vec::new();
-    for node in cluster.nodes() {
+    let mut names = BTreeSet::new();
+    for (&node, KnownNode { name, .. }) in &roster.nodes {
+        if !names.insert(name) {
+            return Err(Failure::failed(format!(
+                "node {name} was replaced under its name, so the recording of its predecessor is missing"
+            )));
+        }
         for process in (0..=u8::MAX).map(|part| ProcessId { node, part: NodePart(part) }) {
-            let folder = cluster.recording_folder(process);
+            let folder = cluster.recording_folder(name, process.part);
             if process.part == NodePart::MAIN || folder.exists() {
                 recordings.push(read_recording(&folder, process)?);
             }
@@ -115,14 +134,18 @@ fn read_recordings(cluster: &Cluster) -> Result<Vec<Recording>, Failure> {
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
     recordings: &[Recording],
+    disk_of: &dyn Fn(NodeId) -> DiskNumber,
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
 ) -> Result<Vec<Recording>, Failure> {
     let to_process = |recording: &Recording| {
         let ProcessId { node, part } = recording.process;
         let election =
-            Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
-        let records =
-            if part == NodePart::MAIN { election.initial_records::<N>() } else { Vec::new() };
+            Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
+        let records = if part == NodePart::MAIN {
+            election.initial_records::<N>(disk_of(node))
+        } else {
+            Vec::new()
+        };
         ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
     };
     Ok(replay(&recordings.iter().map(to_process).collect::<Vec<_>>(), observe)?)
@@ -137,6 +160,19 @@ fn with_role<N>(call: &[u8], mut convert: impl FnMut(RoleName) -> N) -> Option<C
         Call::HandOver { role, to } => Some(Call::HandOver { role: convert(role), to }),
         _ => None,
     }
+}
+
+/// Returns the change of members in a call, with the simulator's disks.
+fn with_plain_disks(call: &[u8]) -> Option<Stop> {
+    let Layers::Lower(paxos::Call::Submit { command: eras::Command::Stop(stop), .. }) =
+        decode::<election::Call>(call)?
+    else {
+        return None;
+    };
+    Some(Stop::new(
+        stop.era,
+        stop.members.keys().map(|node| (*node, eras::Member::plain(*node))).collect(),
+    ))
 }
 
 /// Replaces the names of roles by numbers, and gives the calls unique ids. Returns the names.
@@ -158,7 +194,10 @@ fn number_roles(recordings: &mut [Recording]) -> Vec<RoleName> {
     let number =
         |name| RoleId(u32::try_from(names.partition_point(|other| *other < name)).unwrap_or(0));
     for call in calls {
-        *call = with_role(call, number).map(encode_call).unwrap_or_default();
+        *call = with_role(call, number)
+            .map(encode_call)
+            .or_else(|| with_plain_disks(call).map(encode_stop))
+            .unwrap_or_default();
     }
     names
 }
@@ -179,15 +218,15 @@ fn mark_ends(recordings: &mut [Recording], term: Span) {
     }
 }
 
-fn legend(cluster: &Cluster, roles: &[RoleName]) -> String {
-    let nodes = cluster.nodes().map(|node| format!("{node} is node {}", cluster.name(node)));
+fn legend(roster: &Roster, roles: &[RoleName]) -> String {
+    let nodes = roster.nodes.iter().map(|(id, node)| format!("{id} is node {}", node.name));
     let roles = roles.iter().enumerate().map(|(number, name)| format!("role {number} is {name}"));
     format!("In the report, {}.", nodes.chain(roles).collect::<Vec<_>>().join(", "))
 }
 
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
 fn scenario(
-    cluster: &Cluster,
+    (cluster, roster): (&Cluster, &Roster),
     recordings: &[Recording],
     roles: &[RoleName],
     summary: &str,
@@ -198,12 +237,17 @@ fn scenario(
         let span = time(term.mul_div_floor(1, divisor));
         json!({ "min": "0s", "mean": span, "max": span })
     };
+    let mut workload = json!({ "roles": roles.len().max(1), "users": 1 });
+    // Until its first change, a cluster behaves like one with fixed members, which has more checks.
+    if roster.era > 0 {
+        workload["members"] = json!({ "spares": roster.id_count() - cluster.founder_count() });
+    }
     json!({
         "version": 1,
         "title": "A recording of regent",
         "why": summary,
         "system": "leadership",
-        "cluster": { "nodes": cluster.node_count() },
+        "cluster": { "nodes": roster.id_count() },
         "settings": {
             "session": time(term),
             "clients": last_part.saturating_sub(STORE.0).max(1),
@@ -212,7 +256,7 @@ fn scenario(
                 "clock_rate_bound_ppm": CLOCK_ERROR.0,
             },
         },
-        "workload": { "roles": roles.len().max(1), "users": 1 },
+        "workload": workload,
         "network": { "delay": longest(500) },
         "disks": { "sync": longest(200) },
     })

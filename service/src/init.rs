@@ -1,18 +1,19 @@
-//! `regent init`: founds a cluster, and creates the data folders of this computer's nodes.
+//! `regent init` founds a cluster, and `regent join` prepares a further node.
 //!
 //! A data folder cannot be copied, so each computer creates its own.
 
-use crate::args::InitArgs;
-use crate::cluster::{
-    Cluster, KEY_FILE, Place, SETTINGS_FILE, Settings, default_term, write_whole,
-};
+use crate::args::{InitArgs, JoinArgs};
+use crate::cluster::{Cluster, KEY_FILE, Place, SETTINGS_FILE, write_whole};
 use crate::election::Election;
 use crate::exit::{self, Failure, Outcome};
 use crate::protocol::PeerRequest;
+use crate::roster::{KnownNode, Roster};
 use crate::serve::ProgramFile;
+use crate::settings::{Member, Settings, default_term};
 use crate::{address, log, peers};
 use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;
+use interregnum_core::paxos::eras::DiskNumber;
 use interregnum_host::{DataFolder, Keys, random_number};
 use std::fs::{self, DirBuilder};
 use std::net::TcpStream;
@@ -25,7 +26,7 @@ pub(crate) fn init(place: &Place, args: &InitArgs) -> Outcome {
         (true, ..) => next_generation(place, args)?,
         (false, false, _) => first_generation(place, args)?,
         (false, true, Some(name)) if args.term.is_none() && !args.record => {
-            return join(&Cluster::read(place)?, name);
+            return create_founder(&Cluster::read(place)?, name);
         }
         (false, true, _) => {
             return Err(Failure::usage(
@@ -34,9 +35,14 @@ pub(crate) fn init(place: &Place, args: &InitArgs) -> Outcome {
         }
     };
     cluster.settings.check().map_err(Failure::usage)?;
+    let founders = Roster::of_founders(&cluster);
     let own_nodes = match &place.node {
-        Some(name) => vec![cluster.find(name)?],
-        None => cluster.nodes().filter(|node| is_own_address(&cluster, *node)).collect(),
+        Some(name) => vec![founders.find(name)?],
+        None => founders
+            .members()
+            .iter()
+            .filter(|node| is_own_address(founders.address(*node)))
+            .collect(),
     };
     fs::create_dir_all(&cluster.folder).map_err(Failure::of_file(&cluster.folder))?;
     if cluster.folder.join(KEY_FILE).exists() {
@@ -45,8 +51,8 @@ pub(crate) fn init(place: &Place, args: &InitArgs) -> Outcome {
         Keys::create(&cluster.folder.join(KEY_FILE))?;
     }
     write_whole(&cluster.folder.join(SETTINGS_FILE), &cluster.settings.to_toml(), 0o644)?;
-    own_nodes.iter().try_for_each(|node| create_node(&cluster, *node))?;
-    print_next_steps(&cluster, &own_nodes);
+    own_nodes.iter().try_for_each(|node| create_node(&cluster, founders.name(*node), *node))?;
+    print_next_steps(&cluster, &founders, &own_nodes);
     Ok(exit::SUCCESS)
 }
 
@@ -67,7 +73,7 @@ fn first_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> 
         nodes: args.nodes.clone(),
     };
     let cluster = Cluster { folder, settings };
-    let node_folders = cluster.nodes().map(|node| cluster.node_folder(node));
+    let node_folders = cluster.settings.nodes.iter().map(|node| cluster.node_folder(&node.name));
     let mut paths = [cluster.folder.join(SETTINGS_FILE)].into_iter().chain(node_folders);
     match paths.find(|path| path.exists()) {
         Some(path) => Err(Failure::usage(format!(
@@ -83,23 +89,21 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
     let cluster = Cluster::read(place)?;
     // The settings may be older than the nodes, or edited since the nodes last ran.
     let (mut generation, mut longest_term) = (cluster.settings.generation, cluster.settings.term);
-    for node in cluster.nodes() {
-        if let Some(file) = ProgramFile::find(&cluster.node_folder(node))? {
+    for node in cluster.local_nodes()? {
+        if let Some(file) = ProgramFile::find(&cluster.node_folder(&node.name))? {
             generation = generation.max(file.generation);
             longest_term = longest_term.max(file.longest_term);
         }
     }
-    let Cluster { folder, settings: old } = cluster;
-    let timeout = Duration::from_secs(1);
-    for member in &old.nodes {
-        let answers = |address| TcpStream::connect_timeout(address, timeout).is_ok();
-        if address::resolve(&member.address).iter().any(answers) {
-            return Err(Failure::failed(format!(
-                "node {} still runs at {}; stop the services of all nodes first",
-                member.name, member.address
-            )));
-        }
+    let roster = ProgramFile::newest_roster(&cluster)?;
+    require_stopped(&cluster, &roster)?;
+    if roster.era > 0 && args.nodes.is_empty() {
+        return Err(Failure::usage(format!(
+            "the members have changed since the founding, so name the new founders; the last members known here are \
+             `--nodes {roster}`"
+        )));
     }
+    let Cluster { folder, settings: old } = cluster;
     let settings = Settings {
         id: new_id()?,
         generation: generation.saturating_add(1),
@@ -112,14 +116,69 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
     Ok(Cluster { folder, settings })
 }
 
-/// Creates the folder of one node, unless another node knows that it has run before.
-fn join(cluster: &Cluster, name: &str) -> Outcome {
-    let node = cluster.find(name)?;
-    let folder = cluster.log_folder(node);
-    if folder.exists() {
+/// Fails if a member accepts a connection, or if a removed node answers: another program may have its address by now.
+fn require_stopped(cluster: &Cluster, roster: &Roster) -> Result<(), Failure> {
+    let accepts = |address| TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok();
+    let (members, removed): (Vec<_>, Vec<_>) =
+        roster.nodes.values().partition(|node| node.is_member);
+    let mut running =
+        members.into_iter().find(|node| address::resolve(&node.address).into_iter().any(accepts));
+    if running.is_none() && !removed.is_empty() {
+        let addresses = removed.iter().map(|node| &*node.address);
+        let reports =
+            peers::ask_addresses((cluster, &cluster.keys()?), addresses, &PeerRequest::Report);
+        running = removed.into_iter().rfind(|node| reports.contains_key(&node.address));
+    }
+    running.map_or(Ok(()), |KnownNode { name, address, .. }| {
+        Err(Failure::failed(format!(
+            "node {name} still runs at {address}; stop the services of all nodes first"
+        )))
+    })
+}
+
+/// Prepares a spare. Its data folder is created when `regent members` gives it an id.
+pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
+    let (cluster, Member { name, address }) = (Cluster::read(place)?, spare);
+    cluster.keys()?;
+    let folder = cluster.log_folder(name);
+    if DataFolder::exists(&folder) {
+        return Err(Failure::usage(format!(
+            "{}: node {name} has data here. If it was removed, or if that data is damaged or from a backup, stop its \
+             service and delete this folder first",
+            folder.display()
+        )));
+    }
+    if !is_own_address(address) {
+        log::note(format!("warning: {address} is no address of this computer yet"));
+    }
+    create_node_folder(&cluster, name)?;
+    cluster.write_joined(spare)?;
+    // The socket of a predecessor would hide that this node is a spare.
+    let _ = fs::remove_file(cluster.socket(name));
+    log::result(format!(
+        "Created the spare {name}. Start it, and then name all future members:\n  regent serve --node {name}\n  \
+         regent members OTHER,OTHER,{name}={address}"
+    ));
+    Ok(exit::SUCCESS)
+}
+
+/// Returns the steps that bring a node back whose data is lost.
+pub(crate) fn replacement_steps(Member { name, address }: &Member) -> String {
+    format!(
+        "run `regent join {name}={address}`, start the service, and run `regent members` with all nodes. If no majority is \
+         left, found the cluster anew with `regent init --again`"
+    )
+}
+
+/// Creates the folder of a founder, unless another node knows that it has run before.
+fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
+    let founders = Roster::of_founders(cluster);
+    let node = founders.find(name)?;
+    let folder = cluster.log_folder(name);
+    if folder.exists() || cluster.joined(name)?.is_some() {
         return Err(Failure::usage(format!("{}: this node exists already", folder.display())));
     }
-    if let Some(file) = ProgramFile::find(&cluster.node_folder(node))? {
+    if let Some(file) = ProgramFile::find(&cluster.node_folder(name))? {
         let Settings { generation, earlier_term, .. } = cluster.settings;
         if file.generation > generation || file.longest_term > earlier_term.unwrap_or_default() {
             return Err(Failure::failed(format!(
@@ -129,44 +188,55 @@ fn join(cluster: &Cluster, name: &str) -> Outcome {
             )));
         }
     }
-    let others = cluster.nodes().filter(|other| *other != node);
-    let reports = peers::ask(cluster, &cluster.keys()?, others, |_| PeerRequest::Report);
+    let others = cluster
+        .settings
+        .nodes
+        .iter()
+        .filter(|other| other.name != name)
+        .map(|other| &*other.address);
+    let reports = peers::ask_addresses((cluster, &cluster.keys()?), others, &PeerRequest::Report);
     if reports.values().any(|report| report.known_nodes.contains(&node)) {
         return Err(Failure::failed(format!(
-            "node {name} has run before, and with an empty folder it would break its promises to the others; found the \
-             cluster anew with `regent init --again`"
+            "node {name} has run before, and with an empty folder it would break its promises to the others; {}",
+            replacement_steps(&cluster.find(name)?)
         )));
     }
-    create_node(cluster, node)?;
+    create_node(cluster, name, node)?;
     if reports.len() + 1 < cluster.settings.nodes.len() {
         log::note(format!(
             "warning: not all nodes answer, so none may remember node {name}. If it has run in this generation and lost \
-             its data, do not start it; run `regent init --again`"
+             its data, do not start it; delete its folder, and run `regent join`"
         ));
     }
     log::result(format!("Created node {name}. Start it with:\n  regent serve --node {name}"));
     Ok(exit::SUCCESS)
 }
 
-fn is_own_address(cluster: &Cluster, node: NodeId) -> bool {
-    address::resolve(cluster.address(node)).iter().any(address::is_own)
+fn is_own_address(address: &str) -> bool {
+    address::resolve(address).iter().any(address::is_own)
 }
 
-fn create_node(cluster: &Cluster, node: NodeId) -> Result<(), Failure> {
-    let folder = cluster.node_folder(node);
+fn create_node_folder(cluster: &Cluster, name: &str) -> Result<(), Failure> {
+    let folder = cluster.node_folder(name);
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
         .create(&folder)
         .map_err(Failure::of_file(&folder))?;
-    ProgramFile::create_if_missing(&folder)?;
-    let election = Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
-    let records = election.initial_records::<RoleName>();
-    Ok(DataFolder::create(&cluster.log_folder(node), cluster.identity(node), &records)?)
+    ProgramFile::create_if_missing(&folder)
 }
 
-fn print_next_steps(cluster: &Cluster, own_nodes: &[NodeId]) {
-    let (folder, count) = (cluster.folder.display(), cluster.node_count());
+/// Creates the data folder of a founder, or of a spare that has got its id.
+pub(crate) fn create_node(cluster: &Cluster, name: &str, node: NodeId) -> Result<(), Failure> {
+    create_node_folder(cluster, name)?;
+    let election =
+        Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
+    let records = election.initial_records::<RoleName>(DiskNumber(random_number()?));
+    Ok(DataFolder::create(&cluster.log_folder(name), cluster.identity(node), &records)?)
+}
+
+fn print_next_steps(cluster: &Cluster, founders: &Roster, own_nodes: &[NodeId]) {
+    let (folder, count) = (cluster.folder.display(), cluster.founder_count());
     let (term, may_fail) = (cluster.settings.term, (count - 1) / 2);
     log::result(format!(
         "Founded a cluster in {folder}. Nodes: {count}, of which {may_fail} may fail. Term: {term}."
@@ -180,10 +250,10 @@ fn print_next_steps(cluster: &Cluster, own_nodes: &[NodeId]) {
         log::result("On this computer, run:");
     }
     for node in own_nodes {
-        log::result(format!("  regent serve --node {}", cluster.name(*node)));
+        log::result(format!("  regent serve --node {}", founders.name(*node)));
     }
-    for node in cluster.nodes().filter(|node| !own_nodes.contains(node)) {
-        let (name, address) = (cluster.name(node), cluster.address(node));
+    for node in founders.members().iter().filter(|node| !own_nodes.contains(node)) {
+        let (name, address) = (founders.name(node), founders.address(node));
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         log::result(format!(
             "Copy {SETTINGS_FILE} and {KEY_FILE} to the cluster's folder on {host}, and run there:\n  \

@@ -6,7 +6,8 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `args`, `exit`, `log` | the command line, exit codes, and lines for the operator |
-//! | `cluster`, `address`, `init` | `cluster.toml` and the folders of the nodes, and their creation |
+//! | `settings`, `cluster`, `address`, `init` | `cluster.toml` and the folders of the nodes, and their creation |
+//! | `roster`, `members` | the members and removed nodes, and the command that changes them |
 //! | `election` | the configuration of the machines, which follows from the term |
 //! | `protocol`, `socket` | the messages on a node's local socket, and their transport |
 //! | `peers` | requests to the services of other nodes |
@@ -41,6 +42,8 @@ mod lead;
 #[cfg(target_os = "linux")]
 mod log;
 #[cfg(target_os = "linux")]
+mod members;
+#[cfg(target_os = "linux")]
 mod operator;
 #[cfg(target_os = "linux")]
 mod peers;
@@ -49,7 +52,11 @@ mod procfs;
 #[cfg(target_os = "linux")]
 mod protocol;
 #[cfg(target_os = "linux")]
+mod roster;
+#[cfg(target_os = "linux")]
 mod serve;
+#[cfg(target_os = "linux")]
+mod settings;
 #[cfg(target_os = "linux")]
 mod socket;
 
@@ -59,6 +66,8 @@ fn main() -> ExitCode {
     let Args { place, command } = clap::Parser::parse();
     let result = match command {
         Command::Init(args) => init::init(&place, &args),
+        Command::Join(args) => init::join(&place, &args),
+        Command::Members(args) => members::members(&place, &args),
         Command::Serve(args) => serve::serve(&place, &args),
         Command::Lead(args) => lead::lead(&place, &args),
         Command::Status(args) => operator::status(&place, &args),

@@ -3,6 +3,9 @@
 //! A `regent lead` outlives upgrades of its service, and nodes are upgraded one by one. So names never change, a new field
 //! needs a default, and a receiver ignores unknown fields and messages.
 
+use crate::roster::Roster;
+use crate::settings::Member;
+use interregnum_core::paxos::eras::Stop;
 use interregnum_core::{Life, LocalTime, NodeId, NodePart, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -85,6 +88,7 @@ pub(crate) enum Response {
 /// The identity of a `regent lead` in the election. It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Ticket {
+    /// A number for the cluster and the node. A node that replaces another one counts its programs anew.
     pub(crate) cluster: u64,
     pub(crate) part: NodePart,
     pub(crate) life: Life,
@@ -96,6 +100,7 @@ pub(crate) struct Welcome {
     pub(crate) ticket: Ticket,
     pub(crate) node: NodeId,
     pub(crate) node_name: String,
+    /// The highest id plus one. Earlier releases panic unless it exceeds `node`.
     pub(crate) node_count: u8,
     pub(crate) generation: u32,
     pub(crate) term: Span,
@@ -131,7 +136,19 @@ pub(crate) struct ClusterStatus {
     /// The time for which a new generation still waits for the terms of the earlier one.
     #[serde(default)]
     pub(crate) starts_in_ms: u64,
+    /// The members.
     pub(crate) nodes: Vec<NodeStatus>,
+    /// True if the answering node is a spare, or was removed.
+    #[serde(default)]
+    pub(crate) is_outside: bool,
+    /// The nodes that wait for `regent members`, and have recently told this node so.
+    #[serde(default)]
+    pub(crate) spares: Vec<Member>,
+    /// The future members, while a change is requested or not known to be complete.
+    pub(crate) changing_to: Option<Vec<String>>,
+    /// The number of changes of the members in this generation.
+    #[serde(default)]
+    pub(crate) member_changes: u64,
     pub(crate) roles: Vec<RoleStatus>,
 }
 
@@ -218,6 +235,42 @@ pub(crate) enum PeerRequest {
     },
     /// Orders for other nodes, by their names.
     KeepOrders(BTreeMap<String, DrainOrder>),
+    /// The sender waits for `regent members`.
+    Spare(Spare),
+    /// Asks the receiver to try these nodes, once for each number. A later report has the result.
+    Probe {
+        number: u64,
+        nodes: Vec<Member>,
+    },
+    /// Gives a spare its id, unless it has one.
+    Admit {
+        id: NodeId,
+        roster: Roster,
+    },
+    /// Asks for a change of the members, once. Only the leader of the log heeds it.
+    Change(Stop),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Spare {
+    pub(crate) node: Member,
+    /// An interrupted `regent members` may have given it one.
+    pub(crate) id: Option<NodeId>,
+}
+
+/// The part of a [`NodeReport`] that concerns changes of the members.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct MemberReport {
+    pub(crate) name: String,
+    /// The node's id, and the number of its disk. A new spare has neither.
+    pub(crate) id: Option<(NodeId, u64)>,
+    /// The era in which the node votes.
+    pub(crate) entered_era: Option<u64>,
+    /// `None` until the node knows of a change.
+    pub(crate) roster: Option<Roster>,
+    pub(crate) spares: Vec<Spare>,
+    /// The number of the last finished probe, and the nodes that did not answer it.
+    pub(crate) probe: Option<(u64, Vec<Member>)>,
 }
 
 /// The result of a `regent drain`. The greater of two orders holds.
@@ -228,7 +281,7 @@ pub(crate) struct DrainOrder {
 }
 
 /// The state of a node that is not in the replicated table.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct NodeReport {
     pub(crate) version: String,
     pub(crate) is_drained: bool,
@@ -237,6 +290,14 @@ pub(crate) struct NodeReport {
     pub(crate) programs: Vec<ProgramReport>,
     pub(crate) has_majority: Option<bool>,
     pub(crate) drain_orders: Option<BTreeMap<String, DrainOrder>>,
+    /// `None` from a release that cannot change the members.
+    pub(crate) member: Option<MemberReport>,
+}
+
+impl NodeReport {
+    pub(crate) fn roster(&self) -> Option<&Roster> {
+        self.member.as_ref()?.roster.as_ref()
+    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

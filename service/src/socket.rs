@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure};
 use crate::protocol::{Request, Response};
-use interregnum_core::NodeId;
+use crate::settings::Member;
 use nix::sys::socket::{MsgFlags, getsockopt, send, sockopt::PeerCredentials};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -132,19 +132,21 @@ pub(crate) fn ask(path: &Path, request: &Request) -> io::Result<Response> {
 pub(crate) struct LocalService {
     pub(crate) path: PathBuf,
     pub(crate) node_name: String,
+    /// True if the node is no founder. It has no socket until it has an id.
+    has_joined: bool,
 }
 
 impl LocalService {
     /// Finds the named node, or else the first one that runs.
     pub(crate) fn find(cluster: &Cluster, place: &Place) -> Result<Self, Failure> {
-        let local_nodes = cluster.local_nodes();
+        let local_nodes = cluster.local_nodes()?;
         let runs =
-            |node: &&NodeId| local_nodes.len() == 1 || connect(&cluster.socket(**node)).is_ok();
+            |node: &&Member| local_nodes.len() == 1 || connect(&cluster.socket(&node.name)).is_ok();
         let node = match &place.node {
             Some(name) => Some(cluster.find(name)?).filter(|node| local_nodes.contains(node)),
-            None => local_nodes.iter().find(runs).or(local_nodes.first()).copied(),
+            None => local_nodes.iter().find(runs).or(local_nodes.first()).cloned(),
         };
-        let node = node.ok_or_else(|| {
+        let Member { name, .. } = node.ok_or_else(|| {
             let node =
                 place.node.as_ref().map_or("a node".to_owned(), |name| format!("node {name}"));
             let folder = cluster.folder.display();
@@ -152,13 +154,19 @@ impl LocalService {
                 "{folder} has no data folder of {node}; run this on the node's computer"
             ))
         })?;
-        Ok(Self { path: cluster.socket(node), node_name: cluster.name(node).to_owned() })
+        let has_joined = cluster.joined(&name)?.is_some();
+        Ok(Self { path: cluster.socket(&name), node_name: name, has_joined })
     }
 
     /// Explains an error of the connection.
     pub(crate) fn failure(&self, error: &io::Error) -> Failure {
         let (name, path) = (&self.node_name, self.path.display());
         let message = match error.kind() {
+            ErrorKind::NotFound if self.has_joined => {
+                format!(
+                    "node {name} is a spare; while `regent serve` runs here, `regent members` can add it"
+                )
+            }
             ErrorKind::NotFound | ErrorKind::ConnectionRefused => {
                 format!(
                     "the service of node {name} does not run; start it with `regent serve --node {name}`"

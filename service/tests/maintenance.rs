@@ -89,7 +89,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
     cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGCONT);
     cluster.services[2] = None;
     let last = (0..5).map(|_| epoch(&cluster)).max().unwrap();
-    cluster.services = [None, None, None];
+    cluster.services = Default::default();
     copy(&cluster, "backup", "a/a");
     // Node c has not seen the later state, so it accepts node a, which then catches up and restarts.
     [0, 2].into_iter().for_each(|node| cluster.serve(node, &[]));

@@ -1,6 +1,6 @@
 //! `status`, `watch`, `move`, `drain`, the log and the metrics.
 
-use crate::support::{Cluster, REGENT, ROLE, text, wait_for};
+use crate::support::{Cluster, REGENT, ROLE, get, text, wait_for};
 use nix::sys::signal::Signal::SIGSTOP;
 use serde_json::{Value, json};
 use std::io::{Read as _, Write as _};
@@ -115,14 +115,6 @@ fn a_drained_node_stays_drained_after_a_restart() {
     cluster.succeed(1, &["drain", "a", "--undo"]);
     assert_eq!(cluster.await_start_after(second.epoch).node, 0);
     cluster.assert_one_at_a_time();
-}
-
-fn get(address: SocketAddr, request: &str) -> String {
-    let mut stream = wait_for("the port of the metrics", || TcpStream::connect(address).ok());
-    stream.write_all(request.as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    answer
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A recorded failover, judged by the properties of `leadership`.
+//! Recorded clusters, judged by the properties of `leadership`.
 
 use crate::support::{Cluster, REGENT, ROLE, text};
 use serde_json::Value;
@@ -9,8 +9,6 @@ use std::process::Command;
 #[test]
 #[ignore = "needs cgroup v2"]
 fn a_real_failover_is_judged_and_shown_on_a_page() {
-    let judge = Path::new(REGENT).with_file_name("interregnum");
-    assert!(judge.exists(), "the command `interregnum` is missing; test with --workspace");
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
@@ -26,29 +24,61 @@ fn a_real_failover_is_judged_and_shown_on_a_page() {
     cluster.await_start_after(second.epoch);
     (0..3).for_each(|node| cluster.kill_computer(node));
     drop(others);
-    for node in ["b", "c"] {
+    let run = judge(&cluster, &["b", "c"]);
+    assert!(exercised(&run, "SI1") > 0 && run["counts"]["elections"].as_u64() >= Some(5), "{run}");
+    assert!(cluster.read("report/index.html").contains("role 1 is job"));
+
+    // Under another term, the machines do not send what was recorded.
+    cluster.edit_settings(0, "term = \"2s\"", "term = \"3s\"");
+    cluster.fail(0, &["export", "../forged"], 1, "behave differently");
+}
+
+#[test]
+#[ignore = "needs cgroup v2"]
+fn a_real_replacement_is_judged() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
+    cluster.require_cgroups();
+    cluster.serve_all(&[]);
+    let first = cluster.lead_everywhere();
+    cluster.kill_computer(0);
+    cluster.join(3, &[]);
+    cluster.lead(3);
+    cluster.set_members(&[1, 2, 3]);
+    let second = cluster.await_start_after(first.epoch);
+    // Both the removed node and the new one start from their disks.
+    [0, 3].into_iter().for_each(|node| cluster.serve(node, &[]));
+    cluster.await_text("a.log", "node a was removed");
+    cluster.succeed(3, &["status", "--wait-restartable", "--timeout", "1m"]);
+    cluster.succeed(1, &["move", ROLE, "d"]);
+    cluster.await_start_after(second.epoch);
+    (0..4).for_each(|node| cluster.kill_computer(node));
+    let run = judge(&cluster, &["b", "c", "d"]);
+    assert!(["SI1", "A10", "A11"].iter().all(|id| exercised(&run, id) > 0), "{run}");
+    assert!(
+        run["counts"]["member_changes"] == 1 && run["counts"]["elections"].as_u64() >= Some(3),
+        "{run}"
+    );
+}
+
+/// Moves the folders of these nodes to the computer of node `a`, and judges the recordings. Returns the run, which has passed.
+fn judge(cluster: &Cluster, others: &[&str]) -> Value {
+    let judge = Path::new(REGENT).with_file_name("interregnum");
+    assert!(judge.exists(), "the command `interregnum` is missing; test with --workspace");
+    for node in others {
         fs::rename(cluster.path(node).join(node), cluster.path("a").join(node)).unwrap();
     }
-    assert!(cluster.succeed(0, &["export", "../judged"]).contains("role 1 is job"));
-
+    cluster.succeed(0, &["export", "../judged"]);
     let mut command = Command::new(judge);
     command
         .args(["judge", "judged", "--out", "report", "--format", "json"])
         .current_dir(cluster.path(""));
     let output = command.output().unwrap();
     assert!(output.status.success(), "{}\n{}", text(&output.stdout), text(&output.stderr));
-    let results: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let run = &results["runs"][0];
-    let properties = run["invariants"].as_array().unwrap();
-    let one_leader = properties.iter().find(|property| property["id"] == "SI1").unwrap();
-    assert!(
-        one_leader["exercised"].as_u64() > Some(0)
-            && run["counts"]["elections"].as_u64() >= Some(5),
-        "{run}"
-    );
-    assert!(cluster.read("report/index.html").contains("role 1 is job"));
+    serde_json::from_slice::<Value>(&output.stdout).unwrap()["runs"][0].take()
+}
 
-    // Under another term, the machines do not send what was recorded.
-    cluster.edit_settings(0, "term = \"2s\"", "term = \"3s\"");
-    cluster.fail(0, &["export", "../forged"], 1, "behave differently");
+fn exercised(run: &Value, id: &str) -> u64 {
+    let property =
+        run["invariants"].as_array().unwrap().iter().find(|property| property["id"] == id);
+    property.unwrap()["exercised"].as_u64().unwrap()
 }

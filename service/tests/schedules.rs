@@ -214,7 +214,7 @@ fn a_new_generation_waits_for_the_term_that_the_old_one_really_had() {
     let mut cluster = Cluster::start("8s");
     cluster.require_cgroups();
     let first = cluster.lead_everywhere();
-    cluster.services = [None, None, None];
+    cluster.services = Default::default();
     cluster.edit_settings(0, "term = \"8s\"", "term = \"1s\"");
     cluster.succeed(0, &["init", "--again"]);
     cluster.distribute();

@@ -2,13 +2,13 @@
 //!
 //! `REGENT_TRIALS` sets the number of trials, and `REGENT_SEED` chooses other faults.
 
-use crate::support::{Cluster, REGENT, Start, is_running, signal, wait_for};
+use crate::support::{Cluster, REGENT, Start, is_running, number_in, signal, wait_for};
 use interregnum_core::encoded::ProcessRng;
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
 use std::num::NonZeroU32;
 use std::path::Path;
+use std::thread;
 use std::time::Duration;
-use std::{env, thread};
 
 const TERM_MS: u32 = 1_000;
 /// The trials mostly wait, so several clusters share the processors.
@@ -123,9 +123,7 @@ impl Trials {
 #[test]
 #[ignore = "needs cgroup v2"]
 fn two_programs_never_run_at_once() {
-    let number =
-        |name, default| env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
-    let (count, seed) = (number("REGENT_TRIALS", 12), number("REGENT_SEED", 0));
+    let (count, seed) = (number_in("REGENT_TRIALS", 12), number_in("REGENT_SEED", 0));
     let mut threads = Vec::new();
     for index in 0..MAX_CLUSTERS {
         let mut cluster = Cluster::found(Path::new(REGENT), &["--term", &format!("{TERM_MS}ms")]);

@@ -1,6 +1,7 @@
 //! A rolling upgrade. `REGENT_PREVIOUS` names the command of the previous release.
 
-use crate::support::{Cluster, REGENT, ROLE, is_running};
+use crate::replacements::replace_under_kills;
+use crate::support::{Cluster, REGENT, ROLE, is_running, number_in};
 use std::env;
 use std::path::Path;
 
@@ -33,6 +34,36 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
     // That release would not read the journal.
     (cluster.services[0], cluster.binary) = (None, previous.into());
     cluster.fail(0, &["serve"], 1, "this folder is a copy");
+}
+
+#[test]
+#[ignore = "needs REGENT_PREVIOUS"]
+fn nodes_are_replaced_once_all_services_are_upgraded() {
+    let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
+    let mut cluster = Cluster::found(Path::new(&previous), &["--term", "1s"]);
+    cluster.require_cgroups();
+    cluster.serve_all(&[]);
+    cluster.lead_everywhere();
+    cluster.binary = REGENT.into();
+    cluster.join(3, &[]);
+    for (node, name) in ["a", "b", "c"].into_iter().enumerate() {
+        // A node that cannot decode the change would stop the log.
+        let refusal = format!("node {name} runs a release that cannot change the members");
+        cluster.fail(3, &["members", &cluster.list(&[0, 1, 2, 3])], 1, &refusal);
+        cluster.serve(node, &[]);
+        cluster.await_all_up(node);
+    }
+    replace_under_kills(&mut cluster, number_in("REGENT_REPLACEMENTS", 4));
+}
+
+#[test]
+#[ignore = "needs REGENT_PREVIOUS"]
+fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
+    let mut cluster = Cluster::start("2s");
+    cluster.join(2, &[]);
+    cluster.set_members(&[0, 1, 2]);
+    cluster.binary = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set").into();
+    assert_eq!(cluster.succeed(2, &["lead", ROLE, "--", "echo", "leading"]), "leading\n");
 }
 
 #[test]

@@ -68,3 +68,31 @@ impl<R: Rules, N: RoleKey> RoleLog<R, N> for ChangingLog<R, N> {
         self.log().is_some_and(|log| log.is_in_progress(&eras::Command::App(command.clone())))
     }
 }
+
+/// A stop is a further variant of [`Change`](super::Change). The rules before it must take no bytes.
+#[cfg(feature = "serde")]
+mod encoding {
+    use super::{Command, eras};
+    use crate::paxos::eras::encoding::Extended;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    impl<R: Serialize, N: Serialize> Serialize for eras::Command<Command<R, N>> {
+        fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+            match self {
+                Self::App(command) => command.serialize(to),
+                Self::Stop(stop) => Extended::<(), _>::New(stop).serialize(to),
+            }
+        }
+    }
+
+    impl<'de, R: Deserialize<'de>, N: Deserialize<'de>> Deserialize<'de>
+        for eras::Command<Command<R, N>>
+    {
+        fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+            Ok(match Deserialize::deserialize(from)? {
+                (rules, Extended::Old(change)) => Self::App(Command { rules, change }),
+                (_, Extended::New(stop)) => Self::Stop(stop),
+            })
+        }
+    }
+}

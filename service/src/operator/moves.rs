@@ -7,6 +7,7 @@ use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{Request, Response, RoleStatus};
+use crate::roster::unknown_node;
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
@@ -20,6 +21,14 @@ const fn patience(cluster: &Cluster) -> Span {
     cluster.settings.term.times(2)
 }
 
+/// Fails with a hint if the cluster has no such member. Only the service knows of changes.
+fn require_member(service: &LocalService, name: &str) -> Result<(), Failure> {
+    let names: Vec<_> =
+        ask_status(service, false)?.nodes.into_iter().map(|node| node.name).collect();
+    let is_member = names.iter().any(|known| known == name);
+    is_member.then_some(()).ok_or_else(|| unknown_node(name, names.iter().map(String::as_str)))
+}
+
 fn print_leader(role: &RoleStatus) {
     log::result(match role.holder.as_ref().zip(role.epoch) {
         Some((node, epoch)) => format!("{}: node {node} leads in epoch {epoch}", role.role),
@@ -30,7 +39,7 @@ fn print_leader(role: &RoleStatus) {
 pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let (service, MoveArgs { role, target }) = (LocalService::find(&cluster, place)?, args);
-    cluster.find(target)?;
+    require_member(&service, target)?;
     let (started_at, mut ask_at) = (now(), LocalTime(0));
     while now().since(started_at) < patience(&cluster) {
         if ask_at <= now() {
@@ -59,7 +68,7 @@ pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
 pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let (service, target) = (LocalService::find(&cluster, place)?, &args.target);
-    cluster.find(target)?;
+    require_member(&service, target)?;
     let is_there = |role: &RoleStatus| role.holder.as_ref() == Some(target);
     let mut led = ask_status(&service, false)?.roles;
     led.retain(is_there);

@@ -26,6 +26,7 @@ pub(super) fn await_restartable(
         }
         let obstacle = match (&status, nodes.iter().find(|node| node.name == *name)) {
             (Err(failure), _) => Some(failure.message.clone()),
+            (Ok(status), _) if status.is_outside => None,
             (_, Some(node)) if node.can_restart.is_some() => node.restart_obstacle.clone(),
             // During an upgrade, the service is older than this command and cannot tell.
             _ => (now().since(all_up_since) < term.times(2))

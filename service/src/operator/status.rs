@@ -7,6 +7,7 @@ use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};
+use crate::settings::Member;
 use crate::socket::LocalService;
 use interregnum_core::Span;
 
@@ -48,7 +49,7 @@ fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
 fn text(status: &ClusterStatus) -> String {
     let nodes = table(
         ["NODE", "ADDRESS", "STATE", "VERSION", "RESTART"],
-        status.nodes.iter().map(node_row),
+        status.nodes.iter().map(node_row).chain(status.spares.iter().map(spare_row)),
     );
     let roles = match status.roles.is_empty() {
         true if status.has_majority => "No program wants a role.".to_owned(),
@@ -60,6 +61,12 @@ fn text(status: &ClusterStatus) -> String {
     };
     let needed = status.nodes.len() / 2 + 1;
     let warning = (!status.has_majority).then(|| {
+        if status.is_outside {
+            return format!(
+                "Node {} is no member, so it knows no leaders. Ask on a member's computer.",
+                status.node
+            );
+        }
         if status.starts_in_ms > 0 {
             let rest = log::rounded(Span::millis(status.starts_in_ms));
             return format!("This generation starts in {rest}, when all earlier terms are over.");
@@ -77,8 +84,14 @@ fn text(status: &ClusterStatus) -> String {
     if !without_cgroup.is_empty() {
         without_cgroup = format!("Programs with no cgroup: {without_cgroup}.");
     }
-    let parts =
-        [nodes, roles, without_cgroup].into_iter().chain(warning).filter(|part| !part.is_empty());
+    let change = status.changing_to.as_ref().map(|names| {
+        format!("The members are changing to {}. Switch no node off until `regent members` has succeeded.", names.join(", "))
+    });
+    let parts = [nodes, roles, without_cgroup]
+        .into_iter()
+        .chain(change)
+        .chain(warning)
+        .filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join("\n\n")
 }
 
@@ -105,6 +118,10 @@ fn node_row(node: &NodeStatus) -> [String; 5] {
             None => or_dash(node.can_restart.map(|_| "safe")),
         },
     ]
+}
+
+fn spare_row(spare: &Member) -> [String; 5] {
+    [&spare.name, &spare.address, "spare", "-", "-"].map(str::to_owned)
 }
 
 fn role_row(role: &RoleStatus) -> [String; 6] {

@@ -11,8 +11,8 @@ use crate::exit::Failure;
 use crate::procfs::{self, ProcessStart};
 use crate::protocol::{Request, Response, Ticket, Welcome};
 use crate::socket::{self, RETRY_INTERVAL, Receiver, Sender, with_short_path};
+use interregnum_core::CallId;
 use interregnum_core::leadership::{Call, RoleName};
-use interregnum_core::{CallId, ProcessId};
 use interregnum_host::now;
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
 use nix::unistd::Group;
@@ -64,8 +64,8 @@ fn listen(shared: &Shared) -> Result<UnixListener, Failure> {
         return Err(Failure::usage(format!("this computer has no group `{name}` for the socket")));
     }
     let (new, path) = (
-        shared.cluster.node_folder(shared.node).join("new.sock"),
-        shared.cluster.socket(shared.node),
+        shared.cluster.node_folder(&shared.own.name).join("new.sock"),
+        shared.cluster.socket(&shared.own.name),
     );
     let create = || {
         let _ = fs::remove_file(&new);
@@ -170,12 +170,15 @@ fn welcome(
     caller: Caller,
     sender: &Sender,
 ) -> Result<Option<Ticket>, String> {
-    let (cluster, node) = (&shared.cluster, shared.node);
+    let (cluster, node, name) = (&shared.cluster, shared.node, &shared.own.name);
+    // The tickets of founders outlast an upgrade, so they stay as they were.
+    let joined_id = if node.0 < cluster.founder_count() { 0 } else { node.0 };
+    let issuer = cluster.number() ^ u64::from(joined_id) << 32;
     let (part, life) = match ticket {
-        Some(ticket) if ticket.cluster != cluster.number() => return Ok(None),
+        Some(ticket) if ticket.cluster != issuer => return Ok(None),
         Some(ticket) => (ticket.part, ticket.life),
         None => {
-            let prefix = format!("regent-{:08x}-{}", cluster.number() >> 32, cluster.name(node));
+            let prefix = format!("regent-{:08x}-{name}", issuer >> 32);
             let admitted = shared.lock().programs.admit(role, caller, &prefix)?;
             shared.save().map_err(|failure| failure.message)?;
             admitted
@@ -191,17 +194,17 @@ fn welcome(
         .get_mut(part, life)
         .into_iter()
         .for_each(|program| program.standing = standing.clone());
-    let ticket = Ticket { cluster: cluster.number(), part, life };
+    let ticket = Ticket { cluster: issuer, part, life };
     sender.send(&Response::Welcome(Welcome {
         ticket,
         node,
-        node_name: cluster.name(node).to_owned(),
-        node_count: cluster.node_count(),
+        node_name: name.clone(),
+        node_count: shared.roster().id_count().max(node.0 + 1),
         generation: cluster.settings.generation,
         term: cluster.settings.term,
         service_life: shared.life,
         cgroup: cgroup.map(|cgroup| cgroup.0),
-        recording_folder: cluster.recording_folder(ProcessId { node, part }),
+        recording_folder: cluster.recording_folder(name, part),
         recording_limit: cluster.recording_limit(),
         standing,
     }));
@@ -233,10 +236,10 @@ fn serve_watcher(
 /// Asks the election once to move a role. The request may be lost, so the operator's command repeats it.
 fn move_role(shared: &Shared, role: &str, target: &str, connection: u64) -> Result<(), String> {
     let (role, to) =
-        (parse_role(role)?, shared.cluster.find(target).map_err(|failure| failure.message)?);
+        (parse_role(role)?, shared.roster().find(target).map_err(|failure| failure.message)?);
     let state = shared.lock();
     if !state.table.has_majority(now()) {
-        return Err(format!("node {} has no majority", shared.cluster.name(shared.node)));
+        return Err(shared.lack_of_majority());
     }
     let Some(holder) = state.table.holder(role) else {
         let led = state.table.roles.iter().filter(|(_, other)| other.holder.is_some());

@@ -7,8 +7,8 @@ use super::state::Shared;
 use crate::election::{beat, duration};
 use crate::protocol::{DrainOrder, NodeReport, NodeState, PeerRequest, Response};
 use crate::{log, peers};
-use interregnum_core::NodeId;
 use interregnum_core::leadership::SessionId;
+use interregnum_core::{NodeId, NodeSet};
 use interregnum_host::now;
 use std::collections::BTreeMap;
 use std::thread;
@@ -23,7 +23,7 @@ impl Shared {
             if file.drain_orders.get(&name) < Some(&order) {
                 let text = if order.is_drained { "is drained" } else { "is no longer drained" };
                 log::event(format!("node {name} {text}"));
-                if name == self.cluster.name(self.node) {
+                if name == self.own.name {
                     file.is_drained = order.is_drained;
                 }
                 file.drain_orders.insert(name, order);
@@ -56,8 +56,9 @@ impl Shared {
             target.is_none_or(|target| target == *node)
                 || self.lock().table.node_state(*node, now()) != NodeState::Down
         };
-        let nodes = self.cluster.nodes().filter(|node| *node != self.node).filter(may_answer);
-        let reports = peers::ask(&self.cluster, &self.keys, nodes, request);
+        let roster = self.roster();
+        let nodes = roster.members().iter().filter(|node| *node != self.node).filter(may_answer);
+        let reports = peers::ask(self.sender(), &roster, nodes, request);
         let mut orders = reports.values().filter_map(|report| report.drain_orders.clone());
         orders.try_for_each(|orders| self.keep_orders(orders))?;
         Ok(reports)
@@ -65,7 +66,8 @@ impl Shared {
 
     /// Returns true if this node and those that have answered are a majority.
     fn is_majority(&self, reports: &BTreeMap<NodeId, NodeReport>) -> bool {
-        (reports.len() + 1) * 2 > self.cluster.settings.nodes.len()
+        let nodes: NodeSet = reports.keys().copied().chain([self.node]).collect();
+        nodes.is_majority_of(self.roster().members())
     }
 
     /// Asks for the orders that this node has missed before a session, until a majority has answered or the session is over.
@@ -74,7 +76,10 @@ impl Shared {
     /// never use them.
     pub(super) fn learn_orders(&self, session: SessionId) {
         let (started_at, term) = (now(), self.cluster.settings.term);
-        while self.lock().table.open_session(self.node).is_some_and(|open| open.id == session) {
+        // The table of a removed node stays as it was.
+        while self.exclusion().is_none()
+            && self.lock().table.open_session(self.node).is_some_and(|open| open.id == session)
+        {
             let reports = self.exchange_orders(None, |_| PeerRequest::Report);
             let is_informed = reports.is_ok_and(|reports| self.is_majority(&reports));
             if is_informed || now().since(started_at) > term {
@@ -90,7 +95,8 @@ impl Shared {
 
     /// Carries out an operator's request.
     pub(super) fn drain(&self, name: &str, is_drained: bool) -> Result<Response, String> {
-        let target = self.cluster.find(name).map_err(|failure| failure.message)?;
+        self.exclusion().map_or(Ok(()), Err)?;
+        let target = self.roster().find(name).map_err(|failure| failure.message)?;
         let reports = self.exchange_orders(Some(target), |_| PeerRequest::Report)?;
         if target != self.node && !reports.contains_key(&target) && !self.is_majority(&reports) {
             return Err(format!("neither node {name} nor a majority of the nodes answers"));

@@ -3,12 +3,14 @@
 use super::kill_time::KillTimeFile;
 use super::state::Shared;
 use crate::election::{Notice, Process, Record, beat, duration, idle_sync_interval};
-use crate::log;
 use crate::protocol::Response;
+use crate::roster::Roster;
+use crate::{log, peers};
 use interregnum_core::consensus::LogEntry;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
 use interregnum_core::leadership::{self, Change, Command, SessionId};
-use interregnum_core::{Layers, NodePart, paxos};
+use interregnum_core::paxos::eras;
+use interregnum_core::{Layers, NodePart, ProcessId, paxos};
 use interregnum_host::{NodeHooks, now};
 use std::sync::Arc;
 use std::thread;
@@ -19,6 +21,11 @@ pub(super) struct Hooks<'s> {
     pub(super) kill_time: KillTimeFile,
     /// The open session of this node.
     pub(super) session: Option<SessionId>,
+}
+
+/// Returns the address of each node. Removed ones may still ask for a handover.
+pub(super) fn addresses(roster: &Roster) -> Vec<(ProcessId, String)> {
+    roster.nodes.iter().map(|(id, node)| (ProcessId::main(*id), node.address.clone())).collect()
 }
 
 impl NodeHooks for Hooks<'_> {
@@ -54,8 +61,9 @@ impl NodeHooks for Hooks<'_> {
 
     /// Lets the renewals of all nodes share their syncs, unless one is late.
     fn sync_interval(&mut self, record: &[u8]) -> Duration {
-        if let Some(Layers::Lower(paxos::Record::Accepted { entry, .. })) = decode::<Record>(record)
-            && let LogEntry::Order(Command { change: Change::Renew { node, .. }, .. }) = entry
+        if let Some(Layers::Lower(eras::Record::Log(record))) = decode::<Record>(record)
+            && let paxos::Record::Accepted { entry: LogEntry::Order(command), .. } = record
+            && let eras::Command::App(Command { change: Change::Renew { node, .. }, .. }) = command
             && let Some(term) = self.shared.lock().table.term_if_renewed_in_time(node, now())
         {
             return duration(idle_sync_interval(term.min(self.shared.cluster.settings.term)));
@@ -64,10 +72,14 @@ impl NodeHooks for Hooks<'_> {
     }
 
     fn answer_call(&mut self, call: &[u8]) -> Option<Vec<u8>> {
-        let request = serde_json::from_slice(call)
-            .or(Err("this version does not know the request".to_owned()));
-        let answer = request.and_then(|request| self.shared.answer_peer(request));
-        Some(serde_json::to_vec(&answer).unwrap_or_default())
+        Some(peers::answer(call, |request| self.shared.answer_peer(request)))
+    }
+
+    fn new_addresses(&mut self, machine: &EncodedMachine) -> Vec<(ProcessId, String)> {
+        let Some(Process::Service(service)) = machine.downcast_ref::<Process>() else {
+            return Vec::new();
+        };
+        self.shared.follow_era(service).map_or(Vec::new(), |roster| addresses(&roster))
     }
 
     fn observe(&mut self, machine: &EncodedMachine) {

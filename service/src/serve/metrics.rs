@@ -98,7 +98,7 @@ fn metrics(shared: &Shared, counters: &ConnectionCounters) -> String {
         .iter()
         .map(|node| (label("node", &node.name), (node.state == NodeState::Up).into()));
     let leads_here = |role: &RoleStatus| (role.leader.as_ref() == Some(&status.node)).into();
-    let own = status.nodes.get(shared.node.index());
+    let own = status.nodes.iter().find(|node| node.name == status.node && !status.is_outside);
     let without_cgroup = own.and_then(|own| own.programs_without_cgroup).unwrap_or(0);
     let (refused, opened) = (counters.refused_connections(), counters.opened_connections());
     let mut text = String::new();
@@ -106,6 +106,17 @@ fn metrics(shared: &Shared, counters: &ConnectionCounters) -> String {
     let help = "1 if this node is part of a working majority.";
     add("has_majority", help, single(status.has_majority.into()));
     add("node_up", "1 if the node renews its session.", nodes.collect());
+    add(
+        "is_member",
+        "0 if this node is a spare, or was removed.",
+        single((!status.is_outside).into()),
+    );
+    add("members", "The members of the cluster.", single(status.nodes.len() as u64));
+    add("spares", "Nodes that wait to become members.", single(status.spares.len() as u64));
+    let help = "1 while a change of the members is requested, or not complete.";
+    add("members_changing", help, single(status.changing_to.is_some().into()));
+    let help = "Changes of the members in this generation.";
+    add("member_changes_total", help, single(status.member_changes));
     add("drained", "1 if this node is drained.", single(is_drained.into()));
     add("programs", "Programs that lead or wait on this node.", single(program_count as u64));
     add("programs_without_cgroup", "Those of them with no cgroup.", single(without_cgroup as u64));

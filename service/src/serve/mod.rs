@@ -7,6 +7,7 @@
 //! | `programs`, `program_file`, `kill_time` | the node's `regent lead` processes, in memory and on disk |
 //! | `clock_lag` | converts deadlines to the clock of a `regent lead` |
 //! | `drains` | the orders of `regent drain` |
+//! | `membership`, `spare`, `probe` | the part of a member and of a new node in `regent members` |
 //! | `connections` | the local socket, with a thread for each connection |
 //! | `status`, `metrics` | the answers to operators and to Prometheus |
 
@@ -15,9 +16,12 @@ mod connections;
 mod drains;
 mod hooks;
 mod kill_time;
+mod membership;
 mod metrics;
+mod probe;
 mod program_file;
 mod programs;
+mod spare;
 mod state;
 mod status;
 mod table;
@@ -25,13 +29,17 @@ mod table;
 pub(crate) use program_file::ProgramFile;
 
 use crate::args::ServeArgs;
-use crate::cluster::{Cluster, Place, SETTINGS_FILE, Settings};
+use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::election::{Election, duration, heartbeat};
 use crate::exit::{Failure, Outcome};
+use crate::init::replacement_steps;
+use crate::protocol::Spare;
+use crate::roster::Roster;
+use crate::settings::{Member, Settings};
 use crate::{address, log};
 use hooks::Hooks;
+use interregnum_core::ProcessId;
 use interregnum_core::leadership::RoleName;
-use interregnum_core::{NodeId, ProcessId};
 use interregnum_host::{ClusterSettings, ConnectionCounters, DataFolder, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
@@ -43,43 +51,56 @@ use std::time::Duration;
 pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     end_on_panic();
     let cluster = Cluster::read(place)?;
-    let node = own_node(&cluster, place)?;
-    let keys = cluster.keys()?;
-    let address = cluster.listening_address(node)?;
-    let folder = open_folder(&cluster, node)?;
-    let life = folder.life();
-    let election = Election { node, node_count: cluster.node_count(), term: cluster.settings.term };
+    let own = own_node(&cluster, place)?;
+    let (keys, name) = (cluster.keys()?, own.name.clone());
+    let address = cluster.listening_address(&own)?;
+    if cluster.joined(&name)?.is_some() && !DataFolder::exists(&cluster.log_folder(&name)) {
+        spare::await_id((&cluster, &keys), &own, address)?;
+    }
+    let folder = open_folder(&cluster, &own)?;
+    let (node, life) = (folder.identity().process.node, folder.life());
+    let election =
+        Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
     let settings = ClusterSettings {
         processes: [(ProcessId::main(node), address)].into(),
         keys: keys.clone(),
         recording_limit: cluster.recording_limit(),
     };
-    let names = cluster.nodes().map(|node| (ProcessId::main(node), cluster.address(node).into()));
     // The log ignores answers that take longer than a heartbeat round.
     let host = Node::new(election.machine::<RoleName>(), folder, settings)?
-        .with_host_names(names)
+        .with_reply_address(own.address.clone())
         .with_round_trip(duration(heartbeat(election.term).min));
-    let file = ProgramFile::read(&cluster.node_folder(node))?;
-    let kill_time = KillTimeFile::open(&cluster.node_folder(node))?;
+    let mut file = ProgramFile::read(&cluster.node_folder(&name))?;
+    file.roster.take_if(|roster| roster.cluster != cluster.number());
+    let kill_time = KillTimeFile::open(&cluster.node_folder(&name))?;
     let programs = Programs::recover(file, kill_time.time, election.term, !args.no_cgroups);
-    let shared = Arc::new(Shared::new(cluster, node, life, keys, host.control(), programs));
+    let shared = Arc::new(Shared::new(cluster, (own, node, life), keys, host.control(), programs));
+    let host = host.with_host_names(hooks::addresses(&shared.roster()));
     let supervisor = Arc::clone(&shared);
     thread::spawn(move || supervisor.supervise_programs());
     if let Some(address) = args.metrics {
         metrics::start(address, Arc::clone(&shared), host.connection_counters())?;
     }
     connections::start(Arc::clone(&shared))?;
-    let name = shared.cluster.name(node);
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
+    shared.exclusion().into_iter().for_each(log::event);
     await_earlier_generation(&shared)?;
-    let counters = host.connection_counters();
-    let cluster = shared.cluster.clone();
-    thread::spawn(move || report_connection_problems(&cluster, &counters));
+    let (roster, counters) = (shared.roster(), host.connection_counters());
+    thread::spawn(move || report_connection_problems(&roster, &counters));
+    let waiting = Arc::clone(&shared);
+    thread::spawn(move || {
+        let (spare, roster) =
+            (Spare { node: waiting.own.clone(), id: Some(node) }, Roster::clone(&waiting.roster()));
+        spare::remind_members(waiting.sender(), spare, roster, || {
+            !waiting.roster().nodes.contains_key(&node)
+        });
+    });
     let mut hooks = Hooks { shared: &shared, kill_time, session: None };
     let reason = host.run_with(&mut hooks).map_err(with_remedy)?;
     Err(Failure::failed(format!("node {name} stops: {reason}")))
 }
 
+/// An outdated node may have broken promises before it was found, so replacing it is not enough.
 fn with_remedy(error: interregnum_host::Error) -> Failure {
     let remedy = ". Stop all services, and found the cluster anew with `regent init --again`";
     Failure::failed(format!("{error}{}", if error.is_outdated() { remedy } else { "" }))
@@ -95,9 +116,11 @@ fn end_on_panic() {
 }
 
 /// Logs unknown host names and refused connections, because both look like a broken network. Never returns.
-fn report_connection_problems(cluster: &Cluster, counters: &ConnectionCounters) {
-    for node in cluster.nodes().filter(|node| address::resolve(cluster.address(*node)).is_empty()) {
-        let (name, address) = (cluster.name(node), cluster.address(node));
+fn report_connection_problems(roster: &Roster, counters: &ConnectionCounters) {
+    for node in
+        roster.members().iter().filter(|node| address::resolve(roster.address(*node)).is_empty())
+    {
+        let (name, address) = (roster.name(node), roster.address(node));
         log::event(format!("node {name} cannot be reached until the name in {address} is known"));
     }
     let mut reported = 0;
@@ -115,32 +138,39 @@ fn report_connection_problems(cluster: &Cluster, counters: &ConnectionCounters) 
     }
 }
 
-fn own_node(cluster: &Cluster, place: &Place) -> Result<NodeId, Failure> {
-    match (&place.node, &cluster.local_nodes()[..]) {
+fn own_node(cluster: &Cluster, place: &Place) -> Result<Member, Failure> {
+    match (&place.node, &cluster.local_nodes()?[..]) {
         (Some(name), _) => cluster.find(name),
-        (None, [node]) => Ok(*node),
+        (None, [node]) => Ok(node.clone()),
         (None, []) => Err(Failure::usage(format!(
-            "{} has no data folder; name this computer's node with `--node`, to learn how to create it",
+            "{} has no data folder; create one with `regent init --node NAME` for a founder that has never run, and else with \
+             `regent join NAME=ADDRESS`",
             cluster.folder.display()
         ))),
-        (None, _) => {
-            let names: Vec<_> = cluster.nodes().map(|node| cluster.name(node)).collect();
+        (None, nodes) => {
+            let names: Vec<_> = nodes.iter().map(|node| &*node.name).collect();
             Err(Failure::usage(format!("expected `--node` with one of: {}", names.join(", "))))
         }
     }
 }
 
-fn open_folder(cluster: &Cluster, node: NodeId) -> Result<DataFolder, Failure> {
-    let (path, name) = (cluster.log_folder(node), cluster.name(node));
+fn open_folder(cluster: &Cluster, own: &Member) -> Result<DataFolder, Failure> {
+    let (path, name) = (cluster.log_folder(&own.name), &own.name);
     if path.try_exists().is_ok_and(|exists| !exists) {
         return Err(Failure::usage(format!(
             "{}: no such folder. If node {name} has never run, create it with `regent init --node {name}`. If its data is \
-             lost, found the cluster anew with `regent init --again`",
-            path.display()
+             lost, {}",
+            path.display(),
+            replacement_steps(own)
         )));
     }
     let folder = DataFolder::open(&path).map_err(with_remedy)?;
-    if folder.identity() != cluster.identity(node) {
+    let node = folder.identity().process.node;
+    let fits = match cluster.settings.nodes.get(node.index()) {
+        Some(founder) => founder.name == *name,
+        None => cluster.joined(name)?.is_some(),
+    };
+    if !fits || folder.identity() != cluster.identity(node) {
         return Err(Failure::usage(format!(
             "{}: this folder does not fit {SETTINGS_FILE}; only `regent init --again` may change the id, and the names and \
              order of the nodes",

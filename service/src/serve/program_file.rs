@@ -1,10 +1,11 @@
 //! `programs.json`: the programs of a node, so that a restarted service finds them and their cgroups.
 
 use crate::cgroup::Cgroup;
-use crate::cluster::write_whole;
+use crate::cluster::{Cluster, write_whole};
 use crate::exit::Failure;
 use crate::procfs::ProcessStart;
 use crate::protocol::DrainOrder;
+use crate::roster::Roster;
 use interregnum_core::{Life, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -24,6 +25,8 @@ pub(crate) struct ProgramFile {
     /// changed since.
     #[serde(default)]
     pub(crate) longest_term: Span,
+    /// The newest nodes that this one knows, if they have changed. It is saved before the log follows a change.
+    pub(super) roster: Option<Roster>,
     /// The start of the computer in which the programs ran.
     pub(super) boot_id: String,
     /// The namespaces in which the ids and cgroups of the programs are valid.
@@ -61,6 +64,18 @@ impl ProgramFile {
     /// Returns the file if the folder has one.
     pub(crate) fn find(node_folder: &Path) -> Result<Option<Self>, Failure> {
         node_folder.join(NAME).exists().then(|| Self::read(node_folder)).transpose()
+    }
+
+    /// Returns the newest nodes that any node of this computer knows.
+    pub(crate) fn newest_roster(cluster: &Cluster) -> Result<Roster, Failure> {
+        let mut newest = Roster::of_founders(cluster);
+        for node in cluster.local_nodes()? {
+            let file = Self::find(&cluster.node_folder(&node.name))?;
+            // The settings may be older than the node.
+            let file = file.filter(|file| file.generation >= cluster.settings.generation);
+            newest.adopt(file.and_then(|file| file.roster).as_ref());
+        }
+        Ok(newest)
     }
 
     pub(super) fn read(node_folder: &Path) -> Result<Self, Failure> {

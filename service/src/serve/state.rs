@@ -3,6 +3,8 @@
 //! The election's main loop takes the lock in its hooks. So no thread may hold the lock while it gives that loop an input.
 //! The thread that kills programs needs it, too. So no thread may hold it while it waits for a disk or for the log.
 
+use super::membership::Membership;
+use super::probe::Probe;
 use super::programs::Programs;
 use super::table::{Cause, Table, Transition, patience};
 use crate::cluster::Cluster;
@@ -12,21 +14,26 @@ use crate::log;
 use crate::protocol::{
     Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED,
 };
+use crate::roster::Roster;
+use crate::settings::Member;
 use crate::socket::Sender;
 use interregnum_core::leadership::{self, RoleName, SessionId};
 use interregnum_core::{Life, LocalTime, NodeId, NodePart, ProcessId};
 use interregnum_host::{Keys, NodeControl, now};
 use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
-use std::sync::{Condvar, Mutex, MutexGuard};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 
 pub(super) struct Shared {
     pub(super) cluster: Cluster,
+    pub(super) own: Member,
     pub(super) node: NodeId,
     pub(super) life: Life,
     pub(super) keys: Keys,
     pub(super) control: NodeControl,
+    pub(super) roster: Mutex<Arc<Roster>>,
+    pub(super) probe: Probe,
     state: Mutex<State>,
     /// The time at which the content of the programs' file was taken for the last save. It is locked during a save.
     saved_at: Mutex<LocalTime>,
@@ -37,6 +44,7 @@ pub(super) struct Shared {
 pub(super) struct State {
     pub(super) programs: Programs,
     pub(super) table: Table,
+    pub(super) membership: Membership,
     /// The connections of `regent watch`, by their numbers.
     pub(super) watchers: BTreeMap<u64, Watcher>,
     /// The reason why this node's leader of a role has stopped, until the table shows that.
@@ -61,15 +69,16 @@ pub(super) struct Watcher {
 impl Shared {
     pub(super) fn new(
         cluster: Cluster,
-        node: NodeId,
-        life: Life,
+        (own, node, life): (Member, NodeId, Life),
         keys: Keys,
         control: NodeControl,
         programs: Programs,
     ) -> Self {
+        let roster = programs.file.roster.clone().unwrap_or_else(|| Roster::of_founders(&cluster));
         let state = Mutex::new(State {
             programs,
-            table: Table::new(cluster.settings.term, cluster.node_count()),
+            table: Table::new(cluster.settings.term),
+            membership: Membership::default(),
             watchers: BTreeMap::new(),
             stop_reasons: BTreeMap::new(),
             logged_states: BTreeMap::new(),
@@ -79,10 +88,13 @@ impl Shared {
         });
         Self {
             cluster,
+            own,
             node,
             life,
             keys,
             control,
+            roster: Mutex::new(Arc::new(roster)),
+            probe: Probe::default(),
             state,
             saved_at: Mutex::default(),
             wake_supervisor: Condvar::new(),
@@ -91,6 +103,16 @@ impl Shared {
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("a panic ends the process")
+    }
+
+    /// Returns what requests to other nodes need.
+    pub(super) const fn sender(&self) -> (&Cluster, &Keys) {
+        (&self.cluster, &self.keys)
+    }
+
+    /// Returns the reason why this node does not know the present leaders.
+    pub(super) fn lack_of_majority(&self) -> String {
+        self.exclusion().unwrap_or_else(|| format!("node {} has no majority", self.own.name))
     }
 
     /// Makes all earlier changes of the programs' file durable. Threads that wait together share one sync.
@@ -174,7 +196,7 @@ impl Shared {
         let reason = match leader {
             Some(_) => "the present state".to_owned(),
             None if has_majority => UNWANTED.to_owned(),
-            None => format!("node {} has no majority", self.cluster.name(self.node)),
+            None => self.lack_of_majority(),
         };
         self.change(name, role.map(|role| role.epoch), leader, reason)
     }
@@ -191,20 +213,19 @@ impl Shared {
             holder.is_some_and(|holder| (holder.client, holder.number.life) == (program, life));
         let has_majority = table.has_majority(now());
         let is_waiting = table.roles.get(&role).is_some_and(|role| role.waiting.contains(&program));
-        let own_name = self.cluster.name(self.node);
+        let own_name = &self.own.name;
         let obstacle = match holder.filter(|_| is_waiting) {
             _ if is_drained => Some(format!("node {own_name} is drained")),
-            _ if !has_majority => Some(format!("node {own_name} has no majority")),
-            Some(holder) => {
-                Some(format!("node {} has the role", self.cluster.name(holder.client.node)))
-            }
+            _ if !has_majority => Some(self.lack_of_majority()),
+            Some(holder) => Some(format!("node {} has the role", self.name(holder.client.node))),
             None => None,
         };
         Standing { is_drained, is_leader, is_queued: is_waiting && has_majority, obstacle }
     }
 
     fn log_node_states(&self, state: &mut State, now: LocalTime) {
-        for node in self.cluster.nodes().filter(|_| state.table.has_caught_up()) {
+        let is_informed = state.table.has_caught_up() && self.exclusion().is_none();
+        for node in self.roster().members().iter().filter(|_| is_informed) {
             let node_state = state.table.node_state(node, now);
             let old_state = state.logged_states.insert(node, node_state);
             let text = match node_state {
@@ -215,7 +236,7 @@ impl Shared {
                 NodeState::Unknown if node == self.node => "has no majority",
                 NodeState::Down | NodeState::Unknown => continue,
             };
-            log::event(format!("node {} {text}", self.cluster.name(node)));
+            log::event(format!("node {} {text}", self.name(node)));
         }
     }
 
@@ -229,7 +250,7 @@ impl Shared {
         Change {
             time: log::timestamp(),
             role: role.to_string(),
-            leader: leader.map(|node| self.cluster.name(node).to_owned()),
+            leader: leader.map(|node| self.name(node)),
             epoch: epoch.map(|epoch| public_epoch(self.cluster.settings.generation, epoch)),
             reason,
         }
@@ -243,7 +264,7 @@ impl Shared {
     ) {
         let own_reason = state.stop_reasons.remove(&role);
         let reason = previous.map_or("the role was free".to_owned(), |(node, cause)| {
-            let name = self.cluster.name(node);
+            let name = self.name(node);
             match (cause, own_reason.filter(|_| node == self.node)) {
                 (Cause::Expired, _) => format!("the term of node {name} ended without a renewal"),
                 (Cause::Moved, _) => format!("an operator moved the role away from node {name}"),
@@ -264,10 +285,13 @@ impl Shared {
     /// Answers a request of this node's operator or of another service.
     pub(super) fn answer_peer(&self, request: PeerRequest) -> Result<NodeReport, String> {
         match request {
-            PeerRequest::Report => {}
+            PeerRequest::Report | PeerRequest::Admit { .. } => {}
+            PeerRequest::Spare(spare) => self.note_spare(spare),
+            PeerRequest::Probe { number, nodes } => self.probe.start(self.sender(), number, nodes),
+            PeerRequest::Change(stop) => self.request_change(stop),
             PeerRequest::KeepOrders(orders) => self.keep_orders(orders)?,
             PeerRequest::Drain { is_drained, version } => {
-                let name = self.cluster.name(self.node);
+                let name = &self.own.name;
                 let order = version.map(|version| DrainOrder { version, is_drained });
                 let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
                 self.keep_orders([(name.to_owned(), order)].into())?;
@@ -281,6 +305,7 @@ impl Shared {
             programs: state.programs.reports(now()),
             has_majority: Some(state.table.has_majority(now())),
             drain_orders: Some(state.programs.file.drain_orders.clone()),
+            member: Some(self.member_report(&state)),
         })
     }
 }

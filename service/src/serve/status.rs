@@ -19,18 +19,18 @@ const fn millis(span: Span) -> u64 {
 
 /// Returns the status. With `asks_nodes`, it includes the reports of the other nodes that may be up.
 pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus {
-    let cluster = &shared.cluster;
+    let (cluster, roster) = (&shared.cluster, shared.roster());
     let may_answer = |node: &NodeId| {
         let state = shared.lock().table.node_state(*node, now());
         asks_nodes && *node != shared.node && matches!(state, NodeState::Up | NodeState::Unknown)
     };
-    let asked = cluster.nodes().filter(may_answer);
-    let mut reports = peers::ask(cluster, &shared.keys, asked, |_| PeerRequest::Report);
+    let asked = roster.members().iter().filter(may_answer);
+    let mut reports = peers::ask(shared.sender(), &roster, asked, |_| PeerRequest::Report);
     reports.extend(shared.answer_peer(PeerRequest::Report).map(|own| (shared.node, own)));
     let state = shared.lock();
     let table = &state.table;
     let node_status = |node| {
-        let (name, report) = (cluster.name(node), reports.get(&node));
+        let (name, report) = (roster.name(node), reports.get(&node));
         let order = state.programs.file.drain_orders.get(name).map(|order| order.is_drained);
         let obstacle = restart_obstacle(shared, table, &reports, node);
         let without_cgroup = |report: &NodeReport| {
@@ -38,7 +38,7 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         };
         NodeStatus {
             name: name.to_owned(),
-            address: cluster.address(node).to_owned(),
+            address: roster.address(node).to_owned(),
             state: table.node_state(node, now()),
             drained: report.map(|report| report.is_drained).or(order),
             version: report.map(|report| report.version.clone()),
@@ -47,15 +47,20 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
             programs_without_cgroup: report.map(without_cgroup),
         }
     };
-    // A restarted node that has not caught up would show leaders of long ago.
-    let roles = table.roles.iter().filter(|_| table.has_caught_up());
+    // A removed node, or a restarted one that has not caught up, would show leaders of long ago.
+    let is_outside = shared.exclusion().is_some();
+    let roles = table.roles.iter().filter(|_| table.has_caught_up() && !is_outside);
     ClusterStatus {
-        node: cluster.name(shared.node).to_owned(),
-        has_majority: table.has_majority(now()),
+        node: shared.own.name.clone(),
+        has_majority: table.has_majority(now()) && !is_outside,
         generation: cluster.settings.generation,
         starts_in_ms: millis(state.starts_at.since(now())),
         term_ms: millis(cluster.settings.term),
-        nodes: cluster.nodes().map(node_status).collect(),
+        nodes: roster.members().iter().map(node_status).collect(),
+        is_outside,
+        spares: shared.spares(&state).into_iter().map(|spare| spare.node).collect(),
+        changing_to: shared.future_members(&state),
+        member_changes: roster.era,
         roles: roles
             .map(|(name, role)| role_status(shared, table, &reports, *name, role))
             .collect(),
@@ -69,9 +74,9 @@ fn restart_obstacle(
     reports: &BTreeMap<NodeId, NodeReport>,
     node: NodeId,
 ) -> Option<String> {
-    let (cluster, now) = (&shared.cluster, now());
+    let (roster, now) = (shared.roster(), now());
     if !table.has_majority(now) {
-        return Some(format!("node {} has no majority", cluster.name(shared.node)));
+        return Some(shared.lack_of_majority());
     }
     let renewals = |node| {
         table
@@ -87,19 +92,19 @@ fn restart_obstacle(
             && renewals(*node) >= 2
     };
     let (down, running): (Vec<_>, Vec<_>) =
-        cluster.nodes().partition(|node| table.node_state(*node, now) == NodeState::Down);
+        roster.members().iter().partition(|node| table.node_state(*node, now) == NodeState::Down);
     if down.contains(&node) {
         return None;
     }
     if let Some(absent) = running.iter().find(|node| !is_back(node)) {
-        return Some(format!("node {} is starting, or does not answer", cluster.name(*absent)));
+        return Some(format!("node {} is starting, or does not answer", roster.name(*absent)));
     }
     // One or two nodes lose their majority in any restart, and programs outlast that if it is short.
     if let Some(first) = down.first().filter(|_| running.len() - 1 <= down.len() + 1) {
-        return Some(format!("node {} is down, so no majority would remain", cluster.name(*first)));
+        return Some(format!("node {} is down, so no majority would remain", roster.name(*first)));
     }
     (renewals(node) < MIN_RENEWALS)
-        .then(|| format!("node {} has been up for less than 1.5 terms", cluster.name(node)))
+        .then(|| format!("node {} has been up for less than 1.5 terms", roster.name(node)))
 }
 
 fn role_status(
@@ -109,14 +114,18 @@ fn role_status(
     name: RoleName,
     role: &RoleSummary,
 ) -> RoleStatus {
-    let node_name = |node| shared.cluster.name(node).to_owned();
+    let node_name = |node| shared.name(node);
     let holder = role.holder.map(|holder| holder.client);
     let program = holder.and_then(|holder| {
         reports.get(&holder.node)?.programs.iter().find(|program| program.part == holder.part)
     });
     let silence = holder.and_then(|holder| match table.node_state(holder.node, now()) {
         NodeState::Silent => Some((
-            format!("node {}", node_name(holder.node)),
+            // A new node may have the same name.
+            match shared.roster().members().contains(holder.node) {
+                true => format!("node {}", node_name(holder.node)),
+                false => format!("the removed node {}", node_name(holder.node)),
+            },
             table.rest_of_term(holder.node, now()),
         )),
         NodeState::Unknown => None,

@@ -42,7 +42,6 @@ pub(super) struct Table {
     term: Span,
     /// The longest term of any session so far.
     pub(super) longest_term: Span,
-    node_count: u8,
     applied: LogSlot,
     /// The last time at which the log grew, after this node had caught up with it.
     progress_at: Option<LocalTime>,
@@ -59,12 +58,11 @@ pub(super) fn patience(term: Span) -> Span {
 }
 
 impl Table {
-    pub(super) fn new(term: Span, node_count: u8) -> Self {
+    pub(super) fn new(term: Span) -> Self {
         let (sessions, roles) = (BTreeMap::new(), BTreeMap::new());
         Self {
             term,
             longest_term: term,
-            node_count,
             applied: LogSlot::default(),
             progress_at: None,
             resumed_at: LocalTime(0),
@@ -88,12 +86,9 @@ impl Table {
             return None;
         }
         let mut ended_sessions = Vec::new();
-        for node in NodeId::first(self.node_count) {
-            let (Some(session), old) = (table.session(node), self.sessions.get(&node)) else {
-                continue;
-            };
+        for (node, session) in table.sessions() {
             self.longest_term = self.longest_term.max(session.lasts);
-            let old = old.map(|(old, _)| *old);
+            let old = self.sessions.get(&node).map(|(old, _)| *old);
             if old.is_some_and(|old| old.is_open && (!session.is_open || old.id != session.id)) {
                 ended_sessions.push(node);
             }
@@ -113,7 +108,7 @@ impl Table {
                 .iter()
                 .map(|change| (change.epoch, change.leader.map(|leader| leader.node)));
             transitions.extend(old.transitions(name, changes, &ended_sessions));
-            let waiting = NodeId::first(self.node_count).flat_map(|node| role.waiting_on(node));
+            let waiting = table.sessions().flat_map(|(node, _)| role.waiting_on(node));
             let waiting = waiting.map(|(client, _)| client).collect();
             let (epoch, holder, is_moving) = (role.epoch, role.holder, role.moves_to.is_some());
             self.roles.insert(name, RoleSummary { epoch, holder, waiting, is_moving, last_change });

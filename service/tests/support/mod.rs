@@ -10,7 +10,8 @@ use links::Links;
 use network::Network;
 use serde_json::Value;
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::io::{Read as _, Write as _};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
@@ -19,7 +20,10 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 pub(crate) const REGENT: &str = env!("CARGO_BIN_EXE_regent");
+/// The founders.
 pub(crate) const NODES: [&str; 3] = ["a", "b", "c"];
+/// The computers, each with the name of its node.
+pub(crate) const COMPUTERS: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 pub(crate) const ROLE: &str = "job";
 
 /// A program that is hard to stop: it ignores SIGTERM and starts a daemon. All its processes hold a lock, so the kernel
@@ -58,6 +62,19 @@ pub(crate) fn wait_for<T>(awaited: &str, mut find: impl FnMut() -> Option<T>) ->
     }
 }
 
+pub(crate) fn get(address: SocketAddr, request: &str) -> String {
+    let mut stream = wait_for("the port of the metrics", || TcpStream::connect(address).ok());
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    answer
+}
+
+/// Returns the number in a variable of the environment.
+pub(crate) fn number_in(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |text| text.parse().unwrap())
+}
+
 /// Creates a cgroup below that of this process, if the computer allows that.
 fn create_cgroup(name: &str) -> Option<PathBuf> {
     let own = fs::read_to_string("/proc/self/cgroup").ok()?;
@@ -66,7 +83,7 @@ fn create_cgroup(name: &str) -> Option<PathBuf> {
     let mount = mounts.lines().find(|line| line.contains(" cgroup2 "))?.split(' ').nth(1)?;
     let cgroup = Path::new(mount).join(own).join(name);
     fs::create_dir(&cgroup).ok()?;
-    NODES.iter().try_for_each(|node| fs::create_dir(cgroup.join(node))).ok()?;
+    COMPUTERS.iter().try_for_each(|node| fs::create_dir(cgroup.join(node))).ok()?;
     if !cgroup.join("cgroup.kill").exists() {
         remove_cgroup(&cgroup);
         return None;
@@ -90,13 +107,13 @@ fn kill_cgroup(cgroup: &Path) {
 }
 
 pub(crate) struct Cluster {
-    pub(crate) services: [Option<Process>; 3],
+    pub(crate) services: [Option<Process>; 6],
     /// The `regent lead` of each node that runs [`STUBBORN`].
-    pub(crate) leads: [Option<Process>; 3],
+    pub(crate) leads: [Option<Process>; 6],
     /// The command that starts processes from now on.
     pub(crate) binary: PathBuf,
     pub(crate) links: Links,
-    pub(crate) addresses: [SocketAddr; 3],
+    pub(crate) addresses: [SocketAddr; 6],
     network: Option<Network>,
     cgroup: Option<PathBuf>,
     pub(crate) folder: TempDir,
@@ -123,10 +140,11 @@ impl Cluster {
         let (number, pid) = (COUNT.fetch_add(1, Relaxed), std::process::id());
         let loopback = [127, u8::try_from(pid % 250 + 1).unwrap(), number];
         let [a, b, c] = if network.is_some() { [10, 0, 0] } else { loopback };
-        let addresses = [1, 2, 3].map(|host| (Ipv4Addr::new(a, b, c, host), 17_400).into());
+        let addresses =
+            [1, 2, 3, 4, 5, 6].map(|host| (Ipv4Addr::new(a, b, c, host), 17_400).into());
         let cluster = Self {
-            services: [None, None, None],
-            leads: [None, None, None],
+            services: Default::default(),
+            leads: Default::default(),
             binary: binary.to_owned(),
             links: Links::default(),
             addresses,
@@ -134,13 +152,8 @@ impl Cluster {
             cgroup: create_cgroup(&format!("regent-test-{pid}-{number}")),
             folder: tempfile::tempdir().unwrap(),
         };
-        NODES.iter().for_each(|name| fs::create_dir(cluster.path(name)).unwrap());
-        let nodes: Vec<_> = NODES
-            .iter()
-            .zip(addresses)
-            .map(|(name, address)| format!("{name}={address}"))
-            .collect();
-        cluster.succeed(0, &[&["init", "--nodes", &nodes.join(",")], options].concat());
+        COMPUTERS.iter().for_each(|name| fs::create_dir(cluster.path(name)).unwrap());
+        cluster.succeed(0, &[&["init", "--nodes", &cluster.list(&[0, 1, 2])], options].concat());
         cluster.distribute();
         cluster
     }
@@ -149,12 +162,38 @@ impl Cluster {
     pub(crate) fn distribute(&self) {
         thread::scope(|scope| {
             for (node, name) in NODES.iter().enumerate().skip(1) {
-                for file in ["cluster.toml", "key"] {
-                    fs::copy(self.path("a").join(file), self.path(name).join(file)).unwrap();
-                }
+                self.copy_settings(name);
                 scope.spawn(move || self.succeed(node, &["init"]));
             }
         });
+    }
+
+    pub(crate) fn copy_settings(&self, computer: &str) {
+        // Copying a file to itself would empty it.
+        for file in ["cluster.toml", "key"].into_iter().filter(|_| computer != "a") {
+            fs::copy(self.path("a").join(file), self.path(computer).join(file)).unwrap();
+        }
+    }
+
+    /// Returns these nodes as `regent members` takes them.
+    pub(crate) fn list(&self, nodes: &[usize]) -> String {
+        let named = |node: &usize| format!("{}={}", COMPUTERS[*node], self.addresses[*node]);
+        nodes.iter().map(named).collect::<Vec<_>>().join(",")
+    }
+
+    /// Gives a computer a new disk, and starts a spare there.
+    pub(crate) fn join(&mut self, node: usize, options: &[&str]) {
+        self.kill_computer(node);
+        let _ = fs::remove_dir_all(self.path(COMPUTERS[node]).join(COMPUTERS[node]));
+        self.copy_settings(COMPUTERS[node]);
+        self.succeed(node, &["join", &self.list(&[node])]);
+        self.serve(node, options);
+    }
+
+    /// Makes these nodes the members, by a command on the computer of the last one.
+    #[track_caller]
+    pub(crate) fn set_members(&self, nodes: &[usize]) -> String {
+        self.succeed(nodes[nodes.len() - 1], &["members", &self.list(nodes)])
     }
 
     /// Starts a cluster with this term.
@@ -193,7 +232,7 @@ impl Cluster {
     }
 
     pub(crate) fn edit_settings(&self, node: usize, old: &str, new: &str) {
-        let name = format!("{}/cluster.toml", NODES[node]);
+        let name = format!("{}/cluster.toml", COMPUTERS[node]);
         assert!(self.read(&name).contains(old), "{old}");
         fs::write(self.path(&name), self.read(&name).replace(old, new)).unwrap();
     }
@@ -201,7 +240,7 @@ impl Cluster {
     /// Returns a command that runs a program on a node's computer.
     pub(crate) fn command_of(&self, node: usize, program: &Path) -> Command {
         let processes =
-            self.cgroup.as_ref().map(|cgroup| cgroup.join(NODES[node]).join("cgroup.procs"));
+            self.cgroup.as_ref().map(|cgroup| cgroup.join(COMPUTERS[node]).join("cgroup.procs"));
         let mut command = Command::new("sh");
         command
             .args(["-c", r#"echo $$ > "$0" && exec "$@""#])
@@ -209,8 +248,8 @@ impl Cluster {
             .args(self.network.iter().flat_map(|network| network.prefix(node)))
             .arg(program);
         command
-            .current_dir(self.path(NODES[node]))
-            .env("REGENT_NODE", NODES[node])
+            .current_dir(self.path(COMPUTERS[node]))
+            .env("REGENT_NODE", COMPUTERS[node])
             .env_remove("REGENT_DIR");
         command
     }
@@ -253,7 +292,7 @@ impl Cluster {
     /// Starts the service of a node. Its log is `a.log` and so on.
     pub(crate) fn serve(&mut self, node: usize, options: &[&str]) {
         self.services[node] = None;
-        let log = format!("{}.log", NODES[node]);
+        let log = format!("{}.log", COMPUTERS[node]);
         self.services[node] = Some(self.spawn(node, &[&["serve"], options].concat(), &log));
     }
 
@@ -288,7 +327,7 @@ impl Cluster {
 
     /// Starts a `regent lead` with [`STUBBORN`].
     pub(crate) fn lead(&mut self, node: usize) {
-        let log = format!("lead-{}.log", NODES[node]);
+        let log = format!("lead-{}.log", COMPUTERS[node]);
         self.leads[node] =
             Some(self.spawn(node, &["lead", ROLE, "--", "sh", "-c", STUBBORN], &log));
     }
@@ -315,7 +354,7 @@ impl Cluster {
         let parse = |line: &str| {
             let [node, epoch, main, daemon] =
                 line.split(' ').collect::<Vec<_>>().try_into().ok()?;
-            let node = NODES.iter().position(|name| *name == node)?;
+            let node = COMPUTERS.iter().position(|name| *name == node)?;
             Some(Start {
                 node,
                 epoch: epoch.parse().ok()?,
@@ -345,14 +384,14 @@ impl Cluster {
 
     /// Kills all processes of a node at once, like a power failure.
     pub(crate) fn kill_computer(&mut self, node: usize) {
-        self.cgroup.iter().for_each(|cgroup| kill_cgroup(&cgroup.join(NODES[node])));
+        self.cgroup.iter().for_each(|cgroup| kill_cgroup(&cgroup.join(COMPUTERS[node])));
         (self.services[node], self.leads[node]) = (None, None);
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        (0..3).for_each(|node| self.kill_computer(node));
+        (0..COMPUTERS.len()).for_each(|node| self.kill_computer(node));
         self.cgroup.iter().for_each(|cgroup| remove_cgroup(cgroup));
         let files = fs::read_dir(self.folder.path()).into_iter().flatten().flatten();
         for path in

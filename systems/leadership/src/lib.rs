@@ -112,7 +112,7 @@ pub struct LeadershipSystem;
 #[must_use]
 pub fn register() -> Box<dyn AnySystem> {
     let fixed = Registration::of(LeadershipSystem).searchable().hosted().done();
-    Registration::of(changing::ChangingLeadership).with_fixed_members(fixed).done()
+    Registration::of(changing::ChangingLeadership).hosted().with_fixed_members(fixed).done()
 }
 
 /// The faults that any number of nodes may have at once. Wall-clock jumps are missing because the system reads no wall

@@ -7,7 +7,7 @@ use interregnum_core::leadership::{
 };
 use interregnum_core::paxos::eras::Command;
 use interregnum_core::paxos::{CorrectRules, Record};
-use interregnum_core::{Layered, Layers, NodeId, ProcessId};
+use interregnum_core::{Contains, Layered, NodeId, ProcessId};
 use interregnum_paxos::{eras, stack};
 use interregnum_sim::check::View;
 
@@ -35,12 +35,10 @@ impl TableLog for Log<Planted> {
 
 impl TableLog for ChangingLog<Planted> {
     fn accepted_change(record: &Self::Record) -> Option<Change> {
-        let Layers::Lower(Record::Accepted {
-            entry: LogEntry::Order(Command::App(command)), ..
-        }) = record
-        else {
+        let Record::Accepted { entry, .. } = Contains::<Record<_>>::as_lower(record)? else {
             return None;
         };
+        let LogEntry::Order(Command::App(command)) = entry else { return None };
         Some(command.change)
     }
 

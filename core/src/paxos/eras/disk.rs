@@ -3,27 +3,62 @@
 //! The log lies on one of two volumes. A node enters an era in three steps, each with a sync: it fills the other volume with
 //! the handover's snapshot, and then writes each copy of the era record in turn. The old volume stays until the next change.
 //! So a restart finds a whole log for either record.
+//!
+//! A founder has no era record until its first change. So its disk is that of a node with fixed members, and such a node
+//! becomes a founder without a migration.
 
-use super::{DiskNumber, Era, EraImage, EraLog, Eras, Record, Stoppable, Ticket};
+use super::{DiskNumber, Era, EraImage, EraLog, Eras, Member, Stoppable, Ticket};
 use crate::consensus::{App, LogSlot, Replica};
 use crate::copies::{self, FoundCopies};
 use crate::paxos::record::{self, POINTER, SNAPSHOTS, VOLUME};
 use crate::paxos::{self, Config, Rules, Snapshot, StepDownReason, Timer, boot};
 use crate::{
-    Contains, Context, DiskImage, DiskPlace, DiskSlot, Layers, NodeSet, SlotContent, StableHash,
-    Volume,
+    Contains, Context, DiskImage, DiskPlace, DiskSlot, NodeSet, SlotContent, StableHash, Volume,
 };
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::fmt;
 use core::num::NonZeroU32;
 
 /// The places of the two copies of the era record. Volumes 0 and 1 hold logs.
 pub const ERA_RECORD: [DiskPlace; 2] = [DiskPlace::local(2, 0), DiskPlace::local(2, 1)];
 
+/// The content of a disk slot.
+#[derive(Clone, PartialEq, Eq, StableHash)]
+pub enum Record<A: App> {
+    /// A record of an era's log.
+    Log(paxos::Record<Stoppable<A>>),
+    /// A copy of the era record.
+    Era(EraRecord),
+}
+
+impl<A: App> Contains<paxos::Record<Stoppable<A>>> for Record<A> {
+    fn lower(record: paxos::Record<Stoppable<A>>) -> Self {
+        Self::Log(record)
+    }
+
+    fn into_lower(self) -> Result<paxos::Record<Stoppable<A>>, Self> {
+        if let Self::Log(record) = self { Ok(record) } else { Err(self) }
+    }
+
+    fn as_lower(&self) -> Option<&paxos::Record<Stoppable<A>>> {
+        if let Self::Log(record) = self { Some(record) } else { None }
+    }
+}
+
+impl<A: App> fmt::Debug for Record<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Log(record) => record.fmt(f),
+            Self::Era(record) => record.fmt(f),
+        }
+    }
+}
+
 /// The record that says which era a node is in.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub struct EraRecord {
     /// The number of this disk. The node is a member only if the era names it.
@@ -43,17 +78,18 @@ pub(super) enum Step {
     WriteCopy(u8),
 }
 
-/// Returns the records that the deployment writes before a node's first start. A spare has no log.
+/// Returns the records that the deployment writes before a node's first start: the log of a founder, or the era record of a
+/// spare. Only a spare uses `disk`.
 pub fn initial_records<A: App, R>(
     config: &Config<R>,
     disk: DiskNumber,
-    first_era: Era,
 ) -> Vec<(DiskPlace, Record<A>)> {
-    let log = record::initial_records(config.cluster_id(), config.me());
-    let log = log.into_iter().filter(|_| config.members().contains(config.me()));
-    let own = EraRecord { disk, era: Arc::new(first_era), volume: 0 };
-    let copies = ERA_RECORD.map(|place| (place, Layers::Upper(own.clone())));
-    log.map(|(place, record)| (place, Layers::Lower(record))).chain(copies).collect()
+    if config.members().contains(config.me()) {
+        let log = record::initial_records(config.cluster_id(), config.me());
+        return log.map(|(place, record)| (place, Record::Log(record))).into();
+    }
+    let own = EraRecord { disk, era: Arc::new(Era::first(config.members())), volume: 0 };
+    ERA_RECORD.map(|place| (place, Record::Era(own.clone()))).into()
 }
 
 impl<A: App, R: Rules> Eras<A, R> {
@@ -64,8 +100,8 @@ impl<A: App, R: Rules> Eras<A, R> {
         cx: &mut Context<'_, Self>,
     ) -> Self {
         let extract = |record: &Record<A>| match record {
-            Layers::Upper(record) => Some(record.clone()),
-            Layers::Lower(_) => None,
+            Record::Era(record) => Some(record.clone()),
+            Record::Log(_) => None,
         };
         let found = copies::read(image, ERA_RECORD[0], extract, |one, other| {
             one.era.number > other.era.number
@@ -80,11 +116,16 @@ impl<A: App, R: Rules> Eras<A, R> {
                 );
                 record
             }
+            FoundCopies::Nothing if image.range(VOLUME, 0..u64::MAX).next().is_some() => {
+                steps.clear();
+                let era = Arc::new(Era::first(config.members()));
+                EraRecord { disk: Member::plain(config.me()).disk, era, volume: 0 }
+            }
             // No era has admitted this disk, so the node never votes.
             FoundCopies::Nothing | FoundCopies::Lost => {
                 let mut half = || u64::from(cx.pick(NonZeroU32::MAX));
                 let disk = DiskNumber(half() << 32 | half());
-                EraRecord { disk, era: Arc::new(Era::first(BTreeMap::new())), volume: 0 }
+                EraRecord { disk, era: Arc::new(Era::first(NodeSet::EMPTY)), volume: 0 }
             }
         };
         if record.era.number > 0 && cx.has_bug("restarts-with-founders") {
@@ -95,7 +136,7 @@ impl<A: App, R: Rules> Eras<A, R> {
         let empty = || Arc::new(Snapshot { applied: LogSlot::ZERO, replica: Replica::default() });
         let (snapshot, seen, told) = (base.unwrap_or_else(empty), NodeSet::EMPTY, NodeSet::EMPTY);
         let mut machine = Self { record, is_lost, steps, image, snapshot, log: None, seen, told };
-        if cx.has_bug("era-record-not-synced") {
+        if !machine.steps.is_empty() && cx.has_bug("era-record-not-synced") {
             machine.steps.remove(0);
         }
         cx.arm(Timer::Round, config.settings().heartbeat);
@@ -150,14 +191,15 @@ impl<A: App, R: Rules> Eras<A, R> {
             Some(Step::SyncRecord) => {}
             Some(Step::FillVolume) => return self.fill_volume(&in_era(), cx),
             Some(&Step::WriteCopy(copy)) => {
-                cx.write(ERA_RECORD[usize::from(copy)], Layers::Upper(self.record.clone()));
+                cx.write(ERA_RECORD[usize::from(copy)], Record::Era(self.record.clone()));
                 if self.steps.len() == 2 && cx.has_bug("era-copies-together") {
                     return self.on_step_durable(config, cx);
                 }
             }
             None => {
                 let (image, me) = (core::mem::take(&mut self.image), config.me());
-                let has_own_disk = era.admitted.get(&me) == Some(&self.record.disk);
+                let has_own_disk =
+                    era.admitted.get(&me).is_some_and(|own| own.disk == self.record.disk);
                 let is_member =
                     era.members.contains(me) && (has_own_disk || cx.has_bug("ignores-disk-number"));
                 let place = (era.number, self.volume());
@@ -183,7 +225,7 @@ impl<A: App, R: Rules> Eras<A, R> {
         self.image = DiskImage::default();
         for (home, record) in initial.into_iter().filter(|(place, _)| *place != POINTER).chain(base)
         {
-            cx.write(DiskPlace { volume, ..home }, Layers::Lower(record.clone()));
+            cx.write(DiskPlace { volume, ..home }, Record::Log(record.clone()));
             self.image.set(home, SlotContent::Intact { home, record });
         }
         cx.sync(volume, Ticket::Step);

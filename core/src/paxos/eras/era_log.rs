@@ -1,9 +1,9 @@
 //! The `Paxos` of one era. Its messages and tickets name the era, and its records lie on the era's volume.
 
-use super::{EraImage, Eras, Message, Stoppable, Ticket};
+use super::{EraImage, Eras, Message, Record, Stoppable, Ticket};
 use crate::consensus::App;
 use crate::paxos::{Config, Paxos, Rules};
-use crate::{Context, DiskPlace, Effect, Host, Layers, Machine, Volume};
+use crate::{Context, DiskPlace, Effect, Host, Machine, Volume};
 
 /// The log of one era on one of its members.
 #[derive(Clone, Debug)]
@@ -57,10 +57,9 @@ impl<A: App, R: Rules> Host<Paxos<Stoppable<A>, R>> for EraHost<'_, A, R> {
             Effect::Send { to, message } => {
                 Effect::Send { to, message: Message::Log { era, message } }
             }
-            Effect::Write { at, records } => Effect::Write {
-                at: DiskPlace { volume, ..at },
-                records: records.map(Layers::Lower),
-            },
+            Effect::Write { at, records } => {
+                Effect::Write { at: DiskPlace { volume, ..at }, records: records.map(Record::Log) }
+            }
             Effect::Read { at, ticket } => {
                 Effect::Read { at: DiskPlace { volume, ..at }, ticket: Ticket::Log { era, ticket } }
             }

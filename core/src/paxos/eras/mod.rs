@@ -13,26 +13,25 @@
 //! **Source.** L. Lamport, D. Malkhi and L. Zhou, "Reconfiguring a State Machine" (2010).
 
 mod disk;
+#[cfg(feature = "serde")]
+pub(crate) mod encoding;
 mod era_log;
 mod stop;
 
-pub use disk::{ERA_RECORD, EraRecord, initial_records};
-pub use stop::{Command, DiskNumber, Era, Stop, Stoppable};
+pub use disk::{ERA_RECORD, EraRecord, Record, initial_records};
+pub use stop::{Command, DiskNumber, Era, Member, Stop, Stoppable};
 
 use super::{Call, Config, Fact, Paxos, Reply, Rules, Snapshot, Timer};
 use crate::consensus::{App, Consensus, LogSlot, ProposeError};
 use crate::{
-    Context, DiskImage, DiskOutcome, Explorable, FingerprintHasher, Input, Layers, LocalTime,
-    Machine, Never, NodeId, NodeSet, ProcessId, StableHash,
+    Context, DiskImage, DiskOutcome, Explorable, FingerprintHasher, Input, LocalTime, Machine,
+    Never, NodeId, NodeSet, ProcessId, StableHash,
 };
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use disk::Step;
 use era_log::EraLog;
-
-/// The content of a disk slot.
-pub type Record<A> = Layers<super::Record<Stoppable<A>>, EraRecord>;
 
 type EraImage<A> = DiskImage<super::Record<Stoppable<A>>>;
 
@@ -57,6 +56,7 @@ pub enum Message<A: App> {
 
 /// The purpose of a sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub enum Ticket {
     /// A sync of an era's log. It may complete in a later era.
@@ -149,6 +149,19 @@ impl<A: App, R: Rules> Eras<A, R> {
     #[must_use]
     pub fn log(&self) -> Option<&Paxos<Stoppable<A>, R>> {
         self.log.as_ref().map(|log| &log.paxos)
+    }
+
+    /// Returns the number of this node's disk.
+    #[must_use]
+    pub const fn disk(&self) -> DiskNumber {
+        self.record.disk
+    }
+
+    /// Returns true if this node has seen since its start that a majority of the members has entered the era.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        let own = self.log.iter().map(|log| log.config.me()).collect();
+        self.era().number == 0 || self.seen.union(own).is_majority_of(self.era().members)
     }
 
     fn step_log(&mut self, input: Input<Paxos<Stoppable<A>, R>>, cx: &mut Context<'_, Self>) {

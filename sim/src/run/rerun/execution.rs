@@ -133,6 +133,10 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 let now = self.run.timeline.time();
                 self.run.timeline.observers.failure.get_or_insert((failure, now));
             }
+            // A change of the members is complete once it is durable.
+            if matches!(step, RecordedStep::Input(RecordedInput::Disk { .. })) {
+                self.run.follow_members();
+            }
             if self.state.goes_on {
                 self.run.timeline.observers.failure = None;
             } else if self.run.timeline.observers.failure.is_some() {

@@ -5,7 +5,7 @@
 //! after the faults.
 
 use super::entries::{NewLog, NodeDisk, VolumeUse};
-use super::{AnyEra, change_bound, with_disks};
+use super::{AnyEra, change_bound};
 use crate::damage::DiskReliability;
 use crate::evidence::{DISK_KINDS, KINDS, PaxosEvent};
 use crate::leases::{lease_check, lease_parameters};
@@ -14,11 +14,11 @@ use crate::paxos_check::{COUNTERS, PaxosCheck};
 use crate::properties::{A9, A10, A11, L1, V1, V7, V24};
 use crate::{PaxosSettings, stack};
 use interregnum_core::consensus::{App, Consensus, LogSlot, Replica};
-use interregnum_core::paxos::eras::{Era, EraRecord, Message, Stoppable, Ticket};
+use interregnum_core::paxos::eras::{self, Era, EraRecord, Message, Stoppable, Ticket};
 use interregnum_core::paxos::record::VOLUME;
 use interregnum_core::paxos::{Ballot, Eras, Fact, Record, Rules, Snapshot};
 use interregnum_core::{
-    DiskPlace, FingerprintHasher, Layers, LocalTime, NodeId, NodeSet, ProcessId, StableHash, Volume,
+    DiskPlace, FingerprintHasher, LocalTime, NodeId, NodeSet, ProcessId, StableHash, Volume,
 };
 use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
@@ -78,7 +78,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
             stack::bounds(settings, scenario),
             DiskReliability::of(scenario),
         );
-        let first = Era::first(with_disks(founders));
+        let first = Era::first(founders);
         let bound = Some(change_bound(settings, scenario));
         let mut check = Self {
             eras: Vec::new(),
@@ -208,7 +208,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
         }
     }
 
-    /// Judges the write of a copy of the era record. The deployment writes those of era 0.
+    /// Judges the write of a copy of the era record. The deployment writes those of a spare.
     fn on_record_written(
         &mut self,
         node: NodeId,
@@ -257,7 +257,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
                     );
                 }
                 let durable =
-                    Event::Durable { node, at, by: process, record: &Layers::Lower(first) };
+                    Event::Durable { node, at, by: process, record: &eras::Record::Log(first) };
                 checks.log.observe(&durable, view, report);
             }
             let damaged =
@@ -286,7 +286,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
             (Some(&mut VolumeUse::Era(era)), _) => self.pass((era, node), event, seen),
             (
                 Some(VolumeUse::Unused(log)),
-                Event::Durable { at, record: Layers::Lower(record), .. },
+                Event::Durable { at, record: eras::Record::Log(record), .. },
             ) => {
                 log.push((*at, record.clone()));
             }
@@ -358,10 +358,10 @@ fn judge(
 impl<A: App, R: Rules> ErasCheck<A, R> {
     fn observe_disk(&mut self, event: &Event<'_, Eras<A, R>>, (view, report): Seen<'_, A, R>) {
         let (node, volume, inner) = match *event {
-            Event::Written { process, at, record: Layers::Upper(record) } => {
+            Event::Written { process, at, record: eras::Record::Era(record) } => {
                 return self.on_record_written(process.node, (at, record), (view, report));
             }
-            Event::Durable { node, at, by, record: Layers::Upper(record) } => {
+            Event::Durable { node, at, by, record: eras::Record::Era(record) } => {
                 let Some(log) = self.disks[node.index()].on_record_durable(at, record) else {
                     return;
                 };

@@ -17,14 +17,13 @@ use crate::evidence::PaxosLayer;
 use crate::{PaxosSettings, damage, fault_targets};
 use check::ErasCheck;
 use interregnum_core::consensus::{App, ClientId, RequestId};
-use interregnum_core::paxos::eras::{self, Command, DiskNumber, ERA_RECORD, Era, Stop, Stoppable};
+use interregnum_core::paxos::eras::{self, Command, ERA_RECORD, Era, Member, Stop, Stoppable};
 use interregnum_core::paxos::{self, Call, Config, Eras, Fact, Reply, Rules, record};
-use interregnum_core::{Contains, DiskPlace, Layered, Layers, NodeId, NodeSet, ProcessId, Span};
+use interregnum_core::{Contains, DiskPlace, Layered, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
 use interregnum_sim::cluster::event::{Client, Event};
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::{ChangeRequest, Chunk, EndOfClaims};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The classes of messages and the kind of record that eras add.
@@ -60,16 +59,10 @@ impl<A: App, R: Rules> PaxosLayer<Eras<A, R>> for AnyEra {
     }
 }
 
-/// Returns these nodes with the disks that they are deployed with.
-fn with_disks(nodes: NodeSet) -> BTreeMap<NodeId, DiskNumber> {
-    nodes.iter().map(|node| (node, DiskNumber(node.0.into()))).collect()
-}
-
 /// Returns the records on a node's disk before its first start.
 #[must_use]
 pub fn initial_records<A: App, R>(config: &Config<R>) -> Vec<(DiskPlace, eras::Record<A>)> {
-    let first_era = Era::first(with_disks(config.members()));
-    eras::initial_records(config, DiskNumber(config.me().0.into()), first_era)
+    eras::initial_records(config, Member::plain(config.me()).disk)
 }
 
 /// Returns the operator's call for a change.
@@ -79,7 +72,8 @@ pub fn change_call<A: App>(request: ChangeRequest) -> Call<Stoppable<A>> {
 }
 
 fn stop_call<A: App>(era: u64, members: NodeSet) -> Call<Stoppable<A>> {
-    let command = Command::Stop(Arc::new(Stop::new(era, with_disks(members))));
+    let members = members.iter().map(|node| (node, Member::plain(node))).collect();
+    let command = Command::Stop(Arc::new(Stop::new(era, members)));
     Call::Submit { client: ClientId(Client::OPERATOR.0), request: RequestId(era + 1), command }
 }
 
@@ -167,7 +161,7 @@ pub const fn message_class<A: App>(message: &eras::Message<A>) -> &'static str {
 #[must_use]
 pub const fn record_kind<A: App>(record: &eras::Record<A>) -> &'static str {
     match record {
-        Layers::Lower(record) => fault_targets::record_kind(record),
-        Layers::Upper(_) => "era",
+        eras::Record::Log(record) => fault_targets::record_kind(record),
+        eras::Record::Era(_) => "era",
     }
 }

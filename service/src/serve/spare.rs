@@ -1,0 +1,99 @@
+//! A node that waits for `regent members`.
+//!
+//! That command chooses its id. Without one it has no data folder, and only answers requests. With one it runs the election
+//! like any node, and the log lets it in once a change has named it.
+
+use super::ProgramFile;
+use super::probe::Probe;
+use crate::cluster::Cluster;
+use crate::election::duration;
+use crate::exit::Failure;
+use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare};
+use crate::roster::Roster;
+use crate::settings::Member;
+use crate::{init, log, peers};
+use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_host::{Keys, answer_calls};
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::{fs, thread};
+
+/// The time between two messages by which a spare makes itself known.
+pub(super) const REMINDER_INTERVAL: Span = Span::secs(1);
+
+/// Answers requests until the spare has got an id, and creates its data folder.
+pub(super) fn await_id(
+    sender: (&Cluster, &Keys),
+    own: &Member,
+    address: SocketAddr,
+) -> Result<(), Failure> {
+    let ((cluster, keys), name) = (sender, &own.name);
+    let (probe, roster, has_ended) =
+        (Probe::default(), ProgramFile::newest_roster(cluster)?, AtomicBool::new(false));
+    let _ = fs::remove_file(cluster.socket(name));
+    let answer = |call: &[u8]| {
+        let mut result = None;
+        let reply = peers::answer(call, |request| {
+            match request {
+                PeerRequest::Report => {}
+                PeerRequest::Probe { number, nodes } => probe.start(sender, number, nodes),
+                PeerRequest::Admit { id, roster }
+                    if (roster.id_count()..NodeSet::CAPACITY).contains(&id.0) =>
+                {
+                    result = Some(create(cluster, name, id, roster));
+                }
+                _ => return Err(format!("node {name} is a spare")),
+            }
+            let member = MemberReport {
+                name: name.clone(),
+                probe: probe.result(),
+                ..MemberReport::default()
+            };
+            let version = env!("CARGO_PKG_VERSION").to_owned();
+            Ok(NodeReport { version, member: Some(member), ..NodeReport::default() })
+        });
+        (reply, result)
+    };
+    log::event(format!("the spare {name} listens at {address}, and waits for `regent members`"));
+    thread::scope(|scope| {
+        let spare = Spare { node: own.clone(), id: None };
+        let reminder =
+            scope.spawn(|| remind_members(sender, spare, roster, || !has_ended.load(Relaxed)));
+        let result = answer_calls(address, cluster.number(), keys.clone(), answer);
+        has_ended.store(true, Relaxed);
+        reminder.thread().unpark();
+        result?
+    })
+}
+
+fn create(cluster: &Cluster, name: &str, id: NodeId, roster: Roster) -> Result<(), Failure> {
+    let mut file = ProgramFile::read(&cluster.node_folder(name))?;
+    // No change is chosen before the founders have waited for the earlier generation, so this node need not.
+    (file.generation, file.roster) =
+        (cluster.settings.generation, (roster.era > 0).then_some(roster));
+    file.save()?;
+    init::create_node(cluster, name, id)
+}
+
+/// Tells the members of a spare for as long as it waits, so that their status shows it. It learns of later members from
+/// their answers.
+pub(super) fn remind_members(
+    sender: (&Cluster, &Keys),
+    spare: Spare,
+    mut roster: Roster,
+    waits: impl Fn() -> bool,
+) {
+    let (request, mut is_warned) = (PeerRequest::Spare(spare), false);
+    while waits() {
+        let addresses = roster.members().iter().map(|node| roster.address(node));
+        let reports = peers::ask_addresses(sender, addresses, &request);
+        if reports.is_empty() && !std::mem::replace(&mut is_warned, true) {
+            log::event(format!(
+                "none of {roster} answers. Unless they were replaced, they are down or not upgraded, or this computer's key or \
+                 cluster.toml differs"
+            ));
+        }
+        reports.values().for_each(|report| roster.adopt(report.roster()));
+        thread::park_timeout(duration(REMINDER_INTERVAL));
+    }
+}

@@ -1,0 +1,199 @@
+//! `regent join` and `regent members`, and the schedules that break simpler designs.
+
+use crate::support::{Cluster, REGENT, ROLE, STUBBORN, get, is_running, text, wait_for};
+use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
+use serde_json::{Value, json};
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+
+fn names(status: &Value, list: &str) -> Vec<String> {
+    let nodes = status[list].as_array().unwrap().iter();
+    nodes.map(|node| node["name"].as_str().unwrap().to_owned()).collect()
+}
+
+fn epoch(cluster: &Cluster, node: usize) -> u64 {
+    let output = cluster.succeed(node, &["lead", "other", "--", "sh", "-c", "echo $REGENT_EPOCH"]);
+    output.trim().parse().unwrap()
+}
+
+#[test]
+fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
+    let mut cluster = Cluster::start("2s");
+    let first = epoch(&cluster, 2);
+    cluster.fail(2, &["join", &cluster.list(&[2])], 2, "node c has data here");
+    cluster.join(2, &[]);
+    cluster.fail(2, &["status"], 69, "node c is a spare");
+    let status = cluster.await_status(0, "the spare", |status| {
+        names(status, "spares") == ["c"] && status["nodes"][2]["state"] == "down"
+    });
+    assert_eq!(status["nodes"][2]["version"], Value::Null, "the spare is not taken for the member");
+    for _ in 0..2 {
+        assert_eq!(cluster.succeed(2, &["members", "a,b,c"]), "The members are a, b, c.\n");
+    }
+    let status = cluster.await_status(0, "any status", |_| true);
+    assert!(status["member_changes"] == 1 && names(&status, "spares").is_empty(), "{status}");
+    cluster.kill_computer(0);
+    assert!(epoch(&cluster, 2) > first);
+
+    // With its second new disk, node c gets the handover again, and must not make a majority with node b.
+    cluster.services[2] = None;
+    fs::remove_dir_all(cluster.path("c/c/generation-0")).unwrap();
+    cluster.serve(2, &[]);
+    cluster.fail(2, &["members", "b,c"], 1, "a, c do not answer");
+    assert_eq!(cluster.run(1, &["status"]).status.code(), Some(1));
+    cluster.serve(0, &[]);
+    cluster.succeed(1, &["members", "a,b,c"]);
+    assert!(epoch(&cluster, 2) > first + 1);
+}
+
+#[test]
+fn a_refused_change_says_what_to_do_and_changes_nothing() {
+    let mut cluster = Cluster::start("2s");
+    let refuse = |cluster: &Cluster, nodes: &str, code, message| {
+        cluster.fail(0, &["members", nodes], code, message)
+    };
+    refuse(&cluster, "a,b", 1, "first run `regent drain c`");
+    refuse(&cluster, "a,b,cc", 2, "did you mean `c`?");
+    refuse(&cluster, "a,b,c,a", 2, "two nodes have the name a");
+    refuse(&cluster, "a,,b", 2, "expected a name");
+    refuse(&cluster, &format!("a,b,d={}", cluster.addresses[2]), 2, "is named c, not d");
+    refuse(&cluster, &cluster.list(&[0, 1, 2, 3]), 1, "node d does not answer");
+    assert_eq!(cluster.succeed(0, &["members"]), cluster.list(&[0, 1, 2]) + "\n");
+
+    // Node c misses its removal and the next change, so it skips an era.
+    cluster.services[2] = None;
+    [3, 4].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.set_members(&[0, 1, 3]);
+    cluster.await_status(0, "the second spare", |status| names(status, "spares") == ["e"]);
+    cluster.succeed(0, &["members", "a,b,d,e"]);
+    cluster.serve(2, &[]);
+    let status = cluster.await_status(2, "the handover", |status| status["member_changes"] == 2);
+    assert!(
+        status["is_outside"] == true && names(&status, "nodes") == ["a", "b", "d", "e"],
+        "{status}"
+    );
+    cluster.fail(2, &["lead", ROLE, "--timeout", "1s", "--", "true"], 75, "node c was removed");
+    cluster.fail(0, &["drain", "c"], 2, "the cluster has no node `c`");
+    refuse(&cluster, &cluster.list(&[0, 1, 2, 3, 4]), 1, "node c was removed, and cannot return");
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn future_members_must_reach_each_other() {
+    let mut cluster = Cluster::found_on_network(&["--term", "2s"]);
+    cluster.serve_all(&[]);
+    // Only node a and the command reach a spare at this address.
+    cluster.succeed(0, &["join", "d=127.0.0.1:17401"]);
+    let _spare = cluster.spawn(0, &["serve", "--node", "d"], "d.log");
+    cluster.fail(0, &["members", "a,b,c,d=127.0.0.1:17401"], 1, "node b does not reach node d");
+    assert!(!cluster.path("a/d/generation-0").exists());
+}
+
+#[test]
+fn a_change_is_complete_only_when_the_new_members_have_the_log() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.join(3, &[]);
+    cluster.add_links();
+    let metrics_address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
+    cluster.serve_all(&[]);
+    cluster.serve(0, &["--metrics", &metrics_address.to_string()]);
+    let await_metric = |line: &str| {
+        wait_for(line, || {
+            get(metrics_address, "GET /metrics HTTP/1.1\r\n\r\n").contains(line).then_some(())
+        });
+    };
+    await_metric("\nregent_spares 1\n");
+    let first = epoch(&cluster, 0);
+    ["a", "b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
+
+    // The founders answer the command, but cannot agree until the spare is stopped.
+    (0..3).for_each(|node| cluster.links.isolate(node));
+    let mut command = cluster.spawn(3, &["members", "d"], "members.log");
+    cluster.await_status(0, "the request", |status| status["changing_to"] == json!(["d"]));
+    await_metric("\nregent_members_changing 1\n");
+    cluster.services[3].as_ref().unwrap().signal(SIGSTOP);
+    cluster.links.heal();
+    assert_eq!(command.exit_code(), Some(1));
+    cluster.await_text("members.log", "the change is decided, but not complete");
+    await_metric("\nregent_is_member 0\n");
+
+    // The spare has lost its messages, and never asks. A single removed node tells it, even after a restart.
+    (1..4).for_each(|node| cluster.services[node] = None);
+    cluster.serve(0, &[]);
+    cluster.serve(3, &[]);
+    assert_eq!(cluster.succeed(3, &["members", "d"]), "The members are d.\n");
+    cluster.services[0] = None;
+    assert!(epoch(&cluster, 3) > first);
+}
+
+#[test]
+fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    [3, 4].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.add_links();
+    cluster.serve_all(&[]);
+    ["b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
+    (0..3).for_each(|node| cluster.links.isolate(node));
+    let mut command = cluster.spawn(3, &["members", &cluster.list(&[0, 3, 4])], "members.log");
+    cluster.await_status(0, "the request", |status| status["changing_to"].is_array());
+    cluster.services[0] = None;
+    cluster.links.heal();
+    assert_eq!(command.exit_code(), Some(0));
+    cluster.await_text("members.log", "these nodes do not work yet: a\n");
+    [1, 2].into_iter().for_each(|node| cluster.services[node] = None);
+    cluster.serve(0, &[]);
+    cluster.await_status(0, "node a in the new era", |status| {
+        status["has_majority"] == true && names(status, "nodes") == ["a", "d", "e"]
+    });
+}
+
+#[test]
+#[ignore = "needs cgroup v2"]
+fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_name() {
+    let mut cluster = Cluster::start("10s");
+    cluster.require_cgroups();
+    let first = cluster.lead_everywhere();
+    let successor = format!("a={}", cluster.addresses[3]);
+    cluster.copy_settings("d");
+    cluster.succeed(3, &["join", &successor]);
+    let _service = cluster.spawn(3, &["serve", "--node", "a"], "d.log");
+    let _lead =
+        cluster.spawn(3, &["lead", "--node", "a", ROLE, "--", "sh", "-c", STUBBORN], "lead-d.log");
+    cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
+    let output = cluster.run(1, &["members", &format!("{successor},b,c")]);
+    assert!(text(&output.stdout).contains("is removed, and can be switched off"), "{output:?}");
+    println!("the old program runs after the change: {}", is_running(first.main));
+    cluster.services[0].as_ref().unwrap().signal(SIGCONT);
+    cluster.await_text("a.log", "node a was removed");
+    assert_eq!(cluster.await_start_after(first.epoch).node, 1);
+    cluster.succeed(1, &["move", ROLE, "a"]);
+    cluster.await_text("lead-d.log", "epoch 3");
+    cluster.assert_one_at_a_time();
+}
+
+#[test]
+fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
+    let mut cluster = Cluster::start("1s");
+    ["a", "b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
+    cluster.join(3, &[]);
+    cluster.set_members(&[3]);
+    cluster.await_text("a.log", "node a was removed");
+    let first = epoch(&cluster, 3);
+    [0, 2].into_iter().for_each(|node| cluster.services[node] = None);
+    let again = ["init", "--again", "--nodes", &cluster.list(&[0])];
+    cluster.fail(0, &again, 1, "node d still runs");
+    cluster.services[3] = None;
+    cluster.fail(0, &again, 1, "node b still runs");
+    cluster.services[1] = None;
+    cluster.fail(3, &["init", "--again"], 2, &format!("`--nodes {}`", cluster.list(&[3])));
+
+    // A node that has joined can found the next generation, and others can join that.
+    cluster.succeed(3, &["init", "--again", "--nodes", &cluster.list(&[3])]);
+    cluster.serve(3, &[]);
+    assert!(epoch(&cluster, 3) > first + u64::from(u32::MAX) / 2);
+    fs::copy(cluster.path("d/cluster.toml"), cluster.path("a/cluster.toml")).unwrap();
+    cluster.succeed(0, &["join", &cluster.list(&[0])]);
+    cluster.serve(0, &[]);
+    assert!(cluster.set_members(&[3, 0]).starts_with("The members are d, a."));
+}
