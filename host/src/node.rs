@@ -353,9 +353,7 @@ impl RunningNode<'_> {
     ) -> Result<(), Error> {
         let (recorded, input) = match event {
             NodeEvent::Connected { from, address } => {
-                if !self.peers.contains(from) {
-                    self.peers.set_address(from, address);
-                }
+                self.peers.meet(from, address);
                 return Ok(());
             }
             NodeEvent::Message { from, .. } if !self.peers.contains(from) => return Ok(()),

@@ -49,6 +49,15 @@ impl Peers {
         }
     }
 
+    /// Adds a process that has connected, if it is unknown, and connects back with an empty frame. It may know that this
+    /// process has lost its disk, and only says so on an incoming connection.
+    pub(crate) fn meet(&mut self, process: ProcessId, address: String) {
+        if !self.contains(process) {
+            self.set_address(process, address);
+            let _ = self.message_queue(process).map(|queue| queue.try_send(Vec::new()));
+        }
+    }
+
     /// Returns the queue for messages to a process. Returns `None` if the cluster has no such process.
     pub(crate) fn message_queue(&mut self, to: ProcessId) -> Option<&FrameQueue> {
         let address = self.addresses.get(&to)?;

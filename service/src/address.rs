@@ -1,7 +1,8 @@
 //! The addresses of nodes: an IP address or a host name, with a port.
 
 use nix::ifaddrs::getifaddrs;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::time::Duration;
 
 /// Checks an address, and returns it in one spelling.
 pub(crate) fn parse(text: &str) -> Result<String, String> {
@@ -42,4 +43,9 @@ pub(crate) fn is_own(address: &SocketAddr) -> bool {
         v4.or(own.as_sockaddr_in6().map(|own| own.ip().into()))
     });
     address.ip().is_loopback() || own.any(|own| own == address.ip())
+}
+
+/// Returns true if something accepts a connection at the address within a second.
+pub(crate) fn accepts(address: &str) -> bool {
+    resolve(address).iter().any(|at| TcpStream::connect_timeout(at, Duration::from_secs(1)).is_ok())
 }

@@ -61,12 +61,12 @@ Exit codes:
   126, 127       the program cannot be executed, or was not found";
 
 const MEMBERS_HELP: &str = "\
-To replace node c by d, copy cluster.toml and key to d's computer, and run there:
+To replace node c by d, run `regent drain c` on a member if c still runs. Copy cluster.toml and key to d's computer, and run there:
   regent join d=10.0.0.4:7400
   regent serve &
   regent members a,b,d=10.0.0.4:7400
 
-Exit code 0 means that the change is complete, and that removed nodes can be switched off. Otherwise repeat the command.";
+Exit code 0 means that the change is complete, and that removed nodes can be switched off. An interrupted command can be repeated.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct JoinArgs {

@@ -16,10 +16,8 @@ use interregnum_core::leadership::RoleName;
 use interregnum_core::paxos::eras::DiskNumber;
 use interregnum_host::{DataFolder, Keys, random_number};
 use std::fs::{self, DirBuilder};
-use std::net::TcpStream;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
-use std::time::Duration;
 
 pub(crate) fn init(place: &Place, args: &InitArgs) -> Outcome {
     let cluster = match (args.again, args.nodes.is_empty(), &place.node) {
@@ -118,11 +116,9 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
 
 /// Fails if a member accepts a connection, or if a removed node answers: another program may have its address by now.
 fn require_stopped(cluster: &Cluster, roster: &Roster) -> Result<(), Failure> {
-    let accepts = |address| TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok();
     let (members, removed): (Vec<_>, Vec<_>) =
         roster.nodes.values().partition(|node| node.is_member);
-    let mut running =
-        members.into_iter().find(|node| address::resolve(&node.address).into_iter().any(accepts));
+    let mut running = members.into_iter().find(|node| address::accepts(&node.address));
     if running.is_none() && !removed.is_empty() {
         let addresses = removed.iter().map(|node| &*node.address);
         let reports =
@@ -138,26 +134,42 @@ fn require_stopped(cluster: &Cluster, roster: &Roster) -> Result<(), Failure> {
 
 /// Prepares a spare. Its data folder is created when `regent members` gives it an id.
 pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
-    let (cluster, Member { name, address }) = (Cluster::read(place)?, spare);
-    cluster.keys()?;
+    let without_files = |failure: Failure| {
+        let reason = failure.message.split("; name the").next().unwrap_or_default();
+        Failure::usage(format!(
+            "{reason}; `join` needs copies of a member's {SETTINGS_FILE} and {KEY_FILE}"
+        ))
+    };
+    let (cluster, Member { name, address }) = (Cluster::read(place).map_err(without_files)?, spare);
+    cluster.keys().map_err(without_files)?;
     let folder = cluster.log_folder(name);
     if DataFolder::exists(&folder) {
         return Err(Failure::usage(format!(
-            "{}: node {name} has data here. If it was removed, or if that data is damaged or from a backup, stop its \
-             service and delete this folder first",
+            "{}: node {name} has data here, so it needs no `join`. Only if it was removed, or that data is damaged or from a \
+             backup, stop its service and delete this folder first",
             folder.display()
         )));
     }
     if !is_own_address(address) {
         log::note(format!("warning: {address} is no address of this computer yet"));
     }
+    let has_data = |node: &Member| cluster.log_folder(&node.name).exists();
+    if let Some(other) =
+        cluster.local_nodes()?.into_iter().find(|node| node.name != *name && has_data(node))
+    {
+        log::note(format!(
+            "warning: this folder also has node {}, so `regent serve` now needs `--node`. To undo this, delete {name} and \
+             {name}.joined here",
+            other.name
+        ));
+    }
     create_node_folder(&cluster, name)?;
     cluster.write_joined(spare)?;
     // The socket of a predecessor would hide that this node is a spare.
     let _ = fs::remove_file(cluster.socket(name));
     log::result(format!(
-        "Created the spare {name}. Start it, and then name all future members:\n  regent serve --node {name}\n  \
-         regent members OTHER,OTHER,{name}={address}"
+        "Created the spare {name}. Start it with `regent serve --node {name}`. Then run `regent members` with all future \
+         members, among them {name}={address}; without a list, it prints the present ones."
     ));
     Ok(exit::SUCCESS)
 }
@@ -173,7 +185,12 @@ pub(crate) fn replacement_steps(Member { name, address }: &Member) -> String {
 /// Creates the folder of a founder, unless another node knows that it has run before.
 fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
     let founders = Roster::of_founders(cluster);
-    let node = founders.find(name)?;
+    let node = founders.find(name).map_err(|failure| {
+        Failure::usage(format!(
+            "{}. A further node needs `regent join`; after `init --again`, first copy the new {SETTINGS_FILE}",
+            failure.message
+        ))
+    })?;
     let folder = cluster.log_folder(name);
     if folder.exists() || cluster.joined(name)?.is_some() {
         return Err(Failure::usage(format!("{}: this node exists already", folder.display())));
@@ -202,7 +219,8 @@ fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
         )));
     }
     create_node(cluster, name, node)?;
-    if reports.len() + 1 < cluster.settings.nodes.len() {
+    // A single founder may have been joined by nodes that the settings do not name.
+    if reports.is_empty() || reports.len() + 1 < cluster.settings.nodes.len() {
         log::note(format!(
             "warning: not all nodes answer, so none may remember node {name}. If it has run in this generation and lost \
              its data, do not start it; delete its folder, and run `regent join`"
@@ -229,6 +247,10 @@ fn create_node_folder(cluster: &Cluster, name: &str) -> Result<(), Failure> {
 /// Creates the data folder of a founder, or of a spare that has got its id.
 pub(crate) fn create_node(cluster: &Cluster, name: &str, node: NodeId) -> Result<(), Failure> {
     create_node_folder(cluster, name)?;
+    if node.0 < cluster.founder_count() {
+        // It may have joined an earlier generation.
+        let _ = fs::remove_file(cluster.joined_file(name));
+    }
     let election =
         Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
     let records = election.initial_records::<RoleName>(DiskNumber(random_number()?));

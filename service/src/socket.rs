@@ -1,5 +1,6 @@
 //! Lines of JSON on a Unix socket.
 
+use crate::address;
 use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure};
 use crate::protocol::{Request, Response};
@@ -132,8 +133,8 @@ pub(crate) fn ask(path: &Path, request: &Request) -> io::Result<Response> {
 pub(crate) struct LocalService {
     pub(crate) path: PathBuf,
     pub(crate) node_name: String,
-    /// True if the node is no founder. It has no socket until it has an id.
-    has_joined: bool,
+    /// The node's address, if it is no founder. Such a node has no socket until it has an id.
+    joined_at: Option<String>,
 }
 
 impl LocalService {
@@ -154,17 +155,17 @@ impl LocalService {
                 "{folder} has no data folder of {node}; run this on the node's computer"
             ))
         })?;
-        let has_joined = cluster.joined(&name)?.is_some();
-        Ok(Self { path: cluster.socket(&name), node_name: name, has_joined })
+        let joined_at = cluster.joined(&name)?.map(|node| node.address);
+        Ok(Self { path: cluster.socket(&name), node_name: name, joined_at })
     }
 
     /// Explains an error of the connection.
     pub(crate) fn failure(&self, error: &io::Error) -> Failure {
         let (name, path) = (&self.node_name, self.path.display());
         let message = match error.kind() {
-            ErrorKind::NotFound if self.has_joined => {
+            ErrorKind::NotFound if self.joined_at.as_deref().is_some_and(address::accepts) => {
                 format!(
-                    "node {name} is a spare; while `regent serve` runs here, `regent members` can add it"
+                    "node {name} is a spare, and waits for `regent members`; until then, only members can answer this"
                 )
             }
             ErrorKind::NotFound | ErrorKind::ConnectionRefused => {

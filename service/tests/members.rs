@@ -23,24 +23,27 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     let first = epoch(&cluster, 2);
     cluster.fail(2, &["join", &cluster.list(&[2])], 2, "node c has data here");
     cluster.join(2, &[]);
-    cluster.fail(2, &["status"], 69, "node c is a spare");
     let status = cluster.await_status(0, "the spare", |status| {
         names(status, "spares") == ["c"] && status["nodes"][2]["state"] == "down"
     });
     assert_eq!(status["nodes"][2]["version"], Value::Null, "the spare is not taken for the member");
+    cluster.fail(2, &["status"], 69, "node c is a spare");
     for _ in 0..2 {
-        assert_eq!(cluster.succeed(2, &["members", "a,b,c"]), "The members are a, b, c.\n");
+        assert_eq!(
+            cluster.succeed(2, &["members", "a,b,c"]),
+            "The members are a, b, c, of which 1 may fail.\n"
+        );
     }
     let status = cluster.await_status(0, "any status", |_| true);
     assert!(status["member_changes"] == 1 && names(&status, "spares").is_empty(), "{status}");
     cluster.kill_computer(0);
     assert!(epoch(&cluster, 2) > first);
 
-    // With its second new disk, node c gets the handover again, and must not make a majority with node b.
+    // With its second new disk, node c is a spare again, and must not make a majority with node b.
     cluster.services[2] = None;
     fs::remove_dir_all(cluster.path("c/c/generation-0")).unwrap();
     cluster.serve(2, &[]);
-    cluster.fail(2, &["members", "b,c"], 1, "a, c do not answer");
+    cluster.fail(2, &["members", "b,c"], 1, "no answer from a, c");
     assert_eq!(cluster.run(1, &["status"]).status.code(), Some(1));
     cluster.serve(0, &[]);
     cluster.succeed(1, &["members", "a,b,c"]);
@@ -122,7 +125,7 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
     (1..4).for_each(|node| cluster.services[node] = None);
     cluster.serve(0, &[]);
     cluster.serve(3, &[]);
-    assert_eq!(cluster.succeed(3, &["members", "d"]), "The members are d.\n");
+    assert_eq!(cluster.succeed(3, &["members", "d"]), "The members are d, of which 0 may fail.\n");
     cluster.services[0] = None;
     assert!(epoch(&cluster, 3) > first);
 }
@@ -151,7 +154,7 @@ fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know(
 #[test]
 #[ignore = "needs cgroup v2"]
 fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_name() {
-    let mut cluster = Cluster::start("10s");
+    let mut cluster = Cluster::start("15s");
     cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     let successor = format!("a={}", cluster.addresses[3]);
@@ -160,10 +163,12 @@ fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_nam
     let _service = cluster.spawn(3, &["serve", "--node", "a"], "d.log");
     let _lead =
         cluster.spawn(3, &["lead", "--node", "a", ROLE, "--", "sh", "-c", STUBBORN], "lead-d.log");
+    cluster.await_text("d.log", "waits for `regent members`");
+    cluster.fail(3, &["members", "a,b,c"], 2, &format!("or {successor}"));
     cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
     let output = cluster.run(1, &["members", &format!("{successor},b,c")]);
     assert!(text(&output.stdout).contains("is removed, and can be switched off"), "{output:?}");
-    println!("the old program runs after the change: {}", is_running(first.main));
+    assert!(is_running(first.main), "the change took most of a term");
     cluster.services[0].as_ref().unwrap().signal(SIGCONT);
     cluster.await_text("a.log", "node a was removed");
     assert_eq!(cluster.await_start_after(first.epoch).node, 1);
@@ -195,5 +200,35 @@ fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
     fs::copy(cluster.path("d/cluster.toml"), cluster.path("a/cluster.toml")).unwrap();
     cluster.succeed(0, &["join", &cluster.list(&[0])]);
     cluster.serve(0, &[]);
-    assert!(cluster.set_members(&[3, 0]).starts_with("The members are d, a."));
+    assert!(cluster.set_members(&[3, 0]).starts_with("The members are d, a,"));
+}
+
+#[test]
+fn a_single_founder_that_is_created_again_is_refused_by_those_that_joined_it() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
+    cluster.serve(0, &[]);
+    [1, 2].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.set_members(&[0, 1, 2]);
+    cluster.services[0] = None;
+    fs::remove_dir_all(cluster.path("a/a")).unwrap();
+    assert!(text(&cluster.run(0, &["init"]).stderr).contains("do not start it"));
+    cluster.serve(0, &[]);
+    cluster.await_text("a.log", "must not run again");
+}
+
+#[test]
+fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
+    let mut cluster = Cluster::start("2s");
+    cluster.join(3, &[]);
+    cluster.set_members(&[0, 1, 2, 3]);
+    let (old, new) = (cluster.addresses[3].to_string(), cluster.addresses[4].to_string());
+    fs::write(cluster.path("d/d.joined"), cluster.read("d/d.joined").replace(&old, &new)).unwrap();
+    cluster.serve(3, &[]);
+    cluster.services[2] = None;
+    cluster.fail(0, &["members", &format!("a,b,d={new}")], 1, "a majority must still answer at");
+    cluster.serve(2, &[]);
+    cluster.succeed(0, &["members", &format!("a,b,c,d={new}")]);
+    cluster.services[2] = None;
+    assert!(epoch(&cluster, 3) > 0);
 }

@@ -33,13 +33,21 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
     let mut survey = Survey { sender: (&cluster, &keys), roster, reports: BTreeMap::new() };
     if args.nodes.is_empty() {
         repeat(STARTING_TIME, || survey.explore(&[]))?;
+        if !survey.roster.is_complete {
+            log::note(
+                "the change to these members is not complete; keep the removed nodes running",
+            );
+        }
         log::result(&survey.roster);
         return Ok(exit::SUCCESS);
     }
     let unchanged = |failure: Failure| {
-        Failure::new(failure.code, format!("nothing was changed: {}", failure.message))
+        Failure::new(failure.code, format!("this command changed nothing: {}", failure.message))
     };
-    let given: Vec<_> = args.nodes.iter().filter_map(|node| node.address.as_deref()).collect();
+    // The members may not know of a spare on this computer.
+    let local_nodes = cluster.local_nodes()?;
+    let given = args.nodes.iter().filter_map(|node| node.address.as_deref());
+    let given: Vec<_> = given.chain(addresses(&local_nodes)).collect();
     let future =
         repeat(STARTING_TIME, || survey.explore(&given).and_then(|()| survey.check(&args.nodes)))
             .map_err(unchanged)?;
@@ -48,16 +56,16 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
     // The log may first need a new leader.
     let patience = STARTING_TIME + cluster.settings.term;
     if !has_members(&before, &members) {
-        log::note(format!(
-            "changing the members from {} to {}",
-            before.member_names().join(", "),
-            names(&future)
-        ));
+        log::note(format!("changing the members: {}", describe_change(&before, &members)));
         repeat(patience, || request_change(&mut survey, Stop::new(before.era, members.clone())))?;
         log::note("the change is decided; waiting for the new members");
     }
-    await_completion(&mut survey, &future, patience)?;
-    log::result(format!("The members are {}.", names(&future)));
+    await_completion(&mut survey, (&future, &members), patience)?;
+    log::result(format!(
+        "The members are {}, of which {} may fail.",
+        names(&future),
+        (future.len() - 1) / 2
+    ));
     for node in before.members().iter().filter(|node| !members.contains_key(node)) {
         let (name, address) = (before.name(node), before.address(node));
         if future.iter().all(|node| node.address != address) {
@@ -65,14 +73,16 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
         }
     }
     let orders = survey.reports.values().filter_map(|report| report.drain_orders.as_ref());
-    for Member { name, .. } in &future {
+    for Member { name, address } in &future {
         if orders
             .clone()
             .filter_map(|orders| orders.get(name))
             .max()
             .is_some_and(|order| order.is_drained)
         {
-            log::result(format!("Node {name} is drained, until `regent drain {name} --undo`."));
+            log::result(format!(
+                "Node {name} at {address} is drained, until `regent drain {name} --undo`."
+            ));
         }
     }
     Ok(exit::SUCCESS)
@@ -97,6 +107,28 @@ fn names(nodes: &[Member]) -> String {
 
 fn addresses(nodes: &[Member]) -> impl Iterator<Item = &str> {
     nodes.iter().map(|node| &*node.address)
+}
+
+fn describe_change(before: &Roster, members: &Members) -> String {
+    let removed = before.members().iter().filter(|id| !members.contains_key(id));
+    let removed = removed.map(|id| format!("{}={} leaves", before.name(id), before.address(id)));
+    let changed = members.iter().filter(|(id, node)| before.address(**id) != node.address);
+    let changed = changed.map(|(id, eras::Member { name, address, .. })| {
+        match before.nodes.contains_key(id) {
+            true => format!("{name} moves to {address}"),
+            false => format!("{name}={address} joins"),
+        }
+    });
+    removed.chain(changed).collect::<Vec<_>>().join(", ")
+}
+
+/// Fails if the newest known members are other ones. An earlier, interrupted command may still take effect.
+fn require_members(roster: &Roster, members: &Members) -> Result<(), Obstacle> {
+    has_members(roster, members).then_some(()).ok_or_else(|| {
+        Obstacle::Lasting(Failure::failed(format!(
+            "another change came first, and the members are {roster}; repeat the command if it still applies"
+        )))
+    })
 }
 
 fn has_members(roster: &Roster, members: &Members) -> bool {
@@ -186,11 +218,7 @@ fn request_change(survey: &mut Survey<'_>, stop: Stop) -> Result<(), Obstacle> {
     addresses.extend(members.values().map(|node| node.address.clone()));
     survey.ask(addresses.iter().map(String::as_str), &PeerRequest::Change(stop));
     match survey.roster.era > era {
-        true if has_members(&survey.roster, &members) => Ok(()),
-        true => Err(Obstacle::Lasting(Failure::failed(format!(
-            "another change came first, and the members are {}; repeat the command if it still applies",
-            survey.roster
-        )))),
+        true => require_members(&survey.roster, &members),
         false => Err(Obstacle::Passing(
             "the present members have not agreed on the change, but may still; keep all nodes running, see `regent status`, \
              and repeat the command".to_owned(),
@@ -201,12 +229,13 @@ fn request_change(survey: &mut Survey<'_>, stop: Stop) -> Result<(), Obstacle> {
 /// Waits until all members work in their era. After `patience`, it is enough that a majority has entered it.
 fn await_completion(
     survey: &mut Survey<'_>,
-    future: &[Member],
+    (future, members): (&[Member], &Members),
     patience: Span,
 ) -> Result<(), Failure> {
     let (era, mut entered) = (survey.roster.era, 0);
     let waited = repeat(patience, || {
         survey.ask(addresses(future), &PeerRequest::Report);
+        require_members(&survey.roster, members)?;
         let has_entered = |node: &&Member| {
             survey.member_report(node).is_some_and(|report| report.entered_era >= Some(era))
         };
@@ -217,17 +246,18 @@ fn await_completion(
         let absent: Vec<_> = future.iter().filter(|node| !works(node)).cloned().collect();
         if absent.is_empty() { Ok(()) } else { Err(Obstacle::Passing(names(&absent))) }
     });
-    match waited.map_err(|failure| failure.message) {
-        Err(absent) if entered * 2 <= future.len() => Err(Failure::failed(format!(
-            "the change is decided, but not complete: {absent} have not followed it. Keep all old and new nodes running, and \
+    let Err(failure) = waited else { return Ok(()) };
+    let absent = &failure.message;
+    if !has_members(&survey.roster, members) {
+        return Err(failure);
+    } else if entered * 2 <= future.len() {
+        return Err(Failure::failed(format!(
+            "the change is decided, but not complete; it still waits for {absent}. Keep all old and new nodes running, and \
              repeat the command"
-        ))),
-        Err(absent) => {
-            log::note(format!(
-                "warning: the change is complete, but these nodes do not work yet: {absent}"
-            ));
-            Ok(())
-        }
-        Ok(()) => Ok(()),
+        )));
     }
+    log::note(format!(
+        "warning: the change is complete, but these nodes do not work yet: {absent}"
+    ));
+    Ok(())
 }

@@ -57,8 +57,8 @@ impl Survey<'_> {
         match self.answering_members().is_empty() {
             false => Ok(()),
             true => Err(Obstacle::Passing(format!(
-                "none of {} answers. Start them, and check that the key and {SETTINGS_FILE} are theirs; if they were \
-                 replaced, give the address of a present member",
+                "none of {} answers: they are down, or their key or {SETTINGS_FILE} differs. If they were replaced, add the \
+                 address of a present member to its name in the list",
                 self.roster
             ))),
         }
@@ -113,9 +113,16 @@ impl Survey<'_> {
                 .map(|node| roster.name(node))
                 .collect();
             return Err(Obstacle::Passing(format!(
-                "a change needs a majority of the present members, and {} do not answer. Start them; if they are lost for \
-                 good, found the cluster anew with `regent init --again`",
+                "a change needs a majority of the present members, but there is no answer from {}. Start them, and check that \
+                 this computer's key and {SETTINGS_FILE} are exact copies of theirs. Only if they are lost for good, found the cluster anew with `regent init --again`",
                 silent.join(", ")
+            )));
+        }
+        let is_in_place = |node: &NodeId| self.reports.contains_key(roster.address(*node));
+        let in_place: NodeSet = answering.iter().filter(is_in_place).collect();
+        if roster.members().len() > 1 && !in_place.is_majority_of(roster.members()) {
+            return Err(Obstacle::Passing(format!(
+                "a majority must still answer at {roster} to agree on new addresses; move fewer nodes at once, or replace them"
             )));
         }
         let future =
@@ -128,22 +135,38 @@ impl Survey<'_> {
             |node: &NodeId| self.report_of(*node).is_some_and(|report| !report.is_drained);
         match answering.difference(staying).iter().find(is_active).map(|node| roster.name(node)) {
             Some(name) => Err(lasting(format!(
-                "node {name} would be removed, and its programs killed; first run `regent drain {name}`"
+                "node {name} would be removed, and its programs killed; first run `regent drain {name}` on a member. The \
+                 list must name all nodes that are to stay"
             ))),
             None => Ok(future),
         }
     }
 
+    /// Returns the addresses of the spares with this name.
+    fn spares_named<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s str> {
+        let is_spare = |report: &MemberReport| {
+            report.id.is_none_or(|(id, _)| !self.roster.nodes.contains_key(&id))
+        };
+        let answering = self.reports.iter().filter(move |(_, report)| {
+            report.member.as_ref().is_some_and(|report| report.name == name && is_spare(report))
+        });
+        let reported = self.spares().filter(move |spare| spare.node.name == name);
+        answering.map(|(address, _)| &**address).chain(reported.map(|spare| &*spare.node.address))
+    }
+
     fn with_address(&self, WantedNode { name, address }: &WantedNode) -> Result<Member, Obstacle> {
         let member = self.roster.find(name).ok().map(|id| self.roster.address(id));
-        let spare =
-            self.spares().find(|spare| spare.node.name == *name).map(|spare| &*spare.node.address);
-        let Some(address) = address.as_deref().or(member).or(spare) else {
-            let known = self
-                .roster
-                .member_names()
-                .into_iter()
-                .chain(self.spares().map(|spare| &*spare.node.name));
+        let known: BTreeSet<_> = member.into_iter().chain(self.spares_named(name)).collect();
+        if address.is_none() && known.len() > 1 {
+            let choices: Vec<_> = known.iter().map(|address| format!("{name}={address}")).collect();
+            return Err(Obstacle::Lasting(Failure::usage(format!(
+                "a spare has the name {name}, too; write {}",
+                choices.join(" or ")
+            ))));
+        }
+        let Some(address) = address.as_deref().or(known.first().copied()) else {
+            let spares = self.spares().map(|spare| &*spare.node.name);
+            let known = self.roster.member_names().into_iter().chain(spares);
             let hint = suggestion(name, known.collect::<BTreeSet<_>>().into_iter());
             return Err(Obstacle::Lasting(Failure::usage(format!(
                 "a new node needs its address, as in {name}=10.0.0.4:7400, and no member or spare is named `{name}`{hint}"
@@ -157,9 +180,16 @@ impl Survey<'_> {
         let Member { name, address } = node;
         let Some(report) = self.reports.get(address).and_then(|report| report.member.as_ref())
         else {
+            let is_it = |report: &NodeReport| {
+                report.member.as_ref().is_some_and(|member| member.name == *name)
+            };
+            let elsewhere = self.reports.iter().find(|(_, report)| is_it(report));
+            let elsewhere = elsewhere.map_or(String::new(), |(other, _)| {
+                format!(", but a node of that name does at {other}")
+            });
             return Err(Obstacle::Passing(format!(
-                "node {name} does not answer at {address}. Start its service, with the cluster's key and {SETTINGS_FILE}, or \
-                 leave it out; a new disk first needs `regent join {name}={address}`"
+                "node {name} does not answer at {address}{elsewhere}. Check the address, and that its service runs with the \
+                 cluster's key and {SETTINGS_FILE}; a new disk first needs `regent join`"
             )));
         };
         let known = report.id.and_then(|(id, disk)| Some((self.roster.nodes.get(&id)?, disk)));

@@ -129,7 +129,7 @@ fn report_connection_problems(roster: &Roster, counters: &ConnectionCounters) {
         let count = counters.refused_connections();
         if count > reported {
             log::event(format!(
-                "refused {} connections; if they come from a node, its key or its {SETTINGS_FILE} differs, or its data is \
+                "refused connections: {}; if they come from a node, its key or its {SETTINGS_FILE} differs, or its data is \
                  from a backup",
                 count - std::mem::replace(&mut reported, count)
             ));
@@ -139,7 +139,15 @@ fn report_connection_problems(roster: &Roster, counters: &ConnectionCounters) {
 }
 
 fn own_node(cluster: &Cluster, place: &Place) -> Result<Member, Failure> {
-    match (&place.node, &cluster.local_nodes()?[..]) {
+    let mut nodes = cluster.local_nodes()?;
+    if nodes.len() > 1 {
+        // A replaced node leaves its list of programs behind.
+        nodes.retain(|node| {
+            cluster.log_folder(&node.name).exists()
+                || cluster.joined(&node.name).is_ok_and(|joined| joined.is_some())
+        });
+    }
+    match (&place.node, &nodes[..]) {
         (Some(name), _) => cluster.find(name),
         (None, [node]) => Ok(node.clone()),
         (None, []) => Err(Failure::usage(format!(

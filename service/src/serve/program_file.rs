@@ -72,8 +72,12 @@ impl ProgramFile {
         for node in cluster.local_nodes()? {
             let file = Self::find(&cluster.node_folder(&node.name))?;
             // The settings may be older than the node.
-            let file = file.filter(|file| file.generation >= cluster.settings.generation);
-            newest.adopt(file.and_then(|file| file.roster).as_ref());
+            let is_later =
+                file.as_ref().is_some_and(|file| file.generation > cluster.settings.generation);
+            let roster = file.and_then(|file| file.roster);
+            newest.adopt(
+                roster.filter(|roster| is_later || roster.cluster == cluster.number()).as_ref(),
+            );
         }
         Ok(newest)
     }

@@ -22,13 +22,16 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
     let (cluster, roster) = (&shared.cluster, shared.roster());
     let may_answer = |node: &NodeId| {
         let state = shared.lock().table.node_state(*node, now());
-        asks_nodes && *node != shared.node && matches!(state, NodeState::Up | NodeState::Unknown)
+        let may_be_up =
+            matches!(state, NodeState::Up | NodeState::Unknown) || shared.exclusion().is_some();
+        asks_nodes && *node != shared.node && may_be_up
     };
     let asked = roster.members().iter().filter(may_answer);
     let mut reports = peers::ask(shared.sender(), &roster, asked, |_| PeerRequest::Report);
     reports.extend(shared.answer_peer(PeerRequest::Report).map(|own| (shared.node, own)));
     let state = shared.lock();
     let table = &state.table;
+    let is_outside = shared.exclusion().is_some();
     let node_status = |node| {
         let (name, report) = (roster.name(node), reports.get(&node));
         let order = state.programs.file.drain_orders.get(name).map(|order| order.is_drained);
@@ -39,7 +42,7 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         NodeStatus {
             name: name.to_owned(),
             address: roster.address(node).to_owned(),
-            state: table.node_state(node, now()),
+            state: if is_outside { NodeState::Unknown } else { table.node_state(node, now()) },
             drained: report.map(|report| report.is_drained).or(order),
             version: report.map(|report| report.version.clone()),
             can_restart: Some(obstacle.is_none()),
@@ -48,7 +51,6 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         }
     };
     // A removed node, or a restarted one that has not caught up, would show leaders of long ago.
-    let is_outside = shared.exclusion().is_some();
     let roles = table.roles.iter().filter(|_| table.has_caught_up() && !is_outside);
     ClusterStatus {
         node: shared.own.name.clone(),
@@ -75,7 +77,7 @@ fn restart_obstacle(
     node: NodeId,
 ) -> Option<String> {
     let (roster, now) = (shared.roster(), now());
-    if !table.has_majority(now) {
+    if !table.has_majority(now) || shared.exclusion().is_some() {
         return Some(shared.lack_of_majority());
     }
     let renewals = |node| {
