@@ -2,7 +2,7 @@
 //!
 //! `REGENT_REPLACEMENTS` sets their number, and `REGENT_SEED` chooses other kills.
 
-use crate::support::{COMPUTERS, Cluster, REGENT, ROLE, is_running, number_in, wait_for};
+use crate::support::{COMPUTERS, Cluster, Process, REGENT, ROLE, is_running, number_in, wait_for};
 use interregnum_core::encoded::ProcessRng;
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -102,23 +102,7 @@ pub(crate) fn replace_under_kills(cluster: &mut Cluster, count: u64) {
         let list = cluster.list(&members);
         let mut command =
             cluster.spawn(running[below(running.len())], &["members", &list], "members.log");
-        // Half of the first kills follow the request to the log at once.
-        let requests = cluster.read("members.log").matches("changing").count();
-        if below(2) == 0 {
-            let has_asked = || cluster.read("members.log").matches("changing").count() > requests;
-            wait_for("the request", || (has_asked() || command.has_ended()).then_some(()));
-        } else {
-            thread::sleep(Duration::from_millis(below(1_500) as u64));
-        }
-        for _ in 0..=below(3) {
-            thread::sleep(Duration::from_millis(below(30) as u64));
-            match (running[below(running.len())], below(2)) {
-                (victim, 0) => cluster.kill_computer(victim),
-                (victim, _) => cluster.services[victim] = None,
-            }
-        }
-        thread::sleep(Duration::from_millis(below(1_500) as u64));
-        restart(cluster, &running);
+        kill_and_restart(cluster, &running, &mut command, &mut below);
         if below(3) == 0 || command.exit_code() != Some(0) {
             drop(command);
             repeats += 1;
@@ -148,8 +132,30 @@ pub(crate) fn replace_under_kills(cluster: &mut Cluster, count: u64) {
     );
 }
 
-fn restart(cluster: &mut Cluster, nodes: &[usize]) {
-    for &node in nodes {
+/// Kills some of the running nodes while `command` changes the members, and starts them again.
+fn kill_and_restart(
+    cluster: &mut Cluster,
+    running: &[usize],
+    command: &mut Process,
+    below: &mut dyn FnMut(usize) -> usize,
+) {
+    // Half of the first kills follow the request to the log at once.
+    let requests = cluster.read("members.log").matches("changing").count();
+    if below(2) == 0 {
+        let has_asked = || cluster.read("members.log").matches("changing").count() > requests;
+        wait_for("the request", || (has_asked() || command.has_ended()).then_some(()));
+    } else {
+        thread::sleep(Duration::from_millis(below(1_500) as u64));
+    }
+    for _ in 0..=below(3) {
+        thread::sleep(Duration::from_millis(below(30) as u64));
+        match (running[below(running.len())], below(2)) {
+            (victim, 0) => cluster.kill_computer(victim),
+            (victim, _) => cluster.services[victim] = None,
+        }
+    }
+    thread::sleep(Duration::from_millis(below(1_500) as u64));
+    for &node in running {
         if cluster.services[node].is_none() {
             cluster.serve(node, &[]);
         }
