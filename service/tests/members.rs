@@ -232,3 +232,77 @@ fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     cluster.services[2] = None;
     assert!(epoch(&cluster, 3) > 0);
 }
+
+#[test]
+fn half_of_the_new_members_do_not_complete_a_change() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    cluster.join(3, &[]);
+    cluster.add_links();
+    cluster.serve_all(&[]);
+    ["b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
+    (0..3).for_each(|node| cluster.links.isolate(node));
+    let mut command = cluster.spawn(3, &["members", &cluster.list(&[0, 3])], "members.log");
+    cluster.await_status(0, "the request", |status| status["changing_to"].is_array());
+    cluster.services[3] = None;
+    cluster.links.heal();
+    assert_eq!(command.exit_code(), Some(1));
+    cluster.await_text("members.log", "the change is decided, but not complete");
+}
+
+#[test]
+fn only_one_of_two_competing_changes_succeeds() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "4s"]);
+    [3, 4].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.add_links();
+    cluster.serve_all(&[]);
+    (0..3).for_each(|node| cluster.links.isolate(node));
+    let commands = [(3, "d"), (4, "e")].map(|(node, name)| {
+        let list = cluster.list(&[0, 1, 2, node]);
+        let command = cluster.spawn(node, &["members", &list], "members.log");
+        cluster.await_text("members.log", &format!("to a, b, c, {name}"));
+        command
+    });
+    cluster.links.heal();
+    let codes = commands.map(|mut command| command.exit_code());
+    assert!(codes.contains(&Some(0)) && codes.contains(&Some(1)), "{codes:?}");
+    cluster.await_text("members.log", "another change came first");
+    // The spare that lost has an id of its own, so it can still be added.
+    cluster.set_members(&[0, 1, 2, 3, 4]);
+}
+
+#[test]
+fn a_member_moves_to_another_address() {
+    let mut cluster = Cluster::start("2s");
+    let [old, new] = [1, 4].map(|node| cluster.addresses[node].to_string());
+    cluster.edit_settings(1, &old, &new);
+    cluster.serve(1, &[]);
+    cluster.succeed(0, &["members", &format!("a,b={new},c")]);
+    assert_eq!(
+        cluster.succeed(0, &["members"]),
+        cluster.list(&[0, 1, 2]).replace(&old, &new) + "\n"
+    );
+    // Node a needs node b for a majority.
+    cluster.services[2] = None;
+    cluster.succeed(0, &["lead", ROLE, "--timeout", "30s", "--", "true"]);
+}
+
+#[test]
+fn a_drain_needs_a_majority_of_the_present_members() {
+    let mut cluster = Cluster::start("2s");
+    [3, 4].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.set_members(&[0, 1, 2, 3, 4]);
+    (2..5).for_each(|node| cluster.services[node] = None);
+    cluster.fail(0, &["drain", "e"], 1, "neither node e nor a majority");
+}
+
+#[test]
+#[ignore = "needs cgroup v2"]
+fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
+    let mut cluster = Cluster::start("2s");
+    cluster.require_cgroups();
+    let lead = ["lead", ROLE, "--", "grep", "^0::", "/proc/self/cgroup"];
+    let old = cluster.succeed(2, &lead);
+    cluster.join(2, &[]);
+    cluster.set_members(&[0, 1, 2]);
+    assert_ne!(cluster.succeed(2, &lead), old);
+}
