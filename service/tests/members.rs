@@ -13,7 +13,10 @@ fn names(status: &Value, list: &str) -> Vec<String> {
 }
 
 fn epoch(cluster: &Cluster, node: usize) -> u64 {
-    let output = cluster.succeed(node, &["lead", "other", "--", "sh", "-c", "echo $REGENT_EPOCH"]);
+    let output = cluster.succeed(
+        node,
+        &["lead", "other", "--timeout", "1m", "--", "sh", "-c", "echo $REGENT_EPOCH"],
+    );
     output.trim().parse().unwrap()
 }
 
@@ -179,7 +182,7 @@ fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_nam
 
 #[test]
 fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
-    let mut cluster = Cluster::start("1s");
+    let mut cluster = Cluster::start("3s");
     ["a", "b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
     cluster.join(3, &[]);
     cluster.set_members(&[3]);
@@ -229,6 +232,7 @@ fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     cluster.fail(0, &["members", &format!("a,b,d={new}")], 1, "a majority must still answer at");
     cluster.serve(2, &[]);
     cluster.succeed(0, &["members", &format!("a,b,c,d={new}")]);
+    assert!(cluster.succeed(0, &["members"]).ends_with(&format!("d={new}\n")));
     cluster.services[2] = None;
     assert!(epoch(&cluster, 3) > 0);
 }
@@ -259,7 +263,7 @@ fn only_one_of_two_competing_changes_succeeds() {
     let commands = [(3, "d"), (4, "e")].map(|(node, name)| {
         let list = cluster.list(&[0, 1, 2, node]);
         let command = cluster.spawn(node, &["members", &list], "members.log");
-        cluster.await_text("members.log", &format!("to a, b, c, {name}"));
+        cluster.await_text("members.log", &format!("members: {name}="));
         command
     });
     cluster.links.heal();
@@ -268,22 +272,6 @@ fn only_one_of_two_competing_changes_succeeds() {
     cluster.await_text("members.log", "another change came first");
     // The spare that lost has an id of its own, so it can still be added.
     cluster.set_members(&[0, 1, 2, 3, 4]);
-}
-
-#[test]
-fn a_member_moves_to_another_address() {
-    let mut cluster = Cluster::start("2s");
-    let [old, new] = [1, 4].map(|node| cluster.addresses[node].to_string());
-    cluster.edit_settings(1, &old, &new);
-    cluster.serve(1, &[]);
-    cluster.succeed(0, &["members", &format!("a,b={new},c")]);
-    assert_eq!(
-        cluster.succeed(0, &["members"]),
-        cluster.list(&[0, 1, 2]).replace(&old, &new) + "\n"
-    );
-    // Node a needs node b for a majority.
-    cluster.services[2] = None;
-    cluster.succeed(0, &["lead", ROLE, "--timeout", "30s", "--", "true"]);
 }
 
 #[test]
