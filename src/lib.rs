@@ -46,7 +46,10 @@ macro_rules! program {
 #[cfg(feature = "systems")]
 #[must_use]
 pub fn builtin() -> Registry {
-    interregnum_systems::registry()
+    let registry = interregnum_systems::registry();
+    #[cfg(feature = "wasi")]
+    let registry = registry.with(interregnum_wasi::register(None));
+    registry
 }
 
 /// Runs the command with the process's own arguments, streams and signals.
@@ -76,7 +79,11 @@ where
         Err(error) => return io.print_parser_output(&error),
     };
     io.set_color(args.color);
-    let run = || commands::run(program, &args.command, io);
+    let run = || {
+        let with_module =
+            args.module.as_ref().map(|path| input::module::program_with_module(program, path));
+        commands::run(with_module.transpose()?.as_ref().unwrap_or(program), &args.command, io)
+    };
     let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         Err(CommandError::new(
             Exit::Internal,

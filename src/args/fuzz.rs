@@ -1,6 +1,7 @@
 //! The options of `interregnum fuzz`.
 
 use super::shard::{ShardChoice, parse_shard};
+use super::workload::WorkloadArgs;
 use super::{ResultFormat, parse_jobs};
 use clap::{ArgGroup, Args as ClapArgs};
 use interregnum_sim::campaign::parse_seed;
@@ -12,8 +13,10 @@ use std::path::PathBuf;
 pub(crate) struct FuzzArgs {
     /// Scenario files. A folder stands for every `*.json` file in it, at any depth. Scenarios that expect a failure are
     /// left out.
-    #[arg(required = true, value_name = "FILE|DIR")]
+    #[arg(required_unless_present = "workload", value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) without_file: WorkloadArgs,
     /// Run for this long: 10m, 2h. After one seed of each scenario, those with random faults (`chaos`) get nine tenths
     /// of the events, evenly among systems.
     #[arg(long = "for", value_name = "TIME")]

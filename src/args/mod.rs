@@ -9,6 +9,7 @@ mod scenario;
 mod seeds;
 mod setting_values;
 mod shard;
+mod workload;
 
 pub(crate) use explore::{DEFAULT_MEMORY_MIB, ExploreArgs};
 pub(crate) use fuzz::FuzzArgs;
@@ -78,6 +79,9 @@ pub(crate) struct Args {
     /// When to use colours. `auto` also follows the environment variable NO_COLOR.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) color: Color,
+    /// The WebAssembly module that each node runs, for the system `wasi`.
+    #[arg(long, global = true, value_name = "FILE", hide = !cfg!(feature = "wasi"))]
+    pub(crate) module: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

@@ -1,6 +1,6 @@
 //! Builds the parser for a program, and improves its error messages.
 
-use super::{Args, EXIT_CODES, examples};
+use super::{Args, Command, EXIT_CODES, FuzzArgs, RunArgs, examples};
 use crate::Program;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches};
@@ -18,7 +18,14 @@ where
         let error = with_printable_values(without_file_tip(error));
         with_nearest_subcommand(parser(program), &args, error)
     })?;
-    Args::from_arg_matches_mut(&mut matches)
+    let mut args = Args::from_arg_matches_mut(&mut matches)?;
+    if let Command::Run(RunArgs { paths, without_file, .. })
+    | Command::Fuzz(FuzzArgs { paths, without_file, .. }) = &mut args.command
+    {
+        let applied = without_file.apply(paths, args.module.is_some());
+        applied.map_err(|reason| clap::Error::raw(ErrorKind::MissingRequiredArgument, reason))?;
+    }
+    Ok(args)
 }
 
 /// Returns the parser for all subcommands and options.

@@ -1,6 +1,7 @@
 //! The options of `interregnum run`.
 
 use super::seeds::parse_range;
+use super::workload::WorkloadArgs;
 use super::{ResultFormat, parse_jobs};
 use clap::Args as ClapArgs;
 use interregnum_sim::campaign::{Seeds, parse_seed};
@@ -11,6 +12,8 @@ pub(crate) struct RunArgs {
     /// Scenario files. A folder stands for every `*.json` file in it, at any depth.
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) without_file: WorkloadArgs,
     /// The seed: a decimal number, 0x and hex digits, or a commit hash of 40 hex digits. Default: the seed in the
     /// file, else the environment variable INTERREGNUM_SEED, else 1.
     #[arg(long, value_parser = parse_seed, value_name = "N")]

@@ -1,9 +1,11 @@
 //! The scenarios that are part of the command: the files of `scenarios/`, and one for each planted bug. A file on disk
 //! with the same name takes precedence.
 
+use super::module;
 use crate::Program;
 use interregnum_sim::scenario::nearest_name;
 use serde::Deserialize;
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 /// The names and texts of the scenarios of the built-in systems, sorted by name.
@@ -20,19 +22,22 @@ struct SystemField {
 }
 
 /// Returns the text of the built-in scenario at `path`, unless a file of this name exists.
-pub(crate) fn text_unless_on_disk(program: &Program, path: &Path) -> Option<&'static str> {
+pub(crate) fn text_unless_on_disk(program: &Program, path: &Path) -> Option<Cow<'static, str>> {
     if path.exists() { None } else { text(program, path) }
 }
 
 /// Returns the text of the built-in scenario with this name, or of the planted bug with this id.
-pub(crate) fn text(program: &Program, path: &Path) -> Option<&'static str> {
+pub(crate) fn text(program: &Program, path: &Path) -> Option<Cow<'static, str>> {
     let mut bugs = program.registry.iter().flat_map(|system| system.mutants());
     if let Some(bug) = bugs.find(|bug| Path::new(bug.id) == path) {
-        return bug.scenario;
+        return bug.scenario.map(Cow::from);
     }
     let name = name_of(path)?;
-    let (_, text) = SCENARIOS.iter().find(|(known, _)| Path::new(known) == name)?;
-    has_system_of(program, text).then_some(text)
+    let listed = SCENARIOS.iter().find(|(known, _)| Path::new(known) == name);
+    let text = listed
+        .map(|(_, text)| Cow::from(*text))
+        .or_else(|| module::scenario_text(name).map(Cow::from))?;
+    has_system_of(program, &text).then_some(text)
 }
 
 /// Returns the names of the built-in scenarios below a folder, such as `paxos` or `scenarios`.

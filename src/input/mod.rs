@@ -1,6 +1,7 @@
 //! Finds and reads scenarios: files on disk, and those that are built in.
 
 pub(crate) mod built_in;
+pub(crate) mod module;
 
 use crate::Program;
 use crate::exit::CommandError;
@@ -90,6 +91,12 @@ pub(crate) fn find_scenario_files(
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
+        if program.version.contains(module::MODULE_SEPARATOR) {
+            return format!(
+                "name a scenario file, or `--workload` with one of: {}",
+                module::WORKLOADS.join(", ")
+            );
+        }
         return format!(
             "name a scenario file or a folder with scenarios, or write a first one with `{command} scenario new FILE`"
         );
@@ -124,7 +131,7 @@ fn is_of_other_program(path: &Path) -> bool {
     if let Some(Ok(fields)) = open().map(serde_json::from_reader::<_, ScenarioFields>) {
         return fields.are_absent();
     }
-    let Ok(bytes) = read_up_to_limit(path) else { return false };
+    let Ok(bytes) = read_up_to(path, MAX_FILE_BYTES as u64) else { return false };
     let text = without_extensions(path, &String::from_utf8_lossy(&bytes));
     if let Ok(fields) = serde_json::from_str::<ScenarioFields>(&text) {
         return fields.are_absent();
@@ -284,12 +291,12 @@ pub(crate) fn try_load_scenario(
 pub(crate) fn scenario_bytes(program: &Program, path: &Path) -> io::Result<Vec<u8>> {
     match built_in::text_unless_on_disk(program, path) {
         Some(text) => Ok(text.as_bytes().to_vec()),
-        None => read_up_to_limit(path),
+        None => read_up_to(path, MAX_FILE_BYTES as u64),
     }
 }
 
 /// Reads a file. Reads at most one byte more than the limit, which shows that the file is too large.
-fn read_up_to_limit(path: &Path) -> io::Result<Vec<u8>> {
+fn read_up_to(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let file_type = fs::metadata(path)?.file_type();
     if file_type.is_dir() {
@@ -299,6 +306,6 @@ fn read_up_to_limit(path: &Path) -> io::Result<Vec<u8>> {
     if !file_type.is_file() {
         return Err(io::Error::other("this is not a file, but a pipe or a device"));
     }
-    File::open(path)?.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    File::open(path)?.take(limit + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }

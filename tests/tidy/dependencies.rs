@@ -8,19 +8,21 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 10] = [
+const LAYERS: [(&str, &[&str]); 11] = [
     (
         "interregnum",
         &[
             "interregnum-testkit",
             "interregnum-reports",
             "interregnum-systems",
+            "interregnum-wasi",
             "interregnum-sim",
             "interregnum-host",
             "interregnum-core",
         ],
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-wasi", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-testkit", &["interregnum-reports", "interregnum-sim", "interregnum-core"]),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-sim", &["interregnum-scenario", "interregnum-core"]),

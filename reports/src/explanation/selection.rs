@@ -5,7 +5,7 @@
 //! name the same rare things as the failure, are near wherever they are. The nearest steps are chosen, but a step that
 //! changes nothing, or looks like a chosen one, counts as farther away. The unit of distances is arbitrary.
 
-use super::steps::{Steps, TraceStep, split_head};
+use super::steps::{Steps, TraceStep, is_log, split_head};
 use super::values::names_in;
 use crate::trace_names::node_number;
 use interregnum_sim::cluster::event::EventKind as Kind;
@@ -112,7 +112,8 @@ impl<'s, 't> Search<'s, 't> {
         // A new leader may lack what the former one told its clients.
         let mut latest_claims = BTreeMap::new();
         let is_new_claim = |index: &usize| {
-            let claim = all[*index].lines.iter().find(|(kind, _)| *kind == Kind::Fact);
+            let claim =
+                all[*index].lines.iter().find(|(kind, line)| *kind == Kind::Fact && !is_log(line));
             claim.map(|(_, line)| head(&line.what)).is_some_and(|claim| {
                 latest_claims.insert(all[*index].actor(), claim) != Some(claim)
             })

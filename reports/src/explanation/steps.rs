@@ -79,6 +79,11 @@ pub(crate) fn kind_named(name: &str) -> Option<Kind> {
     Kind::ALL.iter().copied().find(|kind| kind.name() == name)
 }
 
+/// Returns true if a fact is a line of a program's standard error, and no claim.
+pub(super) fn is_log(fact: &TraceLine) -> bool {
+    fact.what.starts_with("stderr: ")
+}
+
 const fn is_input(kind: Kind) -> bool {
     use Kind::{Booted, Called, Delivered, DiskDone, Fired, Noticed, ToldExit};
     matches!(kind, Delivered | Fired | Called | Noticed | DiskDone | ToldExit | Booted)

@@ -1,6 +1,6 @@
 //! Says in words what a step did, and where a run without progress stands.
 
-use super::steps::{FIRST_LIFE, Process, Steps, TraceStep, split_head};
+use super::steps::{FIRST_LIFE, Process, Steps, TraceStep, is_log, split_head};
 use super::values::{changes, cut, names_in, readable};
 use crate::formatting::format_count;
 use crate::trace_names::node_number;
@@ -173,6 +173,7 @@ impl Narrator<'_, '_> {
             }
             Kind::Damaged => return ("its disk is damaged at".to_owned(), value),
             Kind::Misread => format!("misreads {value}"),
+            Kind::Fact if is_log(line) => format!("logs `{rest}`"),
             Kind::Fact => format!("claims {value}"),
             Kind::Probe => format!("reaches {value}"),
             Kind::ToldExit => format!("learns that {value}"),

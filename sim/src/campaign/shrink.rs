@@ -209,7 +209,8 @@ pub fn count_failing_seeds(
     };
     let property = |outcome: &Outcome| Some(outcome.violation.as_ref()?.invariant.clone());
     let mut events = 0;
-    while seeds.tried < COUNTED_SEEDS && events < MAX_COUNTED_EVENTS {
+    let count = COUNTED_SEEDS.min(system.max_repeated_runs(&shrunk.outcome) / 10);
+    while seeds.tried < count && events < MAX_COUNTED_EVENTS {
         let seed = shrunk.outcome.seed.wrapping_add(u64::from(seeds.tried) + 1);
         let Ok(Some(outcome)) = run_once(&*prepared, seed, monitor) else { break };
         events += outcome.events;

@@ -115,6 +115,11 @@ pub trait AnySystem: Send + Sync {
     /// Returns the names of the system's own counters, for use in `expect.at_least`.
     fn counters(&self) -> &'static [&'static str];
 
+    /// Returns [`System::max_repeated_runs`](crate::system::System::max_repeated_runs) for the failure of a run.
+    fn max_repeated_runs(&self, _failed: &Outcome) -> u32 {
+        u32::MAX
+    }
+
     /// Returns the number of shared disks. They are numbered after the cluster's nodes. Returns `None` if the settings
     /// of the scenario are invalid.
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {

@@ -4,6 +4,7 @@ use crate::check::{BugExemption, PlantedBug, Property};
 use crate::explore::cluster::SearchFunctions;
 use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
+use crate::run::outcome::Outcome;
 use crate::scenario::{Members, Mistake, Scenario, decode_settings};
 use crate::system::{ExplorableSystem, Setup, System, means_processes};
 use interregnum_core::SharesDisks;
@@ -185,6 +186,10 @@ impl<S: System> AnySystem for Registration<S> {
 
     fn counters(&self) -> &'static [&'static str] {
         self.counters
+    }
+
+    fn max_repeated_runs(&self, failed: &Outcome) -> u32 {
+        self.system.max_repeated_runs(failed.violation.as_ref().map_or("", |it| &it.invariant))
     }
 
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {

@@ -64,7 +64,8 @@ pub struct EndOfClaims {
 ///   [`ends_claims`](Self::ends_claims), [`notes_settings`](Self::notes_settings).
 /// - **Planted bugs:** [`mutants`](Self::mutants), [`exempt`](Self::exempt), [`forged`](Self::forged).
 /// - **Settings:** [`vary`](Self::vary), [`unworkable_settings`](Self::unworkable_settings),
-///   [`figures`](Self::figures), [`optimum`](Self::optimum), [`only_simulated`](Self::only_simulated).
+///   [`figures`](Self::figures), [`optimum`](Self::optimum), [`only_simulated`](Self::only_simulated),
+///   [`max_repeated_runs`](Self::max_repeated_runs).
 /// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
 ///   [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
 #[expect(unused_variables, reason = "default methods name their parameters")]
@@ -327,6 +328,12 @@ pub trait System: Send + Sync + 'static {
     /// Returns the reason why this scenario cannot run with real processes, although the system supports them.
     fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
         None
+    }
+
+    /// Returns the most runs with which a failure of this property is reduced, for a system whose events are slow. Reports
+    /// compare it with a tenth as many other runs. By default, only the number of events is limited.
+    fn max_repeated_runs(&self, property: &str) -> u32 {
+        u32::MAX
     }
 
     // Names in scenarios and reports

@@ -4,7 +4,7 @@ mod trace_printer;
 
 use crate::args::{ReplayArgs, TraceFormat};
 use crate::exit::{CommandError, CommandResult, Exit};
-use crate::input;
+use crate::input::{self, module::MODULE_SEPARATOR};
 use crate::io::Io;
 use crate::output::regression_store::shrink;
 use crate::program::{Program, SIMULATOR_SEPARATOR, SOUND_OPTION};
@@ -176,6 +176,12 @@ fn reason_to_refuse(
 /// Says whether the systems or the simulator differ from `run_version`.
 fn describe_change(program: &Program, run_version: &str) -> String {
     let Program { name, version, .. } = program;
+    if let (Some((old, old_hash)), Some((new, hash))) =
+        (run_version.split_once(MODULE_SEPARATOR), version.split_once(MODULE_SEPARATOR))
+        && old == new
+    {
+        return format!("the module has changed: its hash was {old_hash}, now it is {hash}");
+    }
     match (run_version.split_once(SIMULATOR_SEPARATOR), version.split_once(SIMULATOR_SEPARATOR)) {
         (Some((_, old)), Some((_, new))) if old != new => format!(
             "the simulator has changed: the run was made with interregnum {old}, this is {name} with interregnum {new}"

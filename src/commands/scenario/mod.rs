@@ -222,7 +222,10 @@ fn create_scenario(
         None => program.registry.iter().next().ok_or("this program has no system")?,
     };
     let schema = schema_line(path);
-    let text = first_scenario_text(&program.command, system, &schema);
+    let text = match system.id() {
+        "wasi" => input::module::first_scenario(&schema, "lin-kv", 3, false),
+        _ => first_scenario_text(&program.command, system, &schema),
+    };
     let exit = write_scenario(program, path, &text, io)?;
     if schema.is_empty() {
         let name = &program.command;
@@ -251,7 +254,7 @@ fn copy_scenario(
     };
     let own_name = Path::new(name.file_name().unwrap_or_default()).with_extension("json");
     let path = path.unwrap_or(&own_name);
-    write_scenario(program, path, &with_schema_line(text, &schema_line(path)), io)
+    write_scenario(program, path, &with_schema_line(&text, &schema_line(path)), io)
 }
 
 /// Returns the text of a formatted scenario with another line for the schema, because that lies elsewhere.

@@ -47,7 +47,10 @@ pub(super) fn find_neighbour(
     monitor: &dyn Monitor,
 ) -> Result<Option<NeighbourRun>, SearchCancelled> {
     let mut event_count = 0;
-    for Candidate { difference, scenario, seed } in candidates(scenario, prepared, failed) {
+    let count = (system.max_repeated_runs(failed) / 10) as usize;
+    for Candidate { difference, scenario, seed } in
+        candidates(scenario, prepared, failed).into_iter().take(count)
+    {
         if event_count > MAX_EVENTS {
             break;
         }

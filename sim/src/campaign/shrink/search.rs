@@ -52,6 +52,8 @@ pub(super) struct Search<'s> {
     steps: Steps<'s>,
     original_size: Size,
     events_left: u64,
+    /// The value of `run_count` at which the present phase ends, if the system limits the runs.
+    run_limit: Option<u32>,
     /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
     limit_percent: u64,
     pub(super) run_count: u32,
@@ -73,6 +75,7 @@ impl<'s> Search<'s> {
             steps: Steps::new(system, original, failed.seed),
             original_size: Size::default(),
             events_left: 0,
+            run_limit: None,
             limit_percent: 200,
             run_count: 0,
             is_cut_short: false,
@@ -80,7 +83,9 @@ impl<'s> Search<'s> {
     }
 
     fn is_over(&self) -> bool {
-        self.events_left == 0 || self.monitor.is_cancelled()
+        self.events_left == 0
+            || self.run_limit.is_some_and(|limit| self.run_count >= limit)
+            || self.monitor.is_cancelled()
     }
 
     /// Returns the smallest run that the search finds, or `None` if the `listed` faults do not cause the failure.
@@ -91,9 +96,13 @@ impl<'s> Search<'s> {
             Some(FailingRun { scenario: listed, outcome })
         })?;
         self.original_size = first.size();
-        let start = self.search_again(first);
+        // A few runs are best spent on the faults and the seed that are known to fail.
+        let max_runs =
+            Some(self.system.max_repeated_runs(self.failed)).filter(|runs| *runs < u32::MAX);
+        let start = if max_runs.is_some() { first } else { self.search_again(first) };
+        self.run_limit = max_runs.map(|runs| runs / 2);
         let (best, mut similar) = self.take_steps(start);
-        self.events_left = FINAL_EVENTS;
+        (self.events_left, self.run_limit) = (FINAL_EVENTS, max_runs);
         // Neither more failing seeds nor fewer details are worth more events than the original has.
         let events = best.size().events.max(self.original_size.events);
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
@@ -139,7 +148,8 @@ impl<'s> Search<'s> {
             let Some(candidate) = self.steps.random_step(&current) else { continue };
             idle_steps += 1;
             // A long run with many faults rarely fails after any change, so other faults may be the faster way.
-            let is_stuck = best.size().faults > MANY_FAULTS && idle_steps > 5;
+            let is_stuck =
+                best.size().faults > MANY_FAULTS && idle_steps > 5 && self.run_limit.is_none();
             let found = self.try_seeds(candidate, &current, similar_cost(&best), 3);
             let Some(found) = found.or_else(|| is_stuck.then(|| self.try_new_chaos(&best))?) else {
                 continue;
@@ -220,7 +230,7 @@ impl<'s> Search<'s> {
         count: u64,
     ) -> Option<FailingRun> {
         let (mut seeds, events) = (vec![from.outcome.seed], from.size().events + Size::BASE_EVENTS);
-        if !steps::needs_its_seed(&candidate) {
+        if !steps::needs_its_seed(&candidate) && self.run_limit.is_none() {
             seeds.extend(self.steps.seeds((3000 * count / events).clamp(1, count)));
         }
         let affordable = max_cost / (candidate.fault_count() as u64 + 1);

@@ -1,0 +1,234 @@
+//! Modules under the command. `.ci/wasi` builds them, and names their folder in `INTERREGNUM_MODULES`.
+
+use serde_json::{Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use tempfile::TempDir;
+
+/// A folder with the module `node.wasm`, and perhaps the scenario `s.json`.
+struct Folder(TempDir);
+
+fn module(name: &str) -> PathBuf {
+    let folder = std::env::var("INTERREGNUM_MODULES").expect("run these tests with .ci/wasi");
+    Path::new(&folder).join(name).with_extension("wasm")
+}
+
+impl Folder {
+    fn new(name: &str) -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        fs::copy(module(name), folder.0.path().join("node.wasm")).unwrap();
+        folder
+    }
+
+    /// Writes a scenario with random faults. The fields of `other` replace its own.
+    fn with(self, workload: &str, settings: Value, other: Value) -> Self {
+        let mut scenario = json!({
+            "version": 1, "title": "A test", "why": "A test.", "system": "wasi", "cluster": { "nodes": 3 },
+            "settings": settings, "workload": { "name": workload }, "chaos": { "for": "10s" },
+        });
+        scenario.as_object_mut().unwrap().extend(other.as_object().cloned().unwrap_or_default());
+        fs::write(self.0.path().join("s.json"), scenario.to_string()).unwrap();
+        self
+    }
+
+    /// Returns the exit code, the output and the errors of a command line.
+    fn run(&self, line: &str) -> (i32, String, String) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
+        let output =
+            command.args(shlex::split(line).unwrap()).current_dir(&self.0).output().unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
+    }
+
+    #[track_caller]
+    fn expect(&self, line: &str, code: i32, text: &str) -> String {
+        let (found, output, errors) = self.run(line);
+        let all = errors + &output;
+        assert!(found == code && all.contains(text), "{line}: code {found}\n{all}");
+        all
+    }
+
+    fn runs(&self, options: &str) -> Vec<Value> {
+        let (_, output, errors) =
+            self.run(&format!("run --module node.wasm --format json {options}"));
+        serde_json::from_str::<Value>(&output).expect(&errors)["runs"].as_array().unwrap().clone()
+    }
+}
+
+fn c_node(mode: &str, workload: &str) -> Folder {
+    let settings =
+        json!({ "args": [mode], "env": { "ONLY": "this" }, "durable": workload == "unique-ids" });
+    Folder::new("c").with(workload, settings, Value::Null)
+}
+
+#[test]
+fn go_and_c_give_equal_fingerprints_with_one_job_and_with_two() {
+    for (name, options) in
+        [("broadcast", "--workload broadcast"), ("c", "--workload unique-ids --durable")]
+    {
+        let [one, two] = [1, 2]
+            .map(|jobs| Folder::new(name).runs(&format!("{options} --seeds 0..50 --jobs {jobs}")));
+        assert_eq!(one.len(), 50);
+        assert!(
+            one.iter().zip(&two).all(|(one, two)| one["fingerprint"].is_string()
+                && one["fingerprint"] == two["fingerprint"])
+        );
+        assert!(one.iter().all(|run| run["violation"].is_null()), "{name}");
+        assert!(one.iter().filter(|run| run["verdict"] == "passed").count() > 40, "{name}");
+    }
+}
+
+#[test]
+fn raft_survives_partitions_and_power_failures() {
+    let runs = Folder::new("raft-kv").runs("--workload lin-kv --durable --seeds 0..100");
+    let not_passed: Vec<_> = runs.iter().filter(|run| run["verdict"] != "passed").collect();
+    assert!(runs.len() == 100 && not_passed.is_empty(), "{not_passed:?}");
+}
+
+#[test]
+fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
+    for (mistake, lost) in [
+        ("no-fsync", "/data/log"),
+        ("no-directory-sync", "Directory("),
+        ("torn-record-is-fatal", "/data/log"),
+        ("append-after-torn-record", "/data/log"),
+        ("rename-without-fsync", "/data/log.new"),
+    ] {
+        let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
+        let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
+        let mut runs = (0..300)
+            .step_by(4)
+            .flat_map(|first| folder.runs(&format!("s.json --seeds {first}..{}", first + 4)));
+        let failed = runs.find(|run| run["verdict"] == "failed").expect(mistake);
+        let seed = failed["seed"].as_str().unwrap();
+        let steps = folder.expect(
+            &format!("replay s.json --module node.wasm --seed {seed} --steps"),
+            1,
+            "",
+        );
+        println!("{mistake}: caught by seed {seed}\n{steps}");
+        assert!(steps.lines().any(|line| {
+            line.split_once("loses the unsynced write").is_some_and(|(_, what)| what.contains(lost))
+        }));
+    }
+}
+
+#[test]
+fn each_misbehaviour_fails_with_its_reason() {
+    for (mode, workload, reason) in [
+        ("exit", "echo", "exits with code 3; its standard error ends with `last words`"),
+        ("trap", "echo", "traps: wasm `unreachable`"),
+        ("recursion", "echo", "W1"),
+        ("loop", "echo", "has spent its fuel"),
+        ("clock-loop", "echo", "has spent its fuel"),
+        ("memory", "echo", "needs more than 256 MiB"),
+        ("flood", "echo", "floods"),
+        ("log-flood", "echo", "floods"),
+        ("long-line", "echo", "a line of more than 1 MiB"),
+        ("garbage", "echo", "prints a line that is no message"),
+        ("service", "echo", "there are no services"),
+        ("silent", "echo", "has not answered `init`"),
+        ("no-echo", "echo", "does not reply with `echo_ok`"),
+        ("wrong-echo", "echo", "echoes another text"),
+        ("forgetful", "unique-ids", "has returned before"),
+        ("inventive", "broadcast", "which no client has broadcast"),
+        ("deaf", "broadcast", "lacks the message"),
+        ("20", "lin-kv", "gave NoKey"),
+        ("22", "lin-kv", "gave OtherValue"),
+        ("13", "echo", "no client was answered"),
+    ] {
+        let output =
+            c_node(mode, workload).expect("run s.json --module node.wasm --color never", 1, reason);
+        assert!(!output.contains('\x1b'), "{output}");
+    }
+}
+
+#[test]
+fn a_module_has_its_files_but_nothing_of_this_computer_and_may_forward_requests() {
+    for mode in ["sandbox", "forward"] {
+        c_node(mode, "echo").expect("run s.json --module node.wasm --seeds 0..5", 0, "passed");
+    }
+}
+
+#[test]
+fn a_failed_sync_may_end_a_module_and_damaged_data_is_noise() {
+    let with_faults = |mode: &str, faults: Value| {
+        let other = json!({ "chaos": null, "faults": faults, "duration": "4s" });
+        Folder::new("c").with("unique-ids", json!({ "durable": true, "args": [mode] }), other)
+    };
+    let failing =
+        with_faults("", json!([{ "at": "1s", "for": "1s", "disk_error": { "target": "all" } }]));
+    failing.expect(
+        "replay s.json --module node.wasm --seed 1",
+        0,
+        "the module ends after a failed sync",
+    );
+    let rot = json!({ "at": "1s", "rot": { "target": "all", "records": "data" } });
+    let crash = json!({ "at": "1s", "for": "1s", "crash": { "target": "all" } });
+    let trace = with_faults("", json!([crash, rot]))
+        .run("replay s.json --module node.wasm --seed 1 --from 2s --grep GenerateOk")
+        .1;
+    let has_noise = |line: &str| {
+        line.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() > 7)
+            && line.contains("GenerateOk")
+    };
+    assert!(trace.lines().any(has_noise), "{trace}");
+}
+
+#[test]
+fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module() {
+    let folder = Folder::new("broadcast");
+    let output = folder.expect(
+        "run --module node.wasm --workload broadcast --durable --seeds 0..4 --out report",
+        1,
+        "lacks the message",
+    );
+    assert!(output.contains("logs `learned "), "{output}");
+    assert!(
+        fs::read_to_string(folder.0.path().join("report/results.json"))
+            .unwrap()
+            .contains("/module-")
+    );
+    let replay = output.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
+    folder.expect(replay, 1, "lacks the message");
+    fs::copy(module("c"), folder.0.path().join("node.wasm")).unwrap();
+    folder.expect(replay, 2, "the module has changed");
+    folder.expect(
+        "fuzz --module node.wasm --workload broadcast --seeds 3",
+        1,
+        "--module node.wasm replay",
+    );
+}
+
+#[test]
+fn wrong_modules_and_options_are_refused_with_the_right_ones() {
+    let folder = Folder::new("c");
+    let build = "GOOS=wasip1 GOARCH=wasm go build";
+    folder.expect("run --workload echo --module /bin/sh", 2, build);
+    folder.expect(
+        "run --workload kafka --module node.wasm",
+        2,
+        "echo, unique-ids, broadcast, lin-kv",
+    );
+    folder.expect("run --workload echo", 2, "--module");
+    folder.expect("run --module node.wasm", 2, "`--workload` with one of");
+    folder.expect("scenario new kv.json --system wasi", 0, "");
+    folder.expect("run kv.json", 2, "needs a module");
+    folder.expect("live kv.json --module node.wasm", 2, "runs only in the simulator");
+    folder.expect("explore kv.json --module node.wasm", 2, "");
+    let whole = fs::read(module("c")).unwrap();
+    let foreign = whole
+        .windows(4)
+        .position(|part| part == b"wasi")
+        .map(|at| [&whole[..at], b"gojs", &whole[at + 4..]].concat());
+    for (bytes, reason) in [
+        (&whole[..whole.len() / 20], "no valid module"),
+        (&b"\0asm\x01\0\0\0"[..], "exports no `_start`"),
+        (&foreign.unwrap(), "imports `gojs"),
+        (b"", "no WebAssembly module"),
+    ] {
+        fs::write(folder.0.path().join("bad.wasm"), bytes).unwrap();
+        assert!(folder.expect("run --workload echo --module bad.wasm", 2, reason).contains(build));
+    }
+}

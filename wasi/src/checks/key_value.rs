@@ -1,0 +1,90 @@
+//! The object of the workload `lin-kv`, for the check of linearizability.
+
+use crate::node::Node;
+use crate::protocol::{Reply, Request};
+use interregnum_sim::prelude::*;
+
+pub(super) const LINEARIZABLE: Property = Property::invariant(
+    "W8",
+    "no acknowledged write is lost, no read is stale",
+    "one order of all operations on a key explains their results, including the errors 20 and 22",
+);
+
+#[derive(Clone, Debug)]
+pub(super) struct Store;
+
+/// The content of a key, and the result of an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+pub(super) enum Found {
+    NoKey,
+    Value(u64),
+    OtherValue,
+    Done,
+}
+
+impl Sequential for Store {
+    type Key = u64;
+    type Op = Request;
+    type Output = Found;
+    type State = Found;
+
+    fn key(&self, request: &Request) -> u64 {
+        let (Request::Read { key } | Request::Write { key, .. } | Request::Cas { key, .. }) =
+            *request
+        else {
+            return 0;
+        };
+        key
+    }
+
+    fn initial(&self, _: &u64) -> Found {
+        Found::NoKey
+    }
+
+    fn apply(&self, state: &Found, request: &Request) -> (Found, Found) {
+        match (*request, *state) {
+            (Request::Write { value, .. }, _) => (Found::Value(value), Found::Done),
+            (Request::Cas { from, to, .. }, Found::Value(value)) if value == from => {
+                (Found::Value(to), Found::Done)
+            }
+            (Request::Cas { .. }, Found::Value(_)) => (*state, Found::OtherValue),
+            _ => (*state, *state),
+        }
+    }
+
+    fn only_reads(&self, request: &Request) -> bool {
+        matches!(request, Request::Read { .. })
+    }
+
+    fn only_writes(&self, request: &Request) -> bool {
+        matches!(request, Request::Write { .. })
+    }
+
+    fn only_from(&self, request: &Request, output: Option<&Found>) -> Option<Found> {
+        match (*request, output) {
+            (Request::Cas { from, .. }, None | Some(Found::Done)) => Some(Found::Value(from)),
+            (
+                Request::Read { .. } | Request::Cas { .. },
+                Some(found @ (Found::NoKey | Found::Value(_))),
+            ) => Some(*found),
+            _ => None,
+        }
+    }
+}
+
+impl OperationDecoder<Node> for Store {
+    fn asked(request: &Request) -> Option<RequestedOperation<Request>> {
+        Some(RequestedOperation { op: *request, request: None, repeats: false })
+    }
+
+    fn answered(reply: &Reply) -> Option<CallOutcome<Found>> {
+        Some(match *reply {
+            Reply::ReadOk(value) => CallOutcome::Gave(value.map_or(Found::NoKey, Found::Value)),
+            Reply::WriteOk | Reply::CasOk => CallOutcome::Gave(Found::Done),
+            Reply::Error { code: Reply::MISSING_KEY, .. } => CallOutcome::Gave(Found::NoKey),
+            Reply::Error { code: Reply::OTHER_VALUE, .. } => CallOutcome::Gave(Found::OtherValue),
+            Reply::Error { code, .. } if Reply::REFUSALS.contains(&code) => CallOutcome::Nothing,
+            _ => CallOutcome::Unknown,
+        })
+    }
+}

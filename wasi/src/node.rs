@@ -1,0 +1,310 @@
+//! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
+
+use crate::module::{Module, Process};
+use crate::os::{DiskChange, Files, Interrupt, Os, Output, Record, Stop, Synced};
+use crate::protocol::{
+    Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
+};
+use interregnum_core::{
+    Context, DiskImage, DiskOutcome, DiskSlot, Input, Machine, Never, NodeId, ProcessId, Span,
+    StableHash, Volume, Window,
+};
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::fmt;
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+/// The most bytes that wait for a module. Further lines are lost, as with a full buffer of a network.
+const MAX_WAITING_BYTES: usize = 16 << 20;
+/// The number of lines of standard error that a failure quotes.
+const LOG_TAIL: usize = 3;
+/// The beginnings of the line that says why Go or C has ended. A stack trace may follow it.
+const CAUSES: [&str; 3] = ["panic: ", "fatal error: ", "Assertion failed"];
+/// The shortest wait for a timer, as in Go on Linux. A program with many timers then wakes once for several.
+const MIN_WAIT: Span = Span::millis(1);
+/// The longest wait for one timer. A later deadline is armed again, and never overflows.
+const MAX_WAIT: Span = Span::secs(365 * 24 * 3_600);
+
+#[derive(Debug)]
+pub(crate) struct Config {
+    pub(crate) module: Arc<Module>,
+    pub(crate) arguments: Vec<String>,
+    pub(crate) environment: Vec<String>,
+    pub(crate) fuel: u64,
+    pub(crate) node_count: u8,
+    /// The neighbours of each node, if the workload has them.
+    pub(crate) topology: Option<Value>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+pub(crate) enum Timer {
+    /// Runs the module for the first time. In `boot`, all nodes would run before a failure of the first one ends the run.
+    Start,
+    Sleep,
+}
+
+#[derive(Clone, StableHash)]
+pub(crate) enum Fact {
+    Log(Text),
+    /// The module has ended. The text continues a sentence about the node.
+    Stopped(Cause, String),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+pub(crate) enum Cause {
+    Ended,
+    Limit,
+    Garbage,
+}
+
+impl fmt::Debug for Fact {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Log(line) => write!(f, "stderr: {line:?}"),
+            Self::Stopped(cause, _) => write!(f, "Stopped({cause:?})"),
+        }
+    }
+}
+
+/// The reply for which a starting node is waited for. Its number is the id of the request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Init = 1,
+    Topology = 2,
+    Serving,
+}
+
+pub(crate) struct Node {
+    process: Process,
+    phase: Phase,
+    /// The lines for the module. It gets each only when it waits, because Go runs the goroutine of the later line first.
+    lines: VecDeque<Arc<str>>,
+    /// The requests of clients, until the node serves.
+    early_requests: VecDeque<Arc<str>>,
+    waiting_bytes: usize,
+    /// Nodes that seed their generators from equal wall clocks would all act alike.
+    wall_offset: i64,
+    log_tail: VecDeque<Text>,
+    logged_cause: Option<Text>,
+    has_failed_sync: bool,
+}
+
+impl fmt::Debug for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self.phase {
+            Phase::Init => "has not answered `init` yet",
+            Phase::Topology => "has not answered `topology` yet",
+            Phase::Serving => "runs",
+        })?;
+        let [unfinished, _] = self.process.os().unfinished_lines();
+        if unfinished.is_empty() {
+            Ok(())
+        } else {
+            write!(f, ", and has printed {} without a line break", Text::of(unfinished).quoted())
+        }
+    }
+}
+
+impl Machine for Node {
+    type Config = Arc<Config>;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Ticket = Synced;
+    type Call = Request;
+    type Reply = Reply;
+    type Notice = Never;
+    type Fact = Fact;
+
+    fn boot(config: &Arc<Config>, image: &DiskImage<Record>, cx: &mut Context<'_, Self>) -> Self {
+        let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
+        let files = Files::recover(image, cx.life().0, !seed);
+        let os = Os::new(
+            (config.arguments.clone(), config.environment.clone()),
+            files,
+            config.fuel,
+            seed,
+        );
+        let (me, names) = (
+            cx.me().node,
+            Vec::from_iter(NodeId::first(config.node_count).map(|node| node.to_string())),
+        );
+        let mut node = Self {
+            process: Process::new(&config.module, os)
+                .expect("the module has started when it was loaded"),
+            phase: Phase::Init,
+            lines: VecDeque::new(),
+            early_requests: VecDeque::new(),
+            waiting_bytes: 0,
+            wall_offset: (seed % 1_000_000).cast_signed(),
+            log_tail: VecDeque::new(),
+            logged_cause: None,
+            has_failed_sync: false,
+        };
+        node.ask(
+            Phase::Init,
+            me,
+            json!({ "type": "init", "node_id": me.to_string(), "node_ids": names }),
+        );
+        cx.arm(Timer::Start, Window::exactly(Span::ZERO));
+        node
+    }
+
+    fn step(&mut self, config: &Arc<Config>, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let (now, had_deadline) = (cx.now().0, self.process.os().deadline.is_some());
+        let wall_ahead = cx.wall().0.saturating_sub_unsigned(now).saturating_add(self.wall_offset);
+        self.process.os_mut().begin_step(now, wall_ahead);
+        match input {
+            Input::Message { message: Message(line), .. } => self.enqueue(line, false),
+            Input::Call { id, call } => self.enqueue(call.line(id, cx.me().node), true),
+            Input::Disk { ticket, outcome } => {
+                let result =
+                    if let DiskOutcome::Failed(error) = outcome { Err(error) } else { Ok(()) };
+                self.has_failed_sync |= result.is_err();
+                self.process.os_mut().end_sync(&ticket, result);
+            }
+            Input::Timer(_) | Input::Notice { .. } | Input::Exited { .. } => {}
+        }
+        if let Err(stop) = self.run(config, cx) {
+            return self.stop(stop, cx);
+        }
+        match self.process.os().deadline {
+            Some(deadline) => cx.arm(
+                Timer::Sleep,
+                Window::exactly(
+                    Span::nanos(deadline.saturating_sub(now)).clamp(MIN_WAIT, MAX_WAIT),
+                ),
+            ),
+            None if had_deadline => cx.cancel(Timer::Sleep),
+            None => {}
+        }
+    }
+}
+
+impl Node {
+    fn ask(&mut self, phase: Phase, me: NodeId, body: Value) {
+        let line = request_line((SETUP_CLIENT, phase as u64), me, body);
+        (self.phase, self.waiting_bytes) = (phase, self.waiting_bytes + line.len());
+        self.lines.push_front(line);
+    }
+
+    fn enqueue(&mut self, line: Arc<str>, is_request: bool) {
+        if self.waiting_bytes + line.len() <= MAX_WAITING_BYTES {
+            self.waiting_bytes += line.len();
+            let is_early = is_request && self.phase != Phase::Serving;
+            (if is_early { &mut self.early_requests } else { &mut self.lines }).push_back(line);
+        }
+    }
+
+    /// Runs the module until it waits for a sync, or has read all lines that it wants.
+    fn run(&mut self, config: &Config, cx: &mut Context<'_, Self>) -> Result<(), Stop> {
+        if let Err(Interrupt::Stop(stop)) = self.process.os_mut().collect_disk_changes() {
+            return Err(stop);
+        }
+        // After a sync, the module first finishes its work.
+        let mut may_feed = self.process.os().is_between_lines();
+        loop {
+            let os = self.process.os_mut();
+            if may_feed && let Some(line) = self.lines.pop_front() {
+                self.waiting_bytes -= line.len();
+                os.stdin.extend(line.as_bytes().iter().chain(b"\n"));
+            }
+            let result = if os.files.sync_count == 0 { self.process.run() } else { Ok(()) };
+            for output in std::mem::take(&mut self.process.os_mut().outputs) {
+                // The messages of a flood would only make its failure slow.
+                if !matches!(
+                    (&result, &output),
+                    (Err(Stop::Limit(_)), Output::Line(_) | Output::Disk(_))
+                ) {
+                    self.carry_out(output, config, cx).map_err(Stop::Garbage)?;
+                }
+            }
+            result?;
+            may_feed = self.process.os().is_between_lines();
+            if !may_feed || self.lines.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+
+    fn carry_out(
+        &mut self,
+        output: Output,
+        config: &Config,
+        cx: &mut Context<'_, Self>,
+    ) -> Result<(), String> {
+        match output {
+            Output::Log(line) => self.log(Text::of(&line), cx),
+            Output::Disk(DiskChange::Write(at, records)) => cx.write_range(at, records),
+            Output::Disk(DiskChange::Erase(at)) => cx.erase(at.volume, at.slot..DiskSlot(u64::MAX)),
+            Output::Disk(DiskChange::Sync(volume, ticket)) => {
+                cx.sync(Volume::Local(volume), ticket)
+            }
+            Output::Line(line) if line.trim_ascii().is_empty() => {}
+            Output::Line(line) => match parse_line(&line, config.node_count)? {
+                Printed::Message(to, message) => cx.send(ProcessId::main(to), message),
+                Printed::Reply(call, reply) => cx.reply(call, reply),
+                Printed::Setup { message_id, .. }
+                    if message_id < self.phase as u64 && message_id > 0 => {}
+                Printed::Setup { message_id, kind, body } => {
+                    let (awaited, id) = (
+                        if self.phase == Phase::Init { "init" } else { "topology" },
+                        self.phase as u64,
+                    );
+                    if kind != format!("{awaited}_ok") || message_id != id {
+                        let body = body.quoted();
+                        return Err(format!(
+                            "answers `{awaited}` wrongly; found {body}, expected `{awaited}_ok` in reply to {id}"
+                        ));
+                    }
+                    match config.topology.as_ref().filter(|_| self.phase == Phase::Init) {
+                        Some(topology) => self.ask(
+                            Phase::Topology,
+                            cx.me().node,
+                            json!({ "type": "topology", "topology": topology }),
+                        ),
+                        None => {
+                            self.phase = Phase::Serving;
+                            self.lines.append(&mut self.early_requests);
+                        }
+                    }
+                }
+            },
+        }
+        Ok(())
+    }
+
+    fn log(&mut self, line: Text, cx: &mut Context<'_, Self>) {
+        if CAUSES.iter().any(|cause| line.0.starts_with(cause)) {
+            self.logged_cause = Some(line.clone());
+        }
+        self.log_tail.push_back(line.clone());
+        self.log_tail.drain(..self.log_tail.len().saturating_sub(LOG_TAIL));
+        cx.fact(Fact::Log(line));
+    }
+
+    fn stop(&mut self, stop: Stop, cx: &mut Context<'_, Self>) {
+        let [_, unfinished] = self.process.os().unfinished_lines();
+        if !unfinished.is_empty() {
+            self.log(Text::of(unfinished), cx);
+        }
+        let (cause, mut text) = match stop {
+            Stop::Exit(_) | Stop::Trap(_) if self.has_failed_sync => {
+                return cx.halt("the module ends after a failed sync");
+            }
+            Stop::Exit(code) => (Cause::Ended, format!("exits with code {code}")),
+            Stop::Trap(reason) => (Cause::Ended, format!("traps: {reason}")),
+            Stop::Limit(excess) => (Cause::Limit, excess.to_owned()),
+            Stop::Garbage(reason) => (Cause::Garbage, reason),
+        };
+        let tail: Vec<_> = self.log_tail.iter().map(Text::quoted).collect();
+        match &self.logged_cause {
+            Some(line) => text += &format!("; its standard error has {}", line.quoted()),
+            None if tail.is_empty() || cause == Cause::Garbage => {}
+            None => text += &format!("; its standard error ends with {}", tail.join(", ")),
+        }
+        cx.fact(Fact::Stopped(cause, text));
+        cx.halt("the module has stopped");
+    }
+}

@@ -1,0 +1,282 @@
+//! Standard streams, and open files and folders.
+
+use super::files::MAX_DATA_BYTES;
+use super::memory::index;
+use super::records::{Entry, NAMES_VOLUME};
+use super::{Errno, Interrupt, Memory, Os, Outcome};
+use std::collections::BTreeMap;
+
+const MAX_DESCRIPTORS: u64 = 1_024;
+/// The folder that a module finds open.
+const ROOT_DESCRIPTOR: u64 = 3;
+
+// The flags of descriptors, the ways to open, and the rights.
+const APPEND: u64 = 1;
+const NONBLOCKING: u64 = 4;
+const SYNC_WRITES: u64 = 2 | 16;
+const CREATE: u64 = 1;
+const ONLY_FOLDER: u64 = 2;
+const EXCLUSIVE: u64 = 4;
+const TRUNCATE: u64 = 8;
+const ALL_RIGHTS: u64 = (1 << 30) - 1;
+const MAY_WRITE: u64 = 1 << 6;
+const MAY_SEEK: u64 = 1 << 2 | 1 << 5;
+
+// The types of files.
+const TERMINAL: u64 = 2;
+const FOLDER: u64 = 3;
+const FILE: u64 = 4;
+
+#[derive(Clone)]
+enum Target {
+    Stdin,
+    Output { is_error: bool },
+    Folder(String),
+    File(u8),
+}
+
+#[derive(Clone)]
+struct Descriptor {
+    target: Target,
+    flags: u64,
+    rights: u64,
+    position: u64,
+}
+
+pub(super) struct Descriptors(BTreeMap<u64, Descriptor>);
+
+impl Descriptors {
+    /// The streams are terminals that cannot seek. Otherwise C would keep its output in a buffer.
+    pub(super) fn new() -> Self {
+        let stream =
+            |target| Descriptor { target, flags: 0, rights: ALL_RIGHTS & !MAY_SEEK, position: 0 };
+        let streams =
+            [Target::Stdin, Target::Output { is_error: false }, Target::Output { is_error: true }];
+        let root = Descriptor { rights: ALL_RIGHTS, ..stream(Target::Folder(String::new())) };
+        Self((0..).zip(streams.map(stream).into_iter().chain([root])).collect())
+    }
+
+    fn get(&self, fd: u64) -> Result<&Descriptor, Errno> {
+        self.0.get(&fd).ok_or(Errno::BadDescriptor)
+    }
+
+    fn get_mut(&mut self, fd: u64) -> Result<&mut Descriptor, Errno> {
+        self.0.get_mut(&fd).ok_or(Errno::BadDescriptor)
+    }
+}
+
+impl Descriptor {
+    const fn volume(&self) -> Result<u8, Errno> {
+        match self.target {
+            Target::File(volume) => Ok(volume),
+            Target::Folder(_) => Err(Errno::IsFolder),
+            Target::Stdin | Target::Output { .. } => Err(Errno::NoSeek),
+        }
+    }
+
+    fn writable_volume(&self) -> Result<u8, Errno> {
+        self.volume().and_then(|volume| {
+            if self.rights & MAY_WRITE == 0 { Err(Errno::BadDescriptor) } else { Ok(volume) }
+        })
+    }
+}
+
+impl Os {
+    pub(super) fn require_root(&self, fd: u64) -> Outcome {
+        self.descriptors
+            .get(fd)
+            .ok()
+            .filter(|_| fd == ROOT_DESCRIPTOR)
+            .ok_or(Errno::BadDescriptor)?;
+        Ok(())
+    }
+
+    /// Returns the path from the root, such as `/data/log`. That of the root is empty.
+    pub(super) fn resolve(&self, fd: u64, relative: &str) -> Outcome<String> {
+        let Target::Folder(mut path) = self.descriptors.get(fd)?.target.clone() else {
+            return Err(Errno::NotFolder.into());
+        };
+        for part in relative.split('/').filter(|part| !["", "."].contains(part)) {
+            self.files.require_folder(&path)?;
+            match part {
+                ".." => path.truncate(path.rfind('/').ok_or(Errno::OutsideRoot)?),
+                _ => path = format!("{path}/{part}"),
+            }
+        }
+        Ok(path)
+    }
+
+    pub(super) fn open(&mut self, path: String, how: u64, rights: u64, flags: u64) -> Outcome<u64> {
+        let fd = (0..MAX_DESCRIPTORS)
+            .find(|fd| !self.descriptors.0.contains_key(fd))
+            .ok_or(Errno::TooManyOpen)?;
+        let target = match self.files.entry(&path) {
+            Some(_) if how & (CREATE | EXCLUSIVE) == CREATE | EXCLUSIVE => {
+                return Err(Errno::Exists.into());
+            }
+            Some(Entry::Folder) if how & ONLY_FOLDER == 0 && rights & MAY_WRITE != 0 => {
+                return Err(Errno::IsFolder.into());
+            }
+            Some(Entry::Folder) => Target::Folder(path),
+            Some(Entry::File { .. }) if how & ONLY_FOLDER != 0 => {
+                return Err(Errno::NotFolder.into());
+            }
+            Some(Entry::File { volume, .. }) => Target::File(volume),
+            None if how & CREATE == 0 => return Err(Errno::NotFound.into()),
+            None => {
+                // The volumes of deleted files are free once their deletion is durable.
+                if self.files.free_volume().is_none() {
+                    self.sync(NAMES_VOLUME)?;
+                }
+                Target::File(self.files.create(path)?)
+            }
+        };
+        if let Target::File(volume) = target {
+            if how & TRUNCATE != 0 {
+                self.files.resize(volume, 0)?;
+            }
+            self.files.open(volume);
+        }
+        self.descriptors.0.insert(fd, Descriptor { target, flags, rights, position: 0 });
+        Ok(fd)
+    }
+
+    pub(super) fn close(&mut self, fd: u64) -> Outcome {
+        let closed = self.descriptors.0.remove(&fd).ok_or(Errno::BadDescriptor)?;
+        closed.volume().into_iter().for_each(|volume| self.files.close(volume));
+        Ok(())
+    }
+
+    pub(super) fn set_flags(&mut self, fd: u64, flags: u64) -> Outcome {
+        self.descriptors.get_mut(fd)?.flags = flags;
+        Ok(())
+    }
+
+    /// Returns an `fdstat`.
+    pub(super) fn describe(&self, fd: u64) -> Outcome<[u64; 3]> {
+        let ([_, _, kind, ..], descriptor) = (self.stat(fd, None)?, self.descriptors.get(fd)?);
+        Ok([kind | (descriptor.flags & 0xffff) << 16, descriptor.rights, ALL_RIGHTS])
+    }
+
+    /// Returns the `filestat` of a descriptor, or of a path below it. All times are zero.
+    pub(super) fn stat(&self, fd: u64, relative: Option<&str>) -> Outcome<[u64; 8]> {
+        let entry = match (relative, &self.descriptors.get(fd)?.target) {
+            (Some(relative), _) => {
+                self.files.entry(&self.resolve(fd, relative)?).ok_or(Errno::NotFound)?
+            }
+            (None, Target::File(volume)) => self.files.entry_on(*volume),
+            (None, Target::Folder(_)) => Entry::Folder,
+            (None, _) => return Ok([0, 0, TERMINAL, 1, 0, 0, 0, 0]),
+        };
+        let (inode, kind, size) = self.summary(entry);
+        Ok([1, inode, kind, 1, size, 0, 0, 0])
+    }
+
+    /// Returns the inode, the type and the size.
+    fn summary(&self, entry: Entry) -> (u64, u64, u64) {
+        match entry {
+            Entry::Folder => (1, FOLDER, 0),
+            Entry::File { number, volume } => {
+                (number, FILE, self.files.content(volume).len() as u64)
+            }
+        }
+    }
+
+    /// Returns the `dirent`s of a folder, without the first `skipped`.
+    pub(super) fn list(&self, fd: u64, skipped: u64) -> Outcome<Vec<u8>> {
+        let (path, mut bytes) = (self.resolve(fd, "")?, Vec::new());
+        for (next, (name, entry)) in (1..).zip(self.files.children(&path)).skip(index(skipped)) {
+            let (inode, kind, _) = self.summary(entry);
+            bytes.extend(
+                [next, inode, name.len() as u64 | kind << 32]
+                    .iter()
+                    .flat_map(|word| word.to_le_bytes()),
+            );
+            bytes.extend(name.as_bytes());
+        }
+        Ok(bytes)
+    }
+
+    pub(super) fn seek(&mut self, fd: u64, by: i64, whence: u64) -> Outcome<u64> {
+        let descriptor = self.descriptors.get_mut(fd)?;
+        let length = match descriptor.volume() {
+            // Go rewinds a folder before it lists it again.
+            Err(Errno::IsFolder) => 0,
+            volume => self.files.content(volume?).len() as u64,
+        };
+        let from = *[0, descriptor.position, length].get(index(whence)).ok_or(Errno::Invalid)?;
+        descriptor.position = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
+        Ok(descriptor.position)
+    }
+
+    pub(super) fn resize(&mut self, fd: u64, new_length: impl Fn(u64) -> u64) -> Outcome {
+        let volume = self.descriptors.get(fd)?.writable_volume()?;
+        Ok(self.files.resize(volume, index(new_length(self.files.content(volume).len() as u64)))?)
+    }
+
+    pub(super) fn sync_descriptor(&mut self, fd: u64) -> Outcome {
+        match self.descriptors.get(fd)?.target {
+            Target::File(volume) => self.sync(volume),
+            Target::Folder(_) => self.sync(NAMES_VOLUME),
+            Target::Stdin | Target::Output { .. } => Err(Errno::Invalid.into()),
+        }
+    }
+
+    pub(super) fn read(
+        &mut self,
+        memory: &mut Memory<'_>,
+        fd: u64,
+        (list, count): (u64, u64),
+        offset: Option<u64>,
+        out: u64,
+    ) -> Outcome {
+        let descriptor = self.descriptors.get_mut(fd)?;
+        let length = if matches!(descriptor.target, Target::Stdin) {
+            if self.stdin.is_empty() {
+                return Err(if descriptor.flags & NONBLOCKING == 0 {
+                    Interrupt::Wait
+                } else {
+                    Errno::Again.into()
+                });
+            }
+            let length = memory.scatter(list, count, self.stdin.make_contiguous())?;
+            self.stdin.drain(..length).len()
+        } else {
+            let rest = self
+                .files
+                .content(descriptor.volume()?)
+                .get(index(offset.unwrap_or(descriptor.position))..);
+            let length = memory.scatter(list, count, rest.unwrap_or_default())?;
+            descriptor.position += offset.map_or(length as u64, |_| 0);
+            length
+        };
+        memory.put_size(out, length as u64)
+    }
+
+    pub(super) fn write(
+        &mut self,
+        memory: &mut Memory<'_>,
+        fd: u64,
+        (list, count): (u64, u64),
+        offset: Option<u64>,
+        out: u64,
+    ) -> Outcome {
+        let bytes = memory.gather(list, count, MAX_DATA_BYTES as u64 + 1)?;
+        memory.put_size(out, bytes.len() as u64)?;
+        let descriptor = self.descriptors.get_mut(fd)?;
+        if let Target::Output { is_error } = descriptor.target {
+            return self.print(is_error, &bytes);
+        }
+        let (volume, must_sync) =
+            (descriptor.writable_volume()?, descriptor.flags & SYNC_WRITES != 0);
+        // A repeated call has only waited for its sync.
+        if self.sync_result.is_none() && !bytes.is_empty() {
+            let end =
+                (descriptor.flags & APPEND != 0).then(|| self.files.content(volume).len() as u64);
+            let at = offset.or(end).unwrap_or(descriptor.position);
+            self.files.write(volume, index(at), &bytes)?;
+            descriptor.position = offset.map_or(at + bytes.len() as u64, |_| descriptor.position);
+        }
+        if must_sync { self.sync(volume) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,310 @@
+//! The operating system of one life of a module.
+//!
+//! A call that must wait is repeated with the same arguments after each input, until it has a result.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `calls` | the table of calls, and those for arguments, clocks and waiting |
+//! | `descriptors` | the calls for standard streams, files and folders |
+//! | `files`, `records` | the file system, and its layout on the simulated disk |
+//! | `memory` | access to the module's memory |
+
+mod calls;
+mod descriptors;
+mod files;
+mod memory;
+mod records;
+
+pub(crate) use calls::find_call;
+pub(crate) use files::Files;
+pub(crate) use memory::Memory;
+pub(crate) use records::{DiskChange, Record, Synced};
+
+use crate::module::MAX_PARAMETERS;
+use descriptors::Descriptors;
+use interregnum_core::{DiskError, Span};
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
+use std::collections::VecDeque;
+
+pub(crate) type Outcome<T = ()> = Result<T, Interrupt>;
+pub(crate) type SystemCall = fn(&mut Os, &mut Memory<'_>, [u64; MAX_PARAMETERS]) -> Outcome;
+
+const MAX_LINE_BYTES: usize = 1 << 20;
+/// A longer line of standard error is split.
+const MAX_LOG_LINE_BYTES: usize = 4 << 10;
+const MAX_EFFECTS: u64 = 200_000;
+const MAX_OUTPUT_BYTES: u64 = 96 << 20;
+/// The simulated times in which spent fuel and spent output are whole again. Sound but wasteful programs need the short one.
+const FUEL_REFILL: Span = Span::millis(100);
+const OUTPUT_REFILL: Span = Span::secs(2);
+/// The time by which each reading advances the clock, in nanoseconds, so that a loop that watches it ends.
+const READING_NANOS: u64 = 100;
+
+/// The errors of WASI that calls return, with their numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Errno {
+    Again = 6,
+    BadDescriptor = 8,
+    Busy = 10,
+    Exists = 20,
+    Fault = 21,
+    IllegalBytes = 25,
+    Invalid = 28,
+    Io = 29,
+    IsFolder = 31,
+    TooManyOpen = 33,
+    NameTooLong = 37,
+    NotFound = 44,
+    NoSpace = 51,
+    Unsupported = 52,
+    NotFolder = 54,
+    NotEmpty = 55,
+    NoSeek = 70,
+    OutsideRoot = 76,
+}
+
+/// The reason why a call has not succeeded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Interrupt {
+    Error(Errno),
+    Wait,
+    Stop(Stop),
+}
+
+/// The reason why a module cannot go on. Texts continue a sentence about its node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Stop {
+    Exit(u64),
+    Trap(String),
+    Limit(&'static str),
+    /// It has printed something that is no message.
+    Garbage(String),
+}
+
+impl From<Errno> for Interrupt {
+    fn from(errno: Errno) -> Self {
+        Self::Error(errno)
+    }
+}
+
+/// Something that a module has done.
+pub(crate) enum Output {
+    Line(Vec<u8>),
+    Log(Vec<u8>),
+    Disk(DiskChange),
+}
+
+/// The amount of something that a module may use in one step. It comes back with simulated time, so the real time and the memory
+/// of a run are bounded by its length.
+pub(crate) struct Allowance {
+    pub(crate) left: u64,
+    most: u64,
+}
+
+impl Allowance {
+    const fn new(most: u64) -> Self {
+        Self { left: most, most }
+    }
+
+    fn refill(&mut self, elapsed_nanos: u64, whole_in: Span) {
+        let added =
+            u128::from(self.most) * u128::from(elapsed_nanos) / u128::from(whole_in.as_nanos());
+        self.left =
+            self.left.saturating_add(u64::try_from(added).unwrap_or(u64::MAX)).min(self.most);
+    }
+
+    fn spend(&mut self, amount: u64, excess: &'static str) -> Outcome {
+        self.left = self.left.checked_sub(amount).ok_or(Interrupt::Stop(Stop::Limit(excess)))?;
+        Ok(())
+    }
+}
+
+pub(crate) struct Os {
+    arguments: Vec<String>,
+    environment: Vec<String>,
+    rng: SeededRng,
+    /// The node's monotonic clock at the last input, and the module's, which its readings may have advanced. In nanoseconds.
+    input_time: u64,
+    time: u64,
+    /// The nanoseconds by which the wall clock is ahead of the monotonic one.
+    wall_ahead: i64,
+    /// The time at which the waiting call began, and the time at which it ends without an input.
+    waiting_since: Option<u64>,
+    pub(crate) deadline: Option<u64>,
+    yield_count: u32,
+    pub(crate) stdin: VecDeque<u8>,
+    /// The beginnings of lines on standard output and standard error.
+    unfinished_lines: [Vec<u8>; 2],
+    descriptors: Descriptors,
+    pub(crate) files: Files,
+    /// The result of the sync for which the present call has waited.
+    sync_result: Option<Result<(), DiskError>>,
+    pub(crate) outputs: Vec<Output>,
+    pub(crate) fuel: Allowance,
+    effects: Allowance,
+    output_bytes: Allowance,
+}
+
+impl Os {
+    pub(crate) fn new(
+        (arguments, environment): (Vec<String>, Vec<String>),
+        files: Files,
+        fuel: u64,
+        seed: u64,
+    ) -> Self {
+        Self {
+            arguments,
+            environment,
+            rng: SeededRng::new(seed, RandomSource::Workload),
+            input_time: 0,
+            time: 0,
+            wall_ahead: 0,
+            waiting_since: None,
+            deadline: None,
+            yield_count: 0,
+            stdin: VecDeque::new(),
+            unfinished_lines: Default::default(),
+            descriptors: Descriptors::new(),
+            files,
+            sync_result: None,
+            outputs: Vec::new(),
+            fuel: Allowance::new(fuel),
+            effects: Allowance::new(MAX_EFFECTS),
+            output_bytes: Allowance::new(MAX_OUTPUT_BYTES),
+        }
+    }
+
+    /// Returns a system for an instance that is never run.
+    pub(crate) fn unused() -> Self {
+        Self::new(Default::default(), Files::recover(&Default::default(), 0, 0), 0, 0)
+    }
+
+    /// Sets the clocks for an input, in nanoseconds.
+    pub(crate) fn begin_step(&mut self, now: u64, wall_ahead: i64) {
+        let elapsed = now.saturating_sub(std::mem::replace(&mut self.input_time, now));
+        self.fuel.refill(elapsed, FUEL_REFILL);
+        self.effects.refill(elapsed, OUTPUT_REFILL);
+        self.output_bytes.refill(elapsed, OUTPUT_REFILL);
+        (self.time, self.wall_ahead) = (self.time.max(now), wall_ahead);
+    }
+
+    /// Returns true if the module has read its input, and neither waits for a sync nor has its result to handle.
+    pub(crate) fn is_between_lines(&self) -> bool {
+        self.stdin.is_empty() && self.files.sync_count == 0 && self.sync_result.is_none()
+    }
+
+    /// Passes on the result of a sync. That of a recovery has no call that waits for it.
+    pub(crate) fn end_sync(&mut self, synced: &Synced, result: Result<(), DiskError>) {
+        self.files.end_sync(synced, result.is_ok());
+        self.sync_result = Some(result).filter(|_| self.waiting_since.is_some());
+    }
+
+    pub(crate) fn call(
+        &mut self,
+        call: SystemCall,
+        memory: &mut Memory<'_>,
+        arguments: [u64; MAX_PARAMETERS],
+    ) -> Outcome {
+        self.deadline = None;
+        self.waiting_since.get_or_insert(self.time);
+        let result = call(self, memory, arguments);
+        self.sync_result = None;
+        if result != Err(Interrupt::Wait) {
+            self.waiting_since = None;
+        }
+        self.collect_disk_changes().and(result)
+    }
+
+    pub(crate) fn collect_disk_changes(&mut self) -> Outcome {
+        std::mem::take(&mut self.files.changes)
+            .into_iter()
+            .try_for_each(|change| self.put_out(Output::Disk(change)))
+    }
+
+    fn put_out(&mut self, output: Output) -> Outcome {
+        let (count, bytes) = match &output {
+            Output::Line(line) | Output::Log(line) => (1, line.len()),
+            Output::Disk(change) => change.size(),
+        };
+        self.effects.spend(
+            count as u64,
+            "floods: it prints and writes more than 200,000 lines and sectors in a short time",
+        )?;
+        self.output_bytes
+            .spend(bytes as u64, "floods: it prints and writes more than 96 MiB in a short time")?;
+        self.outputs.push(output);
+        Ok(())
+    }
+
+    /// Adds bytes to standard output or standard error.
+    fn print(&mut self, is_error: bool, bytes: &[u8]) -> Outcome {
+        for part in bytes
+            .split_inclusive(|byte| *byte == b'\n')
+            .flat_map(|line| line.chunks(MAX_LOG_LINE_BYTES))
+        {
+            let line = &mut self.unfinished_lines[usize::from(is_error)];
+            line.extend_from_slice(part);
+            if line.len() > MAX_LINE_BYTES {
+                return Err(Interrupt::Stop(Stop::Limit("prints a line of more than 1 MiB")));
+            }
+            if line.pop_if(|last| *last == b'\n').is_some()
+                || is_error && line.len() >= MAX_LOG_LINE_BYTES
+            {
+                let line = std::mem::take(line);
+                self.put_out(if is_error { Output::Log(line) } else { Output::Line(line) })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the last bytes of standard output and of standard error, if no line break has followed them.
+    pub(crate) const fn unfinished_lines(&self) -> &[Vec<u8>; 2] {
+        &self.unfinished_lines
+    }
+
+    fn read_clock(&mut self) -> u64 {
+        self.time = self.time.saturating_add(READING_NANOS);
+        self.time
+    }
+
+    /// Syncs a volume. The call waits, and gets the result when it is repeated.
+    fn sync(&mut self, volume: u8) -> Outcome {
+        match self.sync_result.take() {
+            Some(Ok(())) => Ok(()),
+            Some(Err(DiskError::Io)) => Err(Errno::Io.into()),
+            Some(Err(DiskError::Full)) => Err(Errno::NoSpace.into()),
+            None => {
+                self.files.begin_sync(volume);
+                Err(Interrupt::Wait)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+
+    proptest! {
+        #![proptest_config(Config { cases: 400, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn calls_with_any_arguments_do_not_panic(
+            mut bytes in prop::collection::vec(prop::sample::select(&b"\0\0\0\0\x01\x09a/.\xff"[..]), 200),
+            calls in prop::collection::vec((
+                prop::sample::select(calls::CALLS),
+                prop::array::uniform9(prop_oneof![8 => 0..10_u64, 3 => 0..210_u64, 1 => u64::MAX - 50.., 1 => any::<u64>()]),
+            ), 300),
+        ) {
+            let mut os = Os::new(Default::default(), Files::recover(&Default::default(), 1, 0), 0, 0);
+            os.stdin.extend(b"a line\n");
+            for ((_, call), arguments) in calls {
+                if os.call(call, &mut Memory::new(&mut bytes), arguments) == Err(Interrupt::Wait) {
+                    os.sync_result = Some(Ok(()));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! The lines of Maelstrom's protocol: messages between nodes, and the requests of clients with their replies.
+
+use interregnum_core::{CallId, NodeId, StableHash};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use std::fmt;
+use std::sync::Arc;
+
+/// The number of the client that sends `init` and `topology`. The clients of workloads have lower ones.
+pub(crate) const SETUP_CLIENT: u64 = 1_000;
+/// The most characters of a line that an error quotes.
+const MAX_QUOTED_CHARS: usize = 120;
+
+/// A request of a client. Values are unique in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+pub(crate) enum Request {
+    Echo(u64),
+    Generate,
+    Broadcast(u64),
+    ReadMessages,
+    Read { key: u64 },
+    Write { key: u64, value: u64 },
+    Cas { key: u64, from: u64, to: u64 },
+}
+
+/// A reply to a client.
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+pub(crate) enum Reply {
+    EchoOk(Text),
+    GenerateOk(Text),
+    BroadcastOk,
+    Messages(Vec<u64>),
+    /// `None` if the value is `null`, which some nodes return for a missing key.
+    ReadOk(Option<u64>),
+    WriteOk,
+    CasOk,
+    Error {
+        code: u64,
+        text: Text,
+    },
+    /// The body of any other reply.
+    Other(Text),
+}
+
+/// Text of a module. `Debug` prints it as it is, but on one line.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, StableHash)]
+pub(crate) struct Text(pub(crate) Arc<str>);
+
+/// A whole line for another node, which gets it unchanged.
+#[derive(Clone, StableHash)]
+pub(crate) struct Message(pub(crate) Arc<str>);
+
+/// The meaning of a line that a module has printed.
+pub(crate) enum Printed {
+    Message(NodeId, Message),
+    Reply(CallId, Reply),
+    /// A reply to `init` or `topology`.
+    Setup {
+        message_id: u64,
+        kind: String,
+        body: Text,
+    },
+}
+
+#[derive(Deserialize)]
+struct Envelope<'l> {
+    /// A node may forward a request in the client's name, so this says nothing about the sender.
+    #[serde(rename = "src")]
+    _source: String,
+    dest: String,
+    #[serde(borrow)]
+    body: &'l RawValue,
+}
+
+#[derive(Deserialize)]
+struct ReplyBody<'l> {
+    r#type: String,
+    in_reply_to: u32,
+    #[serde(borrow)]
+    echo: Option<&'l RawValue>,
+    #[serde(borrow)]
+    id: Option<&'l RawValue>,
+}
+
+impl Text {
+    pub(crate) fn of(bytes: &[u8]) -> Self {
+        Self(String::from_utf8_lossy(bytes).trim_end().into())
+    }
+
+    /// Returns the beginning, for a sentence.
+    pub(crate) fn quoted(&self) -> String {
+        let beginning: String = self.0.chars().take(MAX_QUOTED_CHARS).collect();
+        let rest = if beginning.len() < self.0.len() { "…" } else { "" };
+        format!("`{:?}{rest}`", Self(beginning.into()))
+    }
+}
+
+impl fmt::Debug for Text {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.replace(char::is_control, " "))
+    }
+}
+
+/// Prints the body like a Rust value, so that explanations can compare and shorten it: `Gossip { message: 7 }`.
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let body = serde_json::from_str::<Envelope<'_>>(&self.0).map_or("", |line| line.body.get());
+        let Ok(Value::Object(mut fields)) = serde_json::from_str(body) else {
+            return Text(body.into()).fmt(f);
+        };
+        let mut text = fields
+            .remove("type")
+            .map_or("Message".to_owned(), |kind| kind.to_string().replace('"', ""));
+        text.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+        let fields: Vec<_> =
+            fields.iter().map(|(name, value)| format!("{name}: {value}")).collect();
+        Text(format!("{text} {{ {} }}", fields.join(", ")).into()).fmt(f)
+    }
+}
+
+impl Request {
+    pub(crate) fn echo_text(number: u64) -> Value {
+        format!("echo {number}").into()
+    }
+
+    /// Returns the line for a node. The upper half of a call's id is its client.
+    pub(crate) fn line(self, id: CallId, to: NodeId) -> Arc<str> {
+        let body = match self {
+            Self::Echo(number) => json!({ "type": "echo", "echo": Self::echo_text(number) }),
+            Self::Generate => json!({ "type": "generate" }),
+            Self::Broadcast(message) => json!({ "type": "broadcast", "message": message }),
+            Self::ReadMessages => json!({ "type": "read" }),
+            Self::Read { key } => json!({ "type": "read", "key": key }),
+            Self::Write { key, value } => json!({ "type": "write", "key": key, "value": value }),
+            Self::Cas { key, from, to } => {
+                json!({ "type": "cas", "key": key, "from": from, "to": to })
+            }
+        };
+        request_line((id.0 >> 32, id.0 & u64::from(u32::MAX)), to, body)
+    }
+}
+
+pub(crate) fn request_line(
+    (client, message_id): (u64, u64),
+    to: NodeId,
+    mut body: Value,
+) -> Arc<str> {
+    body["msg_id"] = message_id.into();
+    // The order of fields must not depend on the features of `serde_json`.
+    body.sort_all_objects();
+    format!(r#"{{"src":"c{client}","dest":"{to}","body":{body}}}"#).into()
+}
+
+/// Reads a line of standard output. An error continues a sentence about the node.
+pub(crate) fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String> {
+    let mistake = |what: &str, reason: &dyn fmt::Display| {
+        format!("{what}; in {}: {reason}", Text::of(bytes).quoted())
+    };
+    let no_message = |reason: &dyn fmt::Display| {
+        mistake("prints a line that is no message, but logs belong on standard error", reason)
+    };
+    let text = str::from_utf8(bytes).map_err(|error| no_message(&error))?;
+    let Envelope { dest, body, .. } =
+        serde_json::from_str(text).map_err(|error| no_message(&error))?;
+    if !text.trim_start().starts_with('{') || !body.get().starts_with('{') {
+        return Err(no_message(&"expected an object whose `body` is an object"));
+    }
+    if let Some(node) = NodeId::first(node_count).find(|node| node.to_string() == dest) {
+        return Ok(Printed::Message(node, Message(text.into())));
+    }
+    let client = dest
+        .strip_prefix('c')
+        .and_then(|number| number.parse().ok())
+        .filter(|client| *client <= SETUP_CLIENT);
+    let client: u64 = client.ok_or_else(|| {
+        mistake(
+            "sends to an unknown receiver",
+            &"expected a node or a client, because there are no services such as `lin-kv`",
+        )
+    })?;
+    let head: ReplyBody<'_> = serde_json::from_str(body.get())
+        .map_err(|error| mistake("sends a client something that is no reply", &error))?;
+    let message_id = head.in_reply_to.into();
+    if client == SETUP_CLIENT {
+        return Ok(Printed::Setup { message_id, kind: head.r#type, body: Text(body.get().into()) });
+    }
+    let reply =
+        parse_reply(&head, body.get()).unwrap_or_else(|| Reply::Other(Text(body.get().into())));
+    Ok(Printed::Reply(CallId(client << 32 | message_id), reply))
+}
+
+fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
+    let text = |value: Option<&RawValue>| Some(Text(value?.get().into()));
+    let fields = || serde_json::from_str::<Value>(body).ok();
+    Some(match &*head.r#type {
+        "echo_ok" => Reply::EchoOk(text(head.echo)?),
+        // The text keeps all digits of a large number.
+        "generate_ok" => Reply::GenerateOk(text(head.id)?),
+        "broadcast_ok" => Reply::BroadcastOk,
+        "write_ok" => Reply::WriteOk,
+        "cas_ok" => Reply::CasOk,
+        "read_ok" => match fields()?.get("messages") {
+            // Go prints an empty list as `null`.
+            Some(messages) => {
+                Reply::Messages(Option::deserialize(messages).ok()?.unwrap_or_default())
+            }
+            None => Reply::ReadOk(Option::deserialize(fields()?.get("value")?).ok()?),
+        },
+        "error" => {
+            let fields = fields()?;
+            // Maelstrom's library for Go leaves out the code 0.
+            let code = fields.get("code").map_or(Some(0), Value::as_u64)?;
+            Reply::Error { code, text: Text(fields["text"].as_str().unwrap_or("").into()) }
+        }
+        _ => return None,
+    })
+}
+
+impl Reply {
+    pub(crate) const MISSING_KEY: u64 = 20;
+    pub(crate) const OTHER_VALUE: u64 = 22;
+    /// The other codes that promise that a request has no effect.
+    pub(crate) const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
+
+    /// Returns true if the client has its result.
+    pub(crate) const fn is_result(&self) -> bool {
+        !matches!(self, Self::Error { code, .. } if *code != Self::MISSING_KEY && *code != Self::OTHER_VALUE)
+    }
+
+    /// Returns the form that a reply to this request must have, unless it has that form or is an error.
+    pub(crate) const fn lacks(&self, request: Request) -> Option<&'static str> {
+        let (fits, form) = match request {
+            Request::Echo(_) => (matches!(self, Self::EchoOk(_)), "`echo_ok` with `echo`"),
+            Request::Generate => (matches!(self, Self::GenerateOk(_)), "`generate_ok` with `id`"),
+            Request::Broadcast(_) => (matches!(self, Self::BroadcastOk), "`broadcast_ok`"),
+            Request::ReadMessages => {
+                (matches!(self, Self::Messages(_)), "`read_ok` with numbers in `messages`")
+            }
+            Request::Read { .. } => {
+                (matches!(self, Self::ReadOk(_)), "`read_ok` with a number in `value`")
+            }
+            Request::Write { .. } => (matches!(self, Self::WriteOk), "`write_ok`"),
+            Request::Cas { .. } => (matches!(self, Self::CasOk), "`cas_ok`"),
+        };
+        if fits || matches!(self, Self::Error { .. }) { None } else { Some(form) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+
+    proptest! {
+        #![proptest_config(Config { cases: 5_000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn a_line_reaches_only_the_receiver_that_it_names(
+            dest in "[nc][0-9]{1,4}|\\PC{0,3}",
+            kind in "(echo|generate|read|cas)_ok|error|\\PC{0,3}",
+            fields in r#"(,"(value|messages|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#,
+        ) {
+            let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
+            match parse_line(line.as_bytes(), 3) {
+                Ok(Printed::Message(node, message)) => prop_assert!(node.to_string() == dest && !format!("{message:?}").is_empty()),
+                Ok(Printed::Reply(id, _)) => prop_assert_eq!(id, CallId(dest[1..].parse::<u64>().unwrap() << 32 | 7)),
+                Ok(Printed::Setup { .. }) => prop_assert_eq!(dest, "c1000"),
+                Err(reason) => prop_assert!(reason.contains("; in `")),
+            }
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! The system `wasi`: its settings, and the faults that a module is to survive.
+
+use crate::checks::{self, LIMITS, PROPERTIES, SERVED, STEPS};
+use crate::clients::{Clients, Kind, Load, grid};
+use crate::module::Module;
+use crate::node::{Config, Node};
+use crate::os::{Record, Synced};
+use crate::protocol::Reply;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::Duration;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const DIRECTORY_SYNC: &str = "directory-sync";
+/// The first two are those of a module that is not `durable`.
+const FAULTS: [ChaosKind; 5] = [
+    ChaosKind::Partition,
+    ChaosKind::Delay,
+    ChaosKind::Crash,
+    ChaosKind::PowerLoss,
+    ChaosKind::SlowDisk,
+];
+/// The most runs of a reduction. A run of a module takes seconds.
+const REDUCTION_RUNS: u32 = 100;
+
+/// Returns the system with the module that all nodes run. Without one, it describes its fields, but runs no scenario.
+#[must_use]
+pub fn register(module: Option<Module>) -> Box<dyn AnySystem> {
+    interregnum_sim::registry::register(WasiSystem(module.map(Arc::new)))
+}
+
+struct WasiSystem(Option<Arc<Module>>);
+
+/// The settings of a module.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+struct Settings {
+    /// True if the module keeps its state in files. Random faults then include crashes, power failures and slow disks.
+    durable: bool,
+    /// The module's arguments, after its name.
+    args: Vec<String>,
+    /// The module's whole environment.
+    env: BTreeMap<String, String>,
+    /// The time after the faults within which clients must be answered, and broadcasts must have reached all nodes.
+    recovery: Duration,
+    /// The most instructions that the module may execute without waiting, roughly. Spent fuel comes back within 100 ms of
+    /// simulated time.
+    #[schemars(range(max = 100_000_000_000_u64))]
+    fuel: u64,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        let recovery = Duration(Span::secs(20));
+        Self {
+            durable: false,
+            args: Vec::new(),
+            env: BTreeMap::new(),
+            recovery,
+            fuel: 2_000_000_000,
+        }
+    }
+}
+
+impl System for WasiSystem {
+    type Process = Node;
+    type Settings = Settings;
+    type Load = Load;
+
+    const ID: &'static str = "wasi";
+    const ABOUT: &'static str =
+        "a WebAssembly module that speaks Maelstrom's protocol, named by `--module`";
+    const RECORD_KINDS: &'static [&'static str] = &Record::KINDS;
+    const SEAMS: &'static [&'static str] = &[DIRECTORY_SYNC];
+
+    fn properties(&self) -> Vec<Property> {
+        PROPERTIES.into()
+    }
+
+    fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Node>, Vec<Mistake>> {
+        let (Settings { args, env, fuel, .. }, node_count) =
+            (setup.settings, setup.scenario.cluster.nodes);
+        let module = self.0.clone().ok_or_else(|| {
+            vec![
+                Mistake::new("system", "this system needs a module")
+                    .with_help("name it with `--module node.wasm`"),
+            ]
+        })?;
+        let config = Arc::new(Config {
+            module,
+            arguments: ["node".to_owned()].into_iter().chain(args.iter().cloned()).collect(),
+            environment: env.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+            fuel: *fuel,
+            node_count,
+            topology: (setup.load.name == Kind::Broadcast).then(|| grid(node_count)),
+        });
+        Ok(Deployment::one_each(node_count, |_| Arc::clone(&config)))
+    }
+
+    fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
+        let Load { keys, timeout, pause, .. } = *setup.load;
+        let zeros = [
+            ("keys", keys == 0),
+            ("timeout", timeout.0 == Span::ZERO),
+            ("pause", pause.0 == Span::ZERO),
+        ];
+        match zeros.into_iter().find(|(_, is_zero)| *is_zero) {
+            Some((field, _)) => {
+                Err(vec![Mistake::new(format!("workload.{field}"), "found zero, expected more")])
+            }
+            None => Ok(Box::new(Clients::new(setup.load.clone(), setup.scenario.cluster.nodes))),
+        }
+    }
+
+    fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Node>>> {
+        checks::checks(setup.load.name, setup.settings.recovery.0)
+    }
+
+    fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
+        Tolerance::of(if setup.settings.durable { &FAULTS } else { &FAULTS[..2] })
+    }
+
+    /// A broadcast may need every link of its topology.
+    fn core(&self, setup: &Setup<'_, Self>, _: View<'_, Node>) -> SufficientSets {
+        let majority = SufficientSets::majority(setup.scenario.cluster.nodes);
+        let at_least = if setup.load.name == Kind::Broadcast {
+            majority.among.len()
+        } else {
+            majority.at_least
+        };
+        SufficientSets { at_least, ..majority }
+    }
+
+    fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
+        setup.settings.recovery.0
+    }
+
+    fn service(&self) -> Option<&'static Property> {
+        Some(&SERVED)
+    }
+
+    fn is_answer(reply: &Reply) -> bool {
+        reply.is_result()
+    }
+
+    fn record_kind(record: &Record) -> &'static str {
+        record.kind()
+    }
+
+    fn seam(event: &Event<'_, Node>) -> Option<&'static str> {
+        matches!(event, Event::DiskDone { ticket: Synced::Directory, .. }).then_some(DIRECTORY_SYNC)
+    }
+
+    /// A run that exceeds a limit is too slow to be repeated often.
+    fn max_repeated_runs(&self, property: &str) -> u32 {
+        if property == LIMITS.id { 0 } else { REDUCTION_RUNS }
+    }
+
+    fn counters(&self) -> &'static [&'static str] {
+        &[STEPS]
+    }
+}
