@@ -12,11 +12,11 @@ pub(crate) struct WorkloadArgs {
     #[arg(long, value_parser = WORKLOADS, conflicts_with = "paths", value_name = "NAME", hide = IS_HIDDEN)]
     workload: Option<String>,
     /// The number of nodes for --workload.
-    #[arg(long, requires = "workload", default_value_t = 3, value_name = "N", hide = IS_HIDDEN)]
+    #[arg(long, requires = "workload", conflicts_with = "paths", default_value_t = 3, value_name = "N", hide = IS_HIDDEN)]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=128))]
     nodes: u8,
     /// Add crashes and power failures to --workload. The module must keep its state in files below /data.
-    #[arg(long, requires = "workload", hide = IS_HIDDEN)]
+    #[arg(long, requires = "workload", conflicts_with = "paths", hide = IS_HIDDEN)]
     durable: bool,
 }
 

@@ -122,11 +122,12 @@ fn each_misbehaviour_fails_with_its_reason() {
         ("recursion", "echo", "W1"),
         ("loop", "echo", "has spent its fuel"),
         ("clock-loop", "echo", "has spent its fuel"),
+        ("truncate-loop", "echo", "has spent its fuel"),
         ("memory", "echo", "needs more than 256 MiB"),
         ("flood", "echo", "floods"),
         ("log-flood", "echo", "floods"),
         ("long-line", "echo", "a line of more than 1 MiB"),
-        ("garbage", "echo", "prints a line that is no message"),
+        ("garbage", "echo", "logs belong on standard error"),
         ("service", "echo", "there are no services"),
         ("silent", "echo", "has not answered `init`"),
         ("no-echo", "echo", "does not reply with `echo_ok`"),
@@ -136,7 +137,10 @@ fn each_misbehaviour_fails_with_its_reason() {
         ("deaf", "broadcast", "lacks the message"),
         ("20", "lin-kv", "gave NoKey"),
         ("22", "lin-kv", "gave OtherValue"),
-        ("13", "echo", "no client was answered"),
+        ("20", "echo", "gives no result for `echo`"),
+        ("11", "lin-kv", "no node gives a result for `read`"),
+        ("n1-hangs", "broadcast", "n1 gives no result for `broadcast`"),
+        ("yield", "echo", "only yields"),
     ] {
         let output =
             c_node(mode, workload).expect("run s.json --module node.wasm --color never", 1, reason);
@@ -146,7 +150,7 @@ fn each_misbehaviour_fails_with_its_reason() {
 
 #[test]
 fn a_module_has_its_files_but_nothing_of_this_computer_and_may_forward_requests() {
-    for mode in ["sandbox", "forward"] {
+    for mode in ["sandbox", "forward", "sync-loop"] {
         c_node(mode, "echo").expect("run s.json --module node.wasm --seeds 0..5", 0, "passed");
     }
 }
@@ -157,8 +161,10 @@ fn a_failed_sync_may_end_a_module_and_damaged_data_is_noise() {
         let other = json!({ "chaos": null, "faults": faults, "duration": "4s" });
         Folder::new("c").with("unique-ids", json!({ "durable": true, "args": [mode] }), other)
     };
-    let failing =
-        with_faults("", json!([{ "at": "1s", "for": "1s", "disk_error": { "target": "all" } }]));
+    let failing = with_faults(
+        "",
+        json!([{ "at": "1s", "for": "1s", "disk_error": { "target": "all", "ratio": "100%" } }]),
+    );
     failing.expect(
         "replay s.json --module node.wasm --seed 1",
         0,
@@ -214,6 +220,7 @@ fn wrong_modules_and_options_are_refused_with_the_right_ones() {
     folder.expect("run --workload echo", 2, "--module");
     folder.expect("run --module node.wasm", 2, "`--workload` with one of");
     folder.expect("scenario new kv.json --system wasi", 0, "");
+    folder.expect("run kv.json --module node.wasm --durable", 2, "--durable");
     folder.expect("run kv.json", 2, "needs a module");
     folder.expect("live kv.json --module node.wasm", 2, "runs only in the simulator");
     folder.expect("explore kv.json --module node.wasm", 2, "");

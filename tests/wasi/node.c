@@ -3,6 +3,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,6 +61,10 @@ static void try_the_sandbox(void) {
     assert(ftruncate(open_file, 65 << 20) < 0 && errno == ENOSPC);
     // More files than there are volumes.
     for (int count = 0; count < 300; count++) assert(close(open("/data/t", O_WRONLY | O_CREAT | O_EXCL)) == 0 && unlink("/data/t") == 0);
+    for (int count = 0; count < 200; count++) sprintf(line, "/data/e/segment-%d", count), close(creat(line, 0));
+    folder = opendir("/data/e");
+    for (struct dirent *entry; (entry = readdir(folder));) assert(unlinkat(dirfd(folder), entry->d_name, 0) == 0);
+    assert(rmdir("/data/e") == 0);
     time_t before = time(NULL);
     assert(sleep(2) == 0 && time(NULL) == before + 2);
 }
@@ -74,6 +80,8 @@ static void misbehave(void) {
     if (is("service")) puts("{\"src\":\"n0\",\"dest\":\"lin-kv\",\"body\":{}}");
     for (volatile int ever = is("loop"); ever;) {}
     while (is("clock-loop")) clock_gettime(CLOCK_MONOTONIC, &now);
+    for (int file; is("truncate-loop"); close(file)) ftruncate(file = open("/data/f", O_WRONLY | O_CREAT | O_TRUNC), 60 << 20);
+    while (is("yield")) sched_yield();
     while (is("memory")) __builtin_wasm_memory_grow(0, 100);
     while (is("flood")) puts("{\"src\":\"n0\",\"dest\":\"n0\",\"body\":{}}");
     while (is("log-flood")) fputs("no line break ", stderr), fputc('\n', stderr);
@@ -82,6 +90,7 @@ static void misbehave(void) {
 
 int main(int count, char **arguments) {
     char node[64], client[64], type[64], id[64], echo[64], rest[128];
+    setbuf(stdin, NULL);
     if (count > 1) mode = arguments[1];
     if (is("sandbox")) try_the_sandbox();
     for (long calls = 0; fgets(line, sizeof line, stdin); calls++) {
@@ -89,6 +98,7 @@ int main(int count, char **arguments) {
         field("\"dest\":", node), field("\"src\":", client), field("\"msg_id\":", id), field("\"echo\":", echo);
         rest[0] = 0;
         if (calls > 1) misbehave();
+        if (is("n1-hangs") && calls > 9 && strcmp(node, "\"n1\"") == 0) continue;
         if (is("forward") && calls > 0 && strcmp(node, "\"n0\"") != 0) {
             strstr(line, "\"dest\":\"n")[9] = '0';
             fputs(line, stdout);
@@ -103,5 +113,7 @@ int main(int count, char **arguments) {
         if (strcmp(type, "generate") == 0) sprintf(rest, ",\"id\":[%s,%ld]", node, is("forgetful") ? calls : next_number());
         if (strcmp(type, "read") == 0) sprintf(rest, ",\"messages\":[%s]", is("inventive") ? "7" : "");
         if (!is("silent")) printf("{\"src\":%s,\"dest\":%s,\"body\":{\"type\":\"%s_ok\",\"in_reply_to\":%s%s}}\n", node, client, type, id, rest);
+        // This node waits only for its disk.
+        while (is("sync-loop") && poll(&(struct pollfd){0, POLLIN}, 1, 0) == 0) next_number();
     }
 }

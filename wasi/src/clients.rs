@@ -2,7 +2,7 @@
 
 use crate::node::Node;
 use crate::protocol::{Reply, Request};
-use interregnum_core::{CallId, NodeId, ProcessId, Span};
+use interregnum_core::{CallId, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::cluster::event::Client;
 use interregnum_sim::scenario::Duration;
 use interregnum_sim::system::{ClientContext, Workload};
@@ -13,6 +13,9 @@ use std::collections::BTreeMap;
 
 /// The first value. Explanations follow numbers of four digits through the lines of a module.
 const FIRST_VALUE: u64 = 10_001;
+
+/// The number of reads with which `lin-kv` begins after the faults. A write could hide what the last fault has destroyed.
+const FINAL_READS: u64 = 15;
 
 /// The requests of clients, as Maelstrom defines them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -70,23 +73,29 @@ pub(crate) struct Clients {
     load: Load,
     node_count: u8,
     next_value: u64,
-    /// The request for which each client waits.
-    open: BTreeMap<Client, (CallId, Request)>,
-    /// The last value of each key that any client has seen. A compare-and-set expects it.
+    /// The requests without a reply, each with its node and true if it was made after the faults, and the one for which each client still waits.
+    open: BTreeMap<CallId, (Request, NodeId, bool)>,
+    latest: BTreeMap<Client, CallId>,
+    /// The last value of each key that any client has seen. Most compare-and-sets expect it.
     seen: BTreeMap<u64, u64>,
-    /// After the faults, the number of reads so far. `broadcast` then reads each node in turn, and `lin-kv` each key thrice.
-    final_reads: Option<u64>,
+    /// After the faults, the number of requests so far. They go to each node in turn.
+    turn: Option<u64>,
+    /// The nodes that have acknowledged a broadcast after the faults. They are only read from then on.
+    acknowledging: NodeSet,
 }
 
 impl Clients {
-    pub(crate) const fn new(load: Load, node_count: u8) -> Self {
+    pub(crate) fn new(load: Load, node_count: u8) -> Self {
+        let (open, latest, seen, acknowledging) = Default::default();
         Self {
             load,
             node_count,
             next_value: FIRST_VALUE,
-            open: BTreeMap::new(),
-            seen: BTreeMap::new(),
-            final_reads: None,
+            open,
+            latest,
+            seen,
+            turn: None,
+            acknowledging,
         }
     }
 
@@ -107,28 +116,27 @@ impl Workload<Node> for Clients {
 
     fn on_wake(&mut self, client: Client, context: &mut ClientContext<'_, Node>) {
         let (nodes, keys) = (u64::from(self.node_count), u64::from(self.load.keys));
-        let [mut node, key, choice] = [nodes, keys, 4].map(|count| context.rng().word() % count);
-        let value = self.next_value;
-        self.next_value += 1;
-        let request = match (self.load.name, self.final_reads, choice) {
+        let [node, key, choice] = [nodes, keys, 16].map(|count| context.rng().word() % count);
+        let node = NodeId(u8::try_from(self.turn.map_or(node, |turn| turn % nodes)).unwrap_or(0));
+        let (value, seen) = (self.next_value, self.seen.get(&key).copied().unwrap_or(0));
+        let request = match (self.load.name, self.turn, choice) {
             (Kind::Echo, ..) => Request::Echo(value),
             (Kind::UniqueIds, ..) => Request::Generate,
-            (Kind::Broadcast, None, 0 | 1) => Request::Broadcast(value),
-            (Kind::Broadcast, turn, _) => {
-                node = turn.map_or(node, |turn| turn % nodes);
-                Request::ReadMessages
+            (Kind::Broadcast, None, 8..) => Request::Broadcast(value),
+            (Kind::Broadcast, Some(_), _) if !self.acknowledging.contains(node) => {
+                Request::Broadcast(value)
             }
-            (Kind::LinKv, Some(turn), _) if turn < 3 * keys => Request::Read { key: turn % keys },
-            (Kind::LinKv, _, 0) => Request::Write { key, value },
-            (Kind::LinKv, _, 1) => {
-                Request::Cas { key, from: self.seen.get(&key).copied().unwrap_or(0), to: value }
-            }
+            (Kind::Broadcast, ..) => Request::ReadMessages,
+            (Kind::LinKv, Some(turn), _) if turn < FINAL_READS => Request::Read { key },
+            (Kind::LinKv, _, 0..4) => Request::Write { key, value },
+            (Kind::LinKv, _, 4..7) => Request::Cas { key, from: seen, to: value },
+            (Kind::LinKv, _, 7) => Request::Cas { key, from: seen.saturating_sub(1), to: value },
             (Kind::LinKv, ..) => Request::Read { key },
         };
-        self.final_reads = self.final_reads.map(|turn| turn + 1);
-        let id =
-            context.call(client, ProcessId::main(NodeId(u8::try_from(node).unwrap_or(0))), request);
-        self.open.insert(client, (id, request));
+        let id = context.call(client, ProcessId::main(node), request);
+        self.open.insert(id, (request, node, self.turn.is_some()));
+        self.latest.insert(client, id);
+        (self.next_value, self.turn) = (value + 1, self.turn.map(|turn| turn + 1));
         context.set_alarm(client, self.load.timeout.0);
     }
 
@@ -139,23 +147,25 @@ impl Workload<Node> for Clients {
         reply: &Reply,
         context: &mut ClientContext<'_, Node>,
     ) {
-        let Some(&(_, request)) = self.open.get(&client).filter(|(open, _)| *open == id) else {
+        let Some((request, node, is_calm)) = self.open.remove(&id) else {
             return context.not_served();
         };
-        self.open.remove(&client);
         match (request, reply) {
             (Request::Read { key }, &Reply::ReadOk(Some(value)))
             | (Request::Write { key, value }, Reply::WriteOk)
             | (Request::Cas { key, to: value, .. }, Reply::CasOk) => {
                 _ = self.seen.insert(key, value)
             }
-            _ if !reply.is_result() => context.not_served(),
+            (_, Reply::BroadcastOk) if is_calm => _ = self.acknowledging.insert(node),
+            _ if !reply.is_result_of(request) => context.not_served(),
             _ => {}
         }
-        self.pause(client, context);
+        if self.latest.get(&client) == Some(&id) {
+            self.pause(client, context);
+        }
     }
 
     fn on_calm(&mut self, _: &mut ClientContext<'_, Node>) {
-        self.final_reads = Some(0);
+        self.turn = Some(0);
     }
 }

@@ -1,13 +1,13 @@
 //! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
 
 use crate::module::{Module, Process};
-use crate::os::{DiskChange, Files, Interrupt, Os, Output, Record, Stop, Synced};
+use crate::os::{DiskChange, Files, Interrupt, NAMES, Os, Output, Record, Stop, Synced};
 use crate::protocol::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
 use interregnum_core::{
-    Context, DiskImage, DiskOutcome, DiskSlot, Input, Machine, Never, NodeId, ProcessId, Span,
-    StableHash, Volume, Window,
+    Context, DiskImage, DiskOutcome, DiskSlot, Input, Machine, Never, NodeId, ProcessId,
+    SlotContent, Span, StableHash, Volume, Window,
 };
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -37,13 +37,6 @@ pub(crate) struct Config {
     pub(crate) topology: Option<Value>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
-pub(crate) enum Timer {
-    /// Runs the module for the first time. In `boot`, all nodes would run before a failure of the first one ends the run.
-    Start,
-    Sleep,
-}
-
 #[derive(Clone, StableHash)]
 pub(crate) enum Fact {
     Log(Text),
@@ -62,7 +55,9 @@ impl fmt::Debug for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Log(line) => write!(f, "stderr: {line:?}"),
-            Self::Stopped(cause, _) => write!(f, "Stopped({cause:?})"),
+            Self::Stopped(_, text) => {
+                write!(f, "Stopped({})", text.split(';').next().unwrap_or(text))
+            }
         }
     }
 }
@@ -78,15 +73,15 @@ enum Phase {
 pub(crate) struct Node {
     process: Process,
     phase: Phase,
-    /// The lines for the module. It gets each only when it waits, because Go runs the goroutine of the later line first.
-    lines: VecDeque<Arc<str>>,
-    /// The requests of clients, until the node serves.
-    early_requests: VecDeque<Arc<str>>,
-    waiting_bytes: usize,
+    /// The messages of other nodes and the requests of clients, until the node serves. Go runs the goroutine of the later line
+    /// first, so they would overtake `init`.
+    early_messages: Vec<u8>,
+    early_requests: Vec<u8>,
     /// Nodes that seed their generators from equal wall clocks would all act alike.
     wall_offset: i64,
     log_tail: VecDeque<Text>,
     logged_cause: Option<Text>,
+    /// True if the last sync has failed. The module may then give up.
     has_failed_sync: bool,
 }
 
@@ -109,7 +104,7 @@ impl fmt::Debug for Node {
 impl Machine for Node {
     type Config = Arc<Config>;
     type Message = Message;
-    type Timer = Timer;
+    type Timer = ();
     type Record = Record;
     type Ticket = Synced;
     type Call = Request;
@@ -134,9 +129,8 @@ impl Machine for Node {
             process: Process::new(&config.module, os)
                 .expect("the module has started when it was loaded"),
             phase: Phase::Init,
-            lines: VecDeque::new(),
-            early_requests: VecDeque::new(),
-            waiting_bytes: 0,
+            early_messages: Vec::new(),
+            early_requests: Vec::new(),
             wall_offset: (seed % 1_000_000).cast_signed(),
             log_tail: VecDeque::new(),
             logged_cause: None,
@@ -147,7 +141,13 @@ impl Machine for Node {
             me,
             json!({ "type": "init", "node_id": me.to_string(), "node_ids": names }),
         );
-        cx.arm(Timer::Start, Window::exactly(Span::ZERO));
+        match image.content(NAMES) {
+            SlotContent::Damaged | SlotContent::Unreadable => {
+                cx.halt("the names of its files are damaged")
+            }
+            // If modules ran here, all of them would run before the failure of the first one ends the run.
+            _ => cx.arm((), Window::exactly(Span::ZERO)),
+        }
         node
     }
 
@@ -156,27 +156,27 @@ impl Machine for Node {
         let wall_ahead = cx.wall().0.saturating_sub_unsigned(now).saturating_add(self.wall_offset);
         self.process.os_mut().begin_step(now, wall_ahead);
         match input {
-            Input::Message { message: Message(line), .. } => self.enqueue(line, false),
-            Input::Call { id, call } => self.enqueue(call.line(id, cx.me().node), true),
+            Input::Message { message: Message(line), .. } => self.enqueue(&line, false),
+            Input::Call { id, call } => self.enqueue(&call.line(id, cx.me().node), true),
             Input::Disk { ticket, outcome } => {
                 let result =
                     if let DiskOutcome::Failed(error) = outcome { Err(error) } else { Ok(()) };
-                self.has_failed_sync |= result.is_err();
+                self.has_failed_sync = result.is_err();
                 self.process.os_mut().end_sync(&ticket, result);
             }
-            Input::Timer(_) | Input::Notice { .. } | Input::Exited { .. } => {}
+            Input::Timer(()) | Input::Notice { .. } | Input::Exited { .. } => {}
         }
         if let Err(stop) = self.run(config, cx) {
             return self.stop(stop, cx);
         }
         match self.process.os().deadline {
             Some(deadline) => cx.arm(
-                Timer::Sleep,
+                (),
                 Window::exactly(
                     Span::nanos(deadline.saturating_sub(now)).clamp(MIN_WAIT, MAX_WAIT),
                 ),
             ),
-            None if had_deadline => cx.cancel(Timer::Sleep),
+            None if had_deadline => cx.cancel(()),
             None => {}
         }
     }
@@ -185,32 +185,31 @@ impl Machine for Node {
 impl Node {
     fn ask(&mut self, phase: Phase, me: NodeId, body: Value) {
         let line = request_line((SETUP_CLIENT, phase as u64), me, body);
-        (self.phase, self.waiting_bytes) = (phase, self.waiting_bytes + line.len());
-        self.lines.push_front(line);
+        self.process.os_mut().stdin.extend(line.as_bytes().iter().chain(b"\n"));
+        self.phase = phase;
     }
 
-    fn enqueue(&mut self, line: Arc<str>, is_request: bool) {
-        if self.waiting_bytes + line.len() <= MAX_WAITING_BYTES {
-            self.waiting_bytes += line.len();
-            let is_early = is_request && self.phase != Phase::Serving;
-            (if is_early { &mut self.early_requests } else { &mut self.lines }).push_back(line);
+    fn enqueue(&mut self, line: &str, is_request: bool) {
+        let stdin = &mut self.process.os_mut().stdin;
+        let line = line.as_bytes().iter().chain(b"\n");
+        match self.phase {
+            _ if stdin.len() + self.early_messages.len() + self.early_requests.len()
+                > MAX_WAITING_BYTES => {}
+            Phase::Serving => stdin.extend(line),
+            _ if is_request => self.early_requests.extend(line),
+            _ => self.early_messages.extend(line),
         }
     }
 
-    /// Runs the module until it waits for a sync, or has read all lines that it wants.
+    /// Runs the module until it waits, and has no new input.
     fn run(&mut self, config: &Config, cx: &mut Context<'_, Self>) -> Result<(), Stop> {
         if let Err(Interrupt::Stop(stop)) = self.process.os_mut().collect_disk_changes() {
             return Err(stop);
         }
-        // After a sync, the module first finishes its work.
-        let mut may_feed = self.process.os().is_between_lines();
         loop {
-            let os = self.process.os_mut();
-            if may_feed && let Some(line) = self.lines.pop_front() {
-                self.waiting_bytes -= line.len();
-                os.stdin.extend(line.as_bytes().iter().chain(b"\n"));
-            }
-            let result = if os.files.sync_count == 0 { self.process.run() } else { Ok(()) };
+            let result =
+                if self.process.os().files.sync_count == 0 { self.process.run() } else { Ok(()) };
+            let unread = self.process.os().stdin.len();
             for output in std::mem::take(&mut self.process.os_mut().outputs) {
                 // The messages of a flood would only make its failure slow.
                 if !matches!(
@@ -221,8 +220,15 @@ impl Node {
                 }
             }
             result?;
-            may_feed = self.process.os().is_between_lines();
-            if !may_feed || self.lines.is_empty() {
+            let os = self.process.os_mut();
+            // The answer to `init` may need other nodes.
+            if self.phase == Phase::Serving || os.stdin.is_empty() && os.files.sync_count == 0 {
+                os.stdin.extend(self.early_messages.drain(..));
+            }
+            if self.phase == Phase::Serving {
+                os.stdin.extend(self.early_requests.drain(..));
+            }
+            if os.stdin.len() == unread {
                 return Ok(());
             }
         }
@@ -264,10 +270,7 @@ impl Node {
                             cx.me().node,
                             json!({ "type": "topology", "topology": topology }),
                         ),
-                        None => {
-                            self.phase = Phase::Serving;
-                            self.lines.append(&mut self.early_requests);
-                        }
+                        None => self.phase = Phase::Serving,
                     }
                 }
             },

@@ -124,19 +124,28 @@ impl Request {
         format!("echo {number}").into()
     }
 
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Echo(_) => "echo",
+            Self::Generate => "generate",
+            Self::Broadcast(_) => "broadcast",
+            Self::ReadMessages | Self::Read { .. } => "read",
+            Self::Write { .. } => "write",
+            Self::Cas { .. } => "cas",
+        }
+    }
+
     /// Returns the line for a node. The upper half of a call's id is its client.
     pub(crate) fn line(self, id: CallId, to: NodeId) -> Arc<str> {
-        let body = match self {
-            Self::Echo(number) => json!({ "type": "echo", "echo": Self::echo_text(number) }),
-            Self::Generate => json!({ "type": "generate" }),
-            Self::Broadcast(message) => json!({ "type": "broadcast", "message": message }),
-            Self::ReadMessages => json!({ "type": "read" }),
-            Self::Read { key } => json!({ "type": "read", "key": key }),
-            Self::Write { key, value } => json!({ "type": "write", "key": key, "value": value }),
-            Self::Cas { key, from, to } => {
-                json!({ "type": "cas", "key": key, "from": from, "to": to })
-            }
+        let mut body = match self {
+            Self::Echo(number) => json!({ "echo": Self::echo_text(number) }),
+            Self::Generate | Self::ReadMessages => json!({}),
+            Self::Broadcast(message) => json!({ "message": message }),
+            Self::Read { key } => json!({ "key": key }),
+            Self::Write { key, value } => json!({ "key": key, "value": value }),
+            Self::Cas { key, from, to } => json!({ "key": key, "from": from, "to": to }),
         };
+        body["type"] = self.name().into();
         request_line((id.0 >> 32, id.0 & u64::from(u32::MAX)), to, body)
     }
 }
@@ -158,7 +167,10 @@ pub(crate) fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String
         format!("{what}; in {}: {reason}", Text::of(bytes).quoted())
     };
     let no_message = |reason: &dyn fmt::Display| {
-        mistake("prints a line that is no message, but logs belong on standard error", reason)
+        mistake(
+            "prints something other than one message on one line, but logs belong on standard error",
+            reason,
+        )
     };
     let text = str::from_utf8(bytes).map_err(|error| no_message(&error))?;
     let Envelope { dest, body, .. } =
@@ -179,8 +191,12 @@ pub(crate) fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String
             &"expected a node or a client, because there are no services such as `lin-kv`",
         )
     })?;
-    let head: ReplyBody<'_> = serde_json::from_str(body.get())
-        .map_err(|error| mistake("sends a client something that is no reply", &error))?;
+    let head: ReplyBody<'_> = serde_json::from_str(body.get()).map_err(|_| {
+        mistake(
+            "sends a client something that is no reply",
+            &"expected a text in `type` and a number in `in_reply_to`",
+        )
+    })?;
     let message_id = head.in_reply_to.into();
     if client == SETUP_CLIENT {
         return Ok(Printed::Setup { message_id, kind: head.r#type, body: Text(body.get().into()) });
@@ -224,8 +240,14 @@ impl Reply {
     pub(crate) const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
 
     /// Returns true if the client has its result.
-    pub(crate) const fn is_result(&self) -> bool {
-        !matches!(self, Self::Error { code, .. } if *code != Self::MISSING_KEY && *code != Self::OTHER_VALUE)
+    pub(crate) const fn is_result_of(&self, request: Request) -> bool {
+        match (self, request) {
+            (Self::Error { code, .. }, Request::Read { .. }) => *code == Self::MISSING_KEY,
+            (Self::Error { code, .. }, Request::Cas { .. }) => {
+                matches!(*code, Self::MISSING_KEY | Self::OTHER_VALUE)
+            }
+            (reply, _) => !matches!(reply, Self::Error { .. }),
+        }
     }
 
     /// Returns the form that a reply to this request must have, unless it has that form or is an error.
@@ -264,7 +286,7 @@ mod tests {
         ) {
             let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
             match parse_line(line.as_bytes(), 3) {
-                Ok(Printed::Message(node, message)) => prop_assert!(node.to_string() == dest && !format!("{message:?}").is_empty()),
+                Ok(Printed::Message(node, message)) => assert!(node.to_string() == dest && !format!("{message:?}").is_empty()),
                 Ok(Printed::Reply(id, _)) => prop_assert_eq!(id, CallId(dest[1..].parse::<u64>().unwrap() << 32 | 7)),
                 Ok(Printed::Setup { .. }) => prop_assert_eq!(dest, "c1000"),
                 Err(reason) => prop_assert!(reason.contains("; in `")),

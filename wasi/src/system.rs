@@ -5,7 +5,6 @@ use crate::clients::{Clients, Kind, Load, grid};
 use crate::module::Module;
 use crate::node::{Config, Node};
 use crate::os::{Record, Synced};
-use crate::protocol::Reply;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
 use schemars::JsonSchema;
@@ -100,8 +99,9 @@ impl System for WasiSystem {
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
-        let Load { keys, timeout, pause, .. } = *setup.load;
+        let Load { clients, keys, timeout, pause, .. } = *setup.load;
         let zeros = [
+            ("clients", clients == 0),
             ("keys", keys == 0),
             ("timeout", timeout.0 == Span::ZERO),
             ("pause", pause.0 == Span::ZERO),
@@ -139,10 +139,6 @@ impl System for WasiSystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&SERVED)
-    }
-
-    fn is_answer(reply: &Reply) -> bool {
-        reply.is_result()
     }
 
     fn record_kind(record: &Record) -> &'static str {

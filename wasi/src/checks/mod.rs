@@ -2,6 +2,7 @@
 
 mod broadcast;
 mod key_value;
+mod service;
 mod unique_ids;
 
 use crate::clients::Kind;
@@ -10,6 +11,8 @@ use crate::protocol::{Reply, Request, Text};
 use interregnum_sim::check::EventName;
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
+
+pub(crate) use service::SERVED;
 
 const RUNS: Property = Property::invariant(
     "W1",
@@ -31,11 +34,6 @@ const ECHOED: Property = Property::invariant(
     "an echo repeats its request",
     "each `echo_ok` has the text of its request",
 );
-pub(crate) const SERVED: Property = Property::liveness(
-    "W9",
-    "clients are answered again after faults",
-    "within `settings.recovery` after the faults, some client gets a result",
-);
 
 pub(crate) const PROPERTIES: [Property; 9] = [
     RUNS,
@@ -53,8 +51,6 @@ pub(crate) const PROPERTIES: [Property; 9] = [
 pub(crate) const STEPS: &str = "steps";
 /// The most bytes of messages on their way.
 const MAX_BYTES_IN_FLIGHT: usize = 256 << 20;
-/// The number of results after the faults at which a run may end. They show what the last fault has destroyed.
-const FINAL_RESULTS: u32 = 20;
 
 pub(crate) fn checks(kind: Kind, recovery: Span) -> Vec<Box<dyn Check<Node>>> {
     let own = match kind {
@@ -67,14 +63,14 @@ pub(crate) fn checks(kind: Kind, recovery: Span) -> Vec<Box<dyn Check<Node>>> {
             CheckerBudget::default(),
         )),
     };
-    vec![Conduct::default().into_check(), own, Box::new(ClientsServed::new(&SERVED, recovery))]
+    vec![Conduct::default().into_check(), service::Service::new(kind, recovery).into_check(), own]
 }
 
-/// The latest request of each client.
+/// The requests without a reply. One that comes after the client's timeout is judged, too.
 #[derive(Default)]
-struct OpenRequests(BTreeMap<Client, (CallId, Request, ProcessId, TrueTime)>);
+struct OpenRequests(BTreeMap<CallId, (Request, NodeId, TrueTime)>);
 
-/// A reply to the latest request of its client. Later ones are not judged.
+/// The first reply to a request.
 struct Exchange<'e> {
     request: Request,
     reply: &'e Reply,
@@ -90,19 +86,10 @@ impl OpenRequests {
 
     fn follow<'e>(&mut self, event: &Event<'e, Node>, now: TrueTime) -> Option<Exchange<'e>> {
         match *event {
-            Event::Asked { client, id, to, call } => {
-                self.0.insert(client, (id, *call, to, now)).and(None)
-            }
-            Event::Answered { client, id, reply } => {
-                self.0.get(&client).filter(|open| open.0 == id)?;
-                let (_, request, to, asked_at) = self.0.remove(&client)?;
-                Some(Exchange {
-                    request,
-                    reply,
-                    node: to.node,
-                    asked_at,
-                    event: EventName::of(event, now),
-                })
+            Event::Asked { id, to, call, .. } => self.0.insert(id, (*call, to.node, now)).and(None),
+            Event::Answered { id, reply, .. } => {
+                let (request, node, asked_at) = self.0.remove(&id)?;
+                Some(Exchange { request, reply, node, asked_at, event: EventName::of(event, now) })
             }
             _ => None,
         }
@@ -124,15 +111,14 @@ struct Conduct {
     requests: OpenRequests,
     bytes_in_flight: usize,
     step_count: u64,
-    final_results: Option<u32>,
 }
 
 impl CheckRule<Node> for Conduct {
     const PROPERTIES: &[Property] = &[RUNS, LIMITS, PROTOCOL];
     const EVENTS: EventKinds = {
-        use EventKind::{Called, Calm, Delivered, DiskDone, Dropped, Fact, Fired, Sent};
+        use EventKind::{Called, Delivered, DiskDone, Dropped, Fact, Fired, Sent};
         OpenRequests::EVENTS
-            .union(EventKinds::of(&[Called, Calm, Delivered, DiskDone, Dropped, Fact, Fired, Sent]))
+            .union(EventKinds::of(&[Called, Delivered, DiskDone, Dropped, Fact, Fired, Sent]))
     };
 
     fn observe(&mut self, event: &Event<'_, Node>, view: View<'_, Node>, judge: &mut Judge) {
@@ -167,23 +153,19 @@ impl CheckRule<Node> for Conduct {
             Event::Delivered { message, .. } | Event::Dropped { message, .. } => {
                 self.bytes_in_flight = self.bytes_in_flight.saturating_sub(message.0.len() + 1_024);
             }
-            Event::Calm { .. } => self.final_results = Some(0),
             _ => {}
         }
         let Some(exchange) = self.requests.follow(event, view.now()) else { return };
         judge.exercised(&PROTOCOL);
-        self.final_results =
-            self.final_results.map(|count| count + u32::from(exchange.reply.is_result()));
         if let Some(form) = exchange.reply.lacks(exchange.request) {
-            let found = Text(format!("{:?}", exchange.reply).into()).quoted();
+            let found = match exchange.reply {
+                Reply::Other(body) => body.quoted(),
+                reply => Text(format!("{reply:?}").into()).quoted(),
+            };
             judge.fail(
                 exchange.failure(&PROTOCOL, format!("does not reply with {form}; found {found}")),
             );
         }
-    }
-
-    fn settled(&self) -> bool {
-        self.final_results >= Some(FINAL_RESULTS)
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {

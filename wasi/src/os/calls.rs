@@ -4,8 +4,9 @@ use super::memory::{index, number};
 use super::{Errno, Interrupt, Memory, Os, Outcome, Stop, SystemCall};
 
 const WALL_CLOCK: u64 = 0;
-/// After this number of yields without a wait, the next one sleeps. Go's `os/signal` yields for ever.
-const MAX_YIELDS: u32 = 16;
+/// Of the yields without a wait, each with this number sleeps. After 2,000 such sleeps, a module with unread input fails.
+const YIELDS_PER_SLEEP: u32 = 16;
+const MAX_YIELDS: u32 = 2_000 * YIELDS_PER_SLEEP;
 const YIELD_NANOS: u64 = 1_000_000;
 const MAX_SUBSCRIPTIONS: u64 = 1_024;
 const SUBSCRIPTION_BYTES: u64 = 48;
@@ -63,6 +64,7 @@ pub(super) const CALLS: &[(&str, SystemCall)] = &[
     }),
     ("fd_readdir", |os, memory, [fd, at, room, first, out, ..]| {
         let entries = os.list(fd, first)?;
+        memory.touch(entries.len() * 64);
         let entries = &entries[..entries.len().min(index(room))];
         memory.put(at, entries).and_then(|()| memory.put_size(out, entries.len() as u64))
     }),
@@ -100,7 +102,7 @@ pub(super) const CALLS: &[(&str, SystemCall)] = &[
     }),
 ];
 
-/// Returns the call with this name. Links, sockets, signals and the times of files are unsupported.
+/// Returns the call with this name. Links, sockets, signals, `fd_renumber` and the times of files are unsupported.
 pub(crate) fn find_call(name: &str) -> SystemCall {
     let unsupported: SystemCall = |_, _, _| Err(Errno::Unsupported.into());
     CALLS.iter().find(|(known, _)| *known == name).map_or(unsupported, |(_, call)| *call)
@@ -132,9 +134,11 @@ impl Os {
     }
 
     fn yield_now(&mut self) -> Outcome {
-        // The repeated call finds the count at zero.
-        self.yield_count = (self.yield_count + 1) % (MAX_YIELDS + 1);
-        if self.yield_count > 0 {
+        self.yield_count = self.yield_count.wrapping_add(1);
+        if self.yield_count > MAX_YIELDS && !self.stdin.is_empty() {
+            let excess = "only yields, and does not read its input; Go does that after `signal.Notify`, so leave that out";
+            return Err(Interrupt::Stop(Stop::Limit(excess)));
+        } else if !self.yield_count.is_multiple_of(YIELDS_PER_SLEEP) {
             return Ok(());
         }
         self.deadline = Some(self.time.saturating_add(YIELD_NANOS));

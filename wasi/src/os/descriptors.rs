@@ -1,9 +1,10 @@
 //! Standard streams, and open files and folders.
 
-use super::files::MAX_DATA_BYTES;
-use super::memory::index;
+use super::files::{MAX_DATA_BYTES, MAX_PATH_BYTES};
+use super::memory::{index, number};
 use super::records::{Entry, NAMES_VOLUME};
 use super::{Errno, Interrupt, Memory, Os, Outcome};
+use interregnum_core::Fingerprint;
 use std::collections::BTreeMap;
 
 const MAX_DESCRIPTORS: u64 = 1_024;
@@ -19,6 +20,7 @@ const ONLY_FOLDER: u64 = 2;
 const EXCLUSIVE: u64 = 4;
 const TRUNCATE: u64 = 8;
 const ALL_RIGHTS: u64 = (1 << 30) - 1;
+const MAY_READ: u64 = 1 << 1;
 const MAY_WRITE: u64 = 1 << 6;
 const MAY_SEEK: u64 = 1 << 2 | 1 << 5;
 
@@ -35,12 +37,13 @@ enum Target {
     File(u8),
 }
 
-#[derive(Clone)]
 struct Descriptor {
     target: Target,
     flags: u64,
     rights: u64,
     position: u64,
+    /// The `dirent`s of a folder when its listing began. Otherwise a deletion would make the listing skip a file.
+    listing: Vec<Vec<u8>>,
 }
 
 pub(super) struct Descriptors(BTreeMap<u64, Descriptor>);
@@ -48,8 +51,13 @@ pub(super) struct Descriptors(BTreeMap<u64, Descriptor>);
 impl Descriptors {
     /// The streams are terminals that cannot seek. Otherwise C would keep its output in a buffer.
     pub(super) fn new() -> Self {
-        let stream =
-            |target| Descriptor { target, flags: 0, rights: ALL_RIGHTS & !MAY_SEEK, position: 0 };
+        let stream = |target| Descriptor {
+            target,
+            flags: 0,
+            rights: ALL_RIGHTS & !MAY_SEEK,
+            position: 0,
+            listing: Vec::new(),
+        };
         let streams =
             [Target::Stdin, Target::Output { is_error: false }, Target::Output { is_error: true }];
         let root = Descriptor { rights: ALL_RIGHTS, ..stream(Target::Folder(String::new())) };
@@ -74,9 +82,9 @@ impl Descriptor {
         }
     }
 
-    fn writable_volume(&self) -> Result<u8, Errno> {
+    fn volume_for(&self, right: u64) -> Result<u8, Errno> {
         self.volume().and_then(|volume| {
-            if self.rights & MAY_WRITE == 0 { Err(Errno::BadDescriptor) } else { Ok(volume) }
+            if self.rights & right == 0 { Err(Errno::BadDescriptor) } else { Ok(volume) }
         })
     }
 }
@@ -98,6 +106,9 @@ impl Os {
         };
         for part in relative.split('/').filter(|part| !["", "."].contains(part)) {
             self.files.require_folder(&path)?;
+            if path.len() + part.len() > MAX_PATH_BYTES || relative.len() > MAX_PATH_BYTES {
+                return Err(Errno::NameTooLong.into());
+            }
             match part {
                 ".." => path.truncate(path.rfind('/').ok_or(Errno::OutsideRoot)?),
                 _ => path = format!("{path}/{part}"),
@@ -137,7 +148,9 @@ impl Os {
             }
             self.files.open(volume);
         }
-        self.descriptors.0.insert(fd, Descriptor { target, flags, rights, position: 0 });
+        self.descriptors
+            .0
+            .insert(fd, Descriptor { target, flags, rights, position: 0, listing: Vec::new() });
         Ok(fd)
     }
 
@@ -160,22 +173,23 @@ impl Os {
 
     /// Returns the `filestat` of a descriptor, or of a path below it. All times are zero.
     pub(super) fn stat(&self, fd: u64, relative: Option<&str>) -> Outcome<[u64; 8]> {
-        let entry = match (relative, &self.descriptors.get(fd)?.target) {
-            (Some(relative), _) => {
-                self.files.entry(&self.resolve(fd, relative)?).ok_or(Errno::NotFound)?
+        let (path, entry) = match (relative, &self.descriptors.get(fd)?.target) {
+            (None, Target::File(volume)) => (String::new(), Some(self.files.entry_on(*volume))),
+            (None, Target::Stdin | Target::Output { .. }) => {
+                return Ok([0, 0, TERMINAL, 1, 0, 0, 0, 0]);
             }
-            (None, Target::File(volume)) => self.files.entry_on(*volume),
-            (None, Target::Folder(_)) => Entry::Folder,
-            (None, _) => return Ok([0, 0, TERMINAL, 1, 0, 0, 0, 0]),
+            _ => self
+                .resolve(fd, relative.unwrap_or(""))
+                .map(|path| (path.clone(), self.files.entry(&path)))?,
         };
-        let (inode, kind, size) = self.summary(entry);
+        let (inode, kind, size) = self.summary(&path, entry.ok_or(Errno::NotFound)?);
         Ok([1, inode, kind, 1, size, 0, 0, 0])
     }
 
     /// Returns the inode, the type and the size.
-    fn summary(&self, entry: Entry) -> (u64, u64, u64) {
+    fn summary(&self, path: &str, entry: Entry) -> (u64, u64, u64) {
         match entry {
-            Entry::Folder => (1, FOLDER, 0),
+            Entry::Folder => (number(&Fingerprint::of(path).0.to_le_bytes()[..8]), FOLDER, 0),
             Entry::File { number, volume } => {
                 (number, FILE, self.files.content(volume).len() as u64)
             }
@@ -183,18 +197,18 @@ impl Os {
     }
 
     /// Returns the `dirent`s of a folder, without the first `skipped`.
-    pub(super) fn list(&self, fd: u64, skipped: u64) -> Outcome<Vec<u8>> {
-        let (path, mut bytes) = (self.resolve(fd, "")?, Vec::new());
-        for (next, (name, entry)) in (1..).zip(self.files.children(&path)).skip(index(skipped)) {
-            let (inode, kind, _) = self.summary(entry);
-            bytes.extend(
-                [next, inode, name.len() as u64 | kind << 32]
-                    .iter()
-                    .flat_map(|word| word.to_le_bytes()),
-            );
-            bytes.extend(name.as_bytes());
+    pub(super) fn list(&mut self, fd: u64, skipped: u64) -> Outcome<Vec<u8>> {
+        let path = self.resolve(fd, "")?;
+        let dirent = |(next, (name, entry)): (u64, (&str, Entry))| {
+            let (inode, kind, _) = self.summary(&format!("{path}/{name}"), entry);
+            let head = [next, inode, name.len() as u64 | kind << 32].map(u64::to_le_bytes);
+            [head.as_flattened(), name.as_bytes()].concat()
+        };
+        if skipped == 0 {
+            self.descriptors.get_mut(fd)?.listing =
+                (1..).zip(self.files.children(&path)).map(dirent).collect();
         }
-        Ok(bytes)
+        Ok(self.descriptors.get(fd)?.listing.get(index(skipped)..).unwrap_or_default().concat())
     }
 
     pub(super) fn seek(&mut self, fd: u64, by: i64, whence: u64) -> Outcome<u64> {
@@ -210,7 +224,7 @@ impl Os {
     }
 
     pub(super) fn resize(&mut self, fd: u64, new_length: impl Fn(u64) -> u64) -> Outcome {
-        let volume = self.descriptors.get(fd)?.writable_volume()?;
+        let volume = self.descriptors.get(fd)?.volume_for(MAY_WRITE)?;
         Ok(self.files.resize(volume, index(new_length(self.files.content(volume).len() as u64)))?)
     }
 
@@ -240,11 +254,12 @@ impl Os {
                 });
             }
             let length = memory.scatter(list, count, self.stdin.make_contiguous())?;
+            self.yield_count = 0;
             self.stdin.drain(..length).len()
         } else {
             let rest = self
                 .files
-                .content(descriptor.volume()?)
+                .content(descriptor.volume_for(MAY_READ)?)
                 .get(index(offset.unwrap_or(descriptor.position))..);
             let length = memory.scatter(list, count, rest.unwrap_or_default())?;
             descriptor.position += offset.map_or(length as u64, |_| 0);
@@ -268,7 +283,7 @@ impl Os {
             return self.print(is_error, &bytes);
         }
         let (volume, must_sync) =
-            (descriptor.writable_volume()?, descriptor.flags & SYNC_WRITES != 0);
+            (descriptor.volume_for(MAY_WRITE)?, descriptor.flags & SYNC_WRITES != 0);
         // A repeated call has only waited for its sync.
         if self.sync_result.is_none() && !bytes.is_empty() {
             let end =

@@ -2,7 +2,9 @@
 
 use super::Errno;
 use super::memory::index;
-use super::records::{DiskChange, Entry, NAMES_VOLUME, Record, SECTOR_BYTES, Synced, sector_place};
+use super::records::{
+    DiskChange, Entry, NAMES, NAMES_VOLUME, Record, SECTOR_BYTES, Synced, sector_place,
+};
 use interregnum_core::{DiskImage, DiskPlace, SlotContent, Volume};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::collections::BTreeMap;
@@ -11,8 +13,7 @@ use std::sync::Arc;
 
 pub(super) const MAX_DATA_BYTES: usize = 64 << 20;
 const MAX_ENTRIES: usize = 512;
-const MAX_PATH_BYTES: usize = 1_024;
-const NAMES: DiskPlace = DiskPlace::local(NAMES_VOLUME, 0);
+pub(super) const MAX_PATH_BYTES: usize = 1_024;
 
 #[derive(Default)]
 struct File {
@@ -42,6 +43,8 @@ pub(crate) struct Files {
     /// The number of syncs that are under way. Until they end, the module does not run.
     pub(crate) sync_count: usize,
     pub(super) changes: Vec<DiskChange>,
+    /// The bytes by which the present call has made files grow. They cost fuel.
+    pub(super) added_bytes: usize,
 }
 
 impl Files {
@@ -49,7 +52,7 @@ impl Files {
     pub(crate) fn recover(image: &DiskImage<Record>, life: u32, seed: u64) -> Self {
         let entries = match image.record(NAMES) {
             Some(Record::Names { entries, .. }) => BTreeMap::clone(entries),
-            _ => [("/data".into(), Entry::Folder)].into(),
+            _ => ["/data", "/tmp"].map(|path| (path.into(), Entry::Folder)).into(),
         };
         let used_volumes = image.iter().filter_map(|(place, _)| match place.volume {
             Volume::Local(volume) if volume != NAMES_VOLUME => Some((volume, File::default())),
@@ -62,6 +65,7 @@ impl Files {
             last_number,
             sync_count: 0,
             changes: Vec::new(),
+            added_bytes: 0,
         };
         let mut rng = SeededRng::new(seed, RandomSource::Workload);
         for (path, entry) in entries {
@@ -136,7 +140,6 @@ impl Files {
     fn add_entry(&mut self, path: Arc<str>, entry: Entry) -> Result<(), Errno> {
         match self.entry(&path) {
             Some(_) => return Err(Errno::Exists),
-            None if path.len() > MAX_PATH_BYTES => return Err(Errno::NameTooLong),
             None if self.entries.len() >= MAX_ENTRIES => return Err(Errno::NoSpace),
             None => self.entries.insert(Arc::clone(&path), entry),
         };
@@ -250,16 +253,18 @@ impl Files {
 
     fn grow(&mut self, volume: u8, length: usize) -> Result<(), Errno> {
         let used: usize = self.files.values().map(|file| file.content.len()).sum();
-        let content = &mut self.file_mut(volume).content;
-        if length.saturating_sub(content.len()) > MAX_DATA_BYTES.saturating_sub(used) {
+        let old_length = self.content(volume).len();
+        if length.saturating_sub(old_length) > MAX_DATA_BYTES.saturating_sub(used) {
             return Err(Errno::NoSpace);
         }
-        content.resize(length.max(content.len()), 0);
+        self.added_bytes += length.saturating_sub(old_length);
+        self.file_mut(volume).content.resize(length.max(old_length), 0);
         Ok(())
     }
 
     fn truncate(&mut self, volume: u8, length: usize) {
         self.file_mut(volume).content.truncate(length);
+        self.file_mut(volume).content.shrink_to_fit();
         self.write_length(volume);
         self.write_sectors(volume, length - length % SECTOR_BYTES..length);
         self.changes.push(DiskChange::Erase(sector_place(volume, length.div_ceil(SECTOR_BYTES))));

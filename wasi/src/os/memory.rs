@@ -6,7 +6,6 @@ use std::ops::Range;
 
 /// The most buffers of one read or write, as on Linux.
 const MAX_BUFFERS: u64 = 1_024;
-const MAX_PATH_BYTES: u64 = 1_024;
 
 pub(crate) struct Memory<'m> {
     bytes: &'m mut [u8],
@@ -22,10 +21,15 @@ impl<'m> Memory<'m> {
         self.touched.get()
     }
 
+    /// Counts bytes that a call has worked on.
+    pub(super) fn touch(&self, count: usize) {
+        self.touched.set(self.touched.get() + count as u64);
+    }
+
     fn range(&self, at: u64, length: u64) -> Outcome<Range<usize>> {
         let end = at.checked_add(length).and_then(|end| usize::try_from(end).ok());
         let end = end.filter(|end| *end <= self.bytes.len()).ok_or(Errno::Fault)?;
-        self.touched.set(self.touched.get() + length);
+        self.touch(index(length));
         Ok(usize::try_from(at).unwrap_or(end)..end)
     }
 
@@ -54,9 +58,6 @@ impl<'m> Memory<'m> {
     }
 
     pub(super) fn path(&self, at: u64, length: u64) -> Outcome<&str> {
-        if length > MAX_PATH_BYTES {
-            return Err(Errno::NameTooLong.into());
-        }
         Ok(str::from_utf8(self.get(at, length)?).or(Err(Errno::IllegalBytes))?)
     }
 

@@ -18,12 +18,13 @@ mod records;
 pub(crate) use calls::find_call;
 pub(crate) use files::Files;
 pub(crate) use memory::Memory;
-pub(crate) use records::{DiskChange, Record, Synced};
+pub(crate) use records::{DiskChange, NAMES, Record, Synced};
 
 use crate::module::MAX_PARAMETERS;
 use descriptors::Descriptors;
 use interregnum_core::{DiskError, Span};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
+use records::SECTOR_BYTES;
 use std::collections::VecDeque;
 
 pub(crate) type Outcome<T = ()> = Result<T, Interrupt>;
@@ -32,8 +33,8 @@ pub(crate) type SystemCall = fn(&mut Os, &mut Memory<'_>, [u64; MAX_PARAMETERS])
 const MAX_LINE_BYTES: usize = 1 << 20;
 /// A longer line of standard error is split.
 const MAX_LOG_LINE_BYTES: usize = 4 << 10;
-const MAX_EFFECTS: u64 = 200_000;
-const MAX_OUTPUT_BYTES: u64 = 96 << 20;
+/// Each line and record counts at least as much as a sector, so these are also 200,000 effects.
+const MAX_OUTPUT_BYTES: u64 = 200_000 * SECTOR_BYTES as u64;
 /// The simulated times in which spent fuel and spent output are whole again. Sound but wasteful programs need the short one.
 const FUEL_REFILL: Span = Span::millis(100);
 const OUTPUT_REFILL: Span = Span::secs(2);
@@ -112,11 +113,6 @@ impl Allowance {
         self.left =
             self.left.saturating_add(u64::try_from(added).unwrap_or(u64::MAX)).min(self.most);
     }
-
-    fn spend(&mut self, amount: u64, excess: &'static str) -> Outcome {
-        self.left = self.left.checked_sub(amount).ok_or(Interrupt::Stop(Stop::Limit(excess)))?;
-        Ok(())
-    }
 }
 
 pub(crate) struct Os {
@@ -141,7 +137,6 @@ pub(crate) struct Os {
     sync_result: Option<Result<(), DiskError>>,
     pub(crate) outputs: Vec<Output>,
     pub(crate) fuel: Allowance,
-    effects: Allowance,
     output_bytes: Allowance,
 }
 
@@ -169,7 +164,6 @@ impl Os {
             sync_result: None,
             outputs: Vec::new(),
             fuel: Allowance::new(fuel),
-            effects: Allowance::new(MAX_EFFECTS),
             output_bytes: Allowance::new(MAX_OUTPUT_BYTES),
         }
     }
@@ -183,14 +177,8 @@ impl Os {
     pub(crate) fn begin_step(&mut self, now: u64, wall_ahead: i64) {
         let elapsed = now.saturating_sub(std::mem::replace(&mut self.input_time, now));
         self.fuel.refill(elapsed, FUEL_REFILL);
-        self.effects.refill(elapsed, OUTPUT_REFILL);
         self.output_bytes.refill(elapsed, OUTPUT_REFILL);
         (self.time, self.wall_ahead) = (self.time.max(now), wall_ahead);
-    }
-
-    /// Returns true if the module has read its input, and neither waits for a sync nor has its result to handle.
-    pub(crate) fn is_between_lines(&self) -> bool {
-        self.stdin.is_empty() && self.files.sync_count == 0 && self.sync_result.is_none()
     }
 
     /// Passes on the result of a sync. That of a recovery has no call that waits for it.
@@ -208,6 +196,7 @@ impl Os {
         self.deadline = None;
         self.waiting_since.get_or_insert(self.time);
         let result = call(self, memory, arguments);
+        memory.touch(std::mem::take(&mut self.files.added_bytes));
         self.sync_result = None;
         if result != Err(Interrupt::Wait) {
             self.waiting_since = None;
@@ -222,16 +211,14 @@ impl Os {
     }
 
     fn put_out(&mut self, output: Output) -> Outcome {
-        let (count, bytes) = match &output {
-            Output::Line(line) | Output::Log(line) => (1, line.len()),
+        let bytes = match &output {
+            Output::Line(line) | Output::Log(line) => line.len(),
             Output::Disk(change) => change.size(),
         };
-        self.effects.spend(
-            count as u64,
-            "floods: it prints and writes more than 200,000 lines and sectors in a short time",
-        )?;
-        self.output_bytes
-            .spend(bytes as u64, "floods: it prints and writes more than 96 MiB in a short time")?;
+        let left = self.output_bytes.left.checked_sub(bytes.max(SECTOR_BYTES) as u64);
+        let flood =
+            "floods: it prints and writes more than 200,000 lines and sectors in a short time";
+        self.output_bytes.left = left.ok_or(Interrupt::Stop(Stop::Limit(flood)))?;
         self.outputs.push(output);
         Ok(())
     }

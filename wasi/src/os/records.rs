@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) const NAMES_VOLUME: u8 = 0;
+pub(crate) const NAMES: DiskPlace = DiskPlace::local(NAMES_VOLUME, 0);
 pub(super) const SECTOR_BYTES: usize = 512;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
@@ -85,14 +86,14 @@ pub(crate) enum DiskChange {
 }
 
 impl DiskChange {
-    /// Returns the number of effects, and roughly the bytes that they keep in memory.
-    pub(super) fn size(&self) -> (usize, usize) {
-        let Self::Write(_, records) = self else { return (1, 0) };
+    /// Returns roughly the bytes that the change keeps in memory.
+    pub(super) fn size(&self) -> usize {
+        let Self::Write(_, records) = self else { return 0 };
         let bytes = |record: &Record| match record {
             Record::Names { entries, change } => 64 * entries.len() + change.len(),
             _ => SECTOR_BYTES,
         };
-        (records.len(), records.iter().map(bytes).sum())
+        records.iter().map(bytes).sum()
     }
 }
 

@@ -96,12 +96,14 @@ impl<'s> Search<'s> {
             Some(FailingRun { scenario: listed, outcome })
         })?;
         self.original_size = first.size();
-        // A few runs are best spent on the faults and the seed that are known to fail.
         let max_runs =
             Some(self.system.max_repeated_runs(self.failed)).filter(|runs| *runs < u32::MAX);
-        let start = if max_runs.is_some() { first } else { self.search_again(first) };
-        self.run_limit = max_runs.map(|runs| runs / 2);
+        self.run_limit = max_runs.map(|runs| runs * 2 / 3);
+        let start =
+            if max_runs.is_some() { self.drop_faults(first) } else { self.search_again(first) };
         let (best, mut similar) = self.take_steps(start);
+        // With few runs, the steps always end early.
+        self.is_cut_short &= max_runs.is_none() || best.size().faults > MANY_FAULTS;
         (self.events_left, self.run_limit) = (FINAL_EVENTS, max_runs);
         // Neither more failing seeds nor fewer details are worth more events than the original has.
         let events = best.size().events.max(self.original_size.events);
@@ -109,6 +111,24 @@ impl<'s> Search<'s> {
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
         Some(self.simplify(best, max_cost))
+    }
+
+    /// Removes halves of the faults, then quarters and so on. With few runs, that gains more than new faults or seeds do.
+    fn drop_faults(&mut self, mut best: FailingRun) -> FailingRun {
+        self.events_left = STEP_EVENTS;
+        let mut count = best.scenario.faults.len();
+        while count > 1 {
+            count = count.min(best.scenario.faults.len()).div_ceil(2).max(1);
+            for first in (0..best.scenario.faults.len()).step_by(count).rev() {
+                let mut fewer = best.scenario.clone();
+                let end = fewer.faults.len().min(first + count);
+                if first < end && !self.is_over() {
+                    fewer.faults.drain(first..end);
+                    best = self.try_seeds(fewer, &best, similar_cost(&best), 1).unwrap_or(best);
+                }
+            }
+        }
+        best
     }
 
     /// Looks for a smaller run with new random faults, for as long as 200 runs like the smallest one take.
