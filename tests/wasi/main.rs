@@ -223,7 +223,7 @@ fn wrong_modules_and_options_are_refused_with_the_right_ones() {
     folder.expect("run kv.json --module node.wasm --durable", 2, "--durable");
     folder.expect("run kv.json", 2, "needs a module");
     folder.expect("live kv.json --module node.wasm", 2, "runs only in the simulator");
-    folder.expect("explore kv.json --module node.wasm", 2, "");
+    folder.expect("explore kv.json --module node.wasm", 4, "nothing to search");
     let whole = fs::read(module("c")).unwrap();
     let foreign = whole
         .windows(4)

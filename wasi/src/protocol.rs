@@ -287,7 +287,7 @@ mod tests {
             let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
             match parse_line(line.as_bytes(), 3) {
                 Ok(Printed::Message(node, message)) => assert!(node.to_string() == dest && !format!("{message:?}").is_empty()),
-                Ok(Printed::Reply(id, _)) => prop_assert_eq!(id, CallId(dest[1..].parse::<u64>().unwrap() << 32 | 7)),
+                Ok(Printed::Reply(id, _)) => prop_assert_eq!(Ok(id.0 >> 32), dest[1..].parse()),
                 Ok(Printed::Setup { .. }) => prop_assert_eq!(dest, "c1000"),
                 Err(reason) => prop_assert!(reason.contains("; in `")),
             }

@@ -196,7 +196,8 @@ impl Os {
         self.deadline = None;
         self.waiting_since.get_or_insert(self.time);
         let result = call(self, memory, arguments);
-        memory.touch(std::mem::take(&mut self.files.added_bytes));
+        // New memory takes much longer than a copy.
+        memory.touch(8 * std::mem::take(&mut self.files.added_bytes));
         self.sync_result = None;
         if result != Err(Interrupt::Wait) {
             self.waiting_since = None;
