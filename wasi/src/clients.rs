@@ -8,7 +8,7 @@ use interregnum_sim::scenario::Duration;
 use interregnum_sim::system::{ClientContext, Workload};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// The first value. Explanations follow numbers of four digits through the lines of a module.
@@ -56,7 +56,7 @@ impl Default for Load {
     }
 }
 
-/// Returns the neighbours of each node in a square grid.
+/// Returns the request `topology` for a square grid.
 pub(crate) fn grid(node_count: u8) -> Value {
     let side = node_count.saturating_sub(1).isqrt() + 1;
     let distance = |one: u8, other: u8| {
@@ -66,7 +66,8 @@ pub(crate) fn grid(node_count: u8) -> Value {
         let near = NodeId::first(node_count).filter(|other| distance(node.0, other.0) == 1);
         (node.to_string(), near.map(|other| other.to_string()).collect())
     };
-    NodeId::first(node_count).map(neighbours).collect::<Map<_, _>>().into()
+    let topology: Map<_, _> = NodeId::first(node_count).map(neighbours).collect();
+    json!({ "type": "topology", "topology": topology })
 }
 
 pub(crate) struct Clients {

@@ -1,11 +1,9 @@
 //! A compiled module, and its running instances.
 
-use crate::os::{Interrupt, Memory, Os, Stop, SystemCall, find_call};
+use crate::os::{Arguments, Cause, Interrupt, Memory, Os, Stop, SystemCall, find_call};
 use interregnum_core::Fingerprint;
 use std::fmt;
-use wasmi::{
-    Caller, CompilationMode, Config, Engine, Extern, ExternType, Func, FuncType, ImportType,
-};
+use wasmi::{Caller, CompilationMode, Config, Engine, Extern, Func, FuncType, ImportType};
 use wasmi::{
     ResumableCall, ResumableCallHostTrap, Store, StoreLimits, StoreLimitsBuilder, TrapCode, Val,
     ValType,
@@ -16,17 +14,12 @@ const MAX_MEMORY_BYTES: usize = 256 << 20;
 const MAX_CALL_DEPTH: usize = 100_000;
 const MAX_STACK_BYTES: usize = 64 << 20;
 const MAX_TABLE_ELEMENTS: usize = 1 << 20;
-/// The most parameters of a call of WASI: those of `path_open`.
-pub(crate) const MAX_PARAMETERS: usize = 9;
 /// The fuel for a call, besides one for every 8 bytes that it reads or writes. Otherwise a loop of calls would last minutes.
 const CALL_FUEL: u64 = 500;
 
 const NAMESPACE: &str = "wasi_snapshot_preview1";
 const BUILD_HINT: &str = "build it with `GOOS=wasip1 GOARCH=wasm go build -o node.wasm`, or with \
                           `clang --target=wasm32-wasi -O2 -o node.wasm node.c`";
-/// The first bytes of ELF, Mach-O, universal Mach-O and Windows executables, and of scripts.
-const NATIVE_MARKS: [&[u8]; 5] =
-    [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ", b"#!"];
 
 /// A program that can run as a node.
 pub struct Module {
@@ -48,26 +41,16 @@ impl Module {
     pub fn new(bytes: &[u8]) -> Result<Self, String> {
         let refusal = |reason: &dyn fmt::Display| format!("{reason}; {BUILD_HINT}");
         if !bytes.starts_with(b"\0asm") {
-            let is_native = NATIVE_MARKS.iter().any(|mark| bytes.starts_with(mark));
-            let what = if is_native { "a program for an operating system, and " } else { "" };
-            return Err(refusal(&format_args!("this is {what}no WebAssembly module")));
+            return Err(refusal(&"this is no WebAssembly module"));
         }
         let mut config = Config::default();
         // A lazy translation would cost fuel only in the first run.
-        config
-            .consume_fuel(true)
-            .compilation_mode(CompilationMode::Eager)
-            .ignore_custom_sections(true);
-        config
-            .allow_start_fn(false)
-            .set_max_recursion_depth(MAX_CALL_DEPTH)
-            .set_max_stack_height(MAX_STACK_BYTES);
+        config.consume_fuel(true).compilation_mode(CompilationMode::Eager);
+        config.set_max_recursion_depth(MAX_CALL_DEPTH).set_max_stack_height(MAX_STACK_BYTES);
+        config.ignore_custom_sections(true).allow_start_fn(false);
         let code = wasmi::Module::new(&Engine::new(&config), bytes).map_err(|error| {
-            let reason = error.to_string();
-            refusal(&format_args!(
-                "this is no valid module of WASI preview 1: {}",
-                reason.lines().next().unwrap_or("")
-            ))
+            let reason = error.to_string().replace('\n', " ");
+            refusal(&format_args!("this is no valid module of WASI preview 1: {reason}"))
         })?;
         let module = Self { code, hash: Fingerprint::of(bytes) };
         Process::new(&module, Os::unused()).map_err(|reason| refusal(&reason))?;
@@ -86,7 +69,7 @@ struct Data {
     limits: StoreLimits,
     memory: Option<wasmi::Memory>,
     /// The call at which the module has stopped, with its arguments.
-    interrupted: Option<(SystemCall, [u64; MAX_PARAMETERS], Interrupt)>,
+    interrupted: Option<(SystemCall, Arguments, Interrupt)>,
 }
 
 /// One life of a module.
@@ -105,11 +88,8 @@ impl Process {
         let mut store =
             Store::new(module.code.engine(), Data { os, limits, memory: None, interrupted: None });
         store.limiter(|data| &mut data.limits);
-        let imports: Vec<_> = module
-            .code
-            .imports()
-            .map(|import| link(&mut store, &import))
-            .collect::<Result<_, _>>()?;
+        let imports = module.code.imports().map(|import| link(&mut store, &import));
+        let imports: Vec<_> = imports.collect::<Result<_, _>>()?;
         let instance = wasmi::Instance::new(&mut store, &module.code, &imports)
             .map_err(|error| format!("the module cannot start with 256 MiB of memory: {error}"))?;
         let start =
@@ -149,18 +129,18 @@ impl Process {
                 self.suspended = Some(suspended);
                 self.interruption()
             }
-            Ok(ResumableCall::Finished) => Err(Stop::Exit(0)),
-            Ok(ResumableCall::OutOfFuel(_)) => Err(Stop::Limit(
+            Ok(ResumableCall::Finished) => Err(Stop::exit(0)),
+            Ok(ResumableCall::OutOfFuel(_)) => Err(Stop::limit(
                 "has spent its fuel, as in an endless loop; if it only computes a lot, raise `settings.fuel`",
             )),
             // A call in the last position of the module cannot be resumed.
             Err(error) => {
                 Err(self.interruption().err().unwrap_or_else(|| match error.as_trap_code() {
                     Some(TrapCode::GrowthOperationLimited) => {
-                        Stop::Limit("needs more than 256 MiB of memory")
+                        Stop::limit("needs more than 256 MiB of memory")
                     }
-                    Some(TrapCode::StackOverflow) => Stop::Limit("overflows its stack"),
-                    _ => Stop::Trap(error.to_string()),
+                    Some(TrapCode::StackOverflow) => Stop::limit("overflows its stack"),
+                    _ => Stop(Cause::Ended, format!("traps: {error}")),
                 }))
             }
         }
@@ -180,21 +160,15 @@ fn link(store: &mut Store<Data>, import: &ImportType<'_>) -> Result<Extern, Stri
     let fits = |signature: &FuncType| {
         let results: &[_] = if name == "proc_exit" { &[] } else { &[ValType::I32] };
         import.module() == NAMESPACE
-            && signature.params().len() <= MAX_PARAMETERS
+            && signature.params().len() <= Arguments::default().len()
             && signature.results() == results
     };
-    let signature = match import.ty() {
-        ExternType::Func(signature) if fits(signature) => signature.clone(),
-        _ => {
-            return Err(format!(
-                "the module imports `{namespace}.{}`, which WASI preview 1 lacks",
-                name.escape_debug()
-            ));
-        }
-    };
+    let lack =
+        || format!("the module imports `{namespace}.{}`, which WASI lacks", name.escape_debug());
+    let signature = import.ty().func().filter(|it| fits(it)).cloned().ok_or_else(lack)?;
     let call = find_call(name);
     let function = move |caller: Caller<'_, Data>, values: &[Val], results: &mut [Val]| {
-        let mut arguments = [0; MAX_PARAMETERS];
+        let mut arguments = Arguments::default();
         for (argument, value) in arguments.iter_mut().zip(values) {
             *argument = value.i32().map_or(value.i64().unwrap_or(0).cast_unsigned(), |small| {
                 small.cast_unsigned().into()
@@ -212,7 +186,7 @@ fn link(store: &mut Store<Data>, import: &ImportType<'_>) -> Result<Extern, Stri
 fn invoke(
     mut context: impl wasmi::AsContextMut<Data = Data>,
     call: SystemCall,
-    arguments: [u64; MAX_PARAMETERS],
+    arguments: Arguments,
 ) -> Option<Val> {
     let mut context = context.as_context_mut();
     let (bytes, data) = context.data().memory?.data_and_store_mut(&mut context);

@@ -1,7 +1,9 @@
 //! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
 
 use crate::module::{Module, Process};
-use crate::os::{DiskChange, Files, Interrupt, NAMES, Os, Output, Record, Stop, Synced};
+use crate::os::{
+    Cause, Command, DiskChange, Files, Interrupt, NAMES, Os, Output, Record, Stop, Synced,
+};
 use crate::protocol::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
@@ -29,33 +31,23 @@ const MAX_WAIT: Span = Span::secs(365 * 24 * 3_600);
 #[derive(Debug)]
 pub(crate) struct Config {
     pub(crate) module: Arc<Module>,
-    pub(crate) arguments: Vec<String>,
-    pub(crate) environment: Vec<String>,
-    pub(crate) fuel: u64,
+    pub(crate) command: Arc<Command>,
     pub(crate) node_count: u8,
-    /// The neighbours of each node, if the workload has them.
+    /// The request `topology`, if the workload has it.
     pub(crate) topology: Option<Value>,
 }
 
 #[derive(Clone, StableHash)]
 pub(crate) enum Fact {
     Log(Text),
-    /// The module has ended. The text continues a sentence about the node.
-    Stopped(Cause, String),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
-pub(crate) enum Cause {
-    Ended,
-    Limit,
-    Garbage,
+    Stopped(Stop),
 }
 
 impl fmt::Debug for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Log(line) => write!(f, "stderr: {line:?}"),
-            Self::Stopped(_, text) => {
+            Self::Stopped(Stop(_, text)) => {
                 write!(f, "Stopped({})", text.split(';').next().unwrap_or(text))
             }
         }
@@ -92,7 +84,7 @@ impl fmt::Debug for Node {
             Phase::Topology => "has not answered `topology` yet",
             Phase::Serving => "runs",
         })?;
-        let [unfinished, _] = self.process.os().unfinished_lines();
+        let [unfinished, _] = &self.process.os().unfinished_lines;
         if unfinished.is_empty() {
             Ok(())
         } else {
@@ -115,16 +107,7 @@ impl Machine for Node {
     fn boot(config: &Arc<Config>, image: &DiskImage<Record>, cx: &mut Context<'_, Self>) -> Self {
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
         let files = Files::recover(image, cx.life().0, !seed);
-        let os = Os::new(
-            (config.arguments.clone(), config.environment.clone()),
-            files,
-            config.fuel,
-            seed,
-        );
-        let (me, names) = (
-            cx.me().node,
-            Vec::from_iter(NodeId::first(config.node_count).map(|node| node.to_string())),
-        );
+        let os = Os::new(Arc::clone(&config.command), files, seed);
         let mut node = Self {
             process: Process::new(&config.module, os)
                 .expect("the module has started when it was loaded"),
@@ -136,11 +119,10 @@ impl Machine for Node {
             logged_cause: None,
             has_failed_sync: false,
         };
-        node.ask(
-            Phase::Init,
-            me,
-            json!({ "type": "init", "node_id": me.to_string(), "node_ids": names }),
-        );
+        let names: Vec<_> = NodeId::first(config.node_count).map(|id| id.to_string()).collect();
+        let init =
+            json!({ "type": "init", "node_id": cx.me().node.to_string(), "node_ids": names });
+        node.ask(Phase::Init, cx.me().node, init);
         match image.content(NAMES) {
             SlotContent::Damaged | SlotContent::Unreadable => {
                 cx.halt("the names of its files are damaged")
@@ -169,13 +151,9 @@ impl Machine for Node {
         if let Err(stop) = self.run(config, cx) {
             return self.stop(stop, cx);
         }
+        let wait = |until: u64| Span::nanos(until.saturating_sub(now)).clamp(MIN_WAIT, MAX_WAIT);
         match self.process.os().deadline {
-            Some(deadline) => cx.arm(
-                (),
-                Window::exactly(
-                    Span::nanos(deadline.saturating_sub(now)).clamp(MIN_WAIT, MAX_WAIT),
-                ),
-            ),
+            Some(deadline) => cx.arm((), Window::exactly(wait(deadline))),
             None if had_deadline => cx.cancel(()),
             None => {}
         }
@@ -212,11 +190,10 @@ impl Node {
             let unread = self.process.os().stdin.len();
             for output in std::mem::take(&mut self.process.os_mut().outputs) {
                 // The messages of a flood would only make its failure slow.
-                if !matches!(
-                    (&result, &output),
-                    (Err(Stop::Limit(_)), Output::Line(_) | Output::Disk(_))
-                ) {
-                    self.carry_out(output, config, cx).map_err(Stop::Garbage)?;
+                if matches!(output, Output::Log(_)) || !matches!(result, Err(Stop(Cause::Limit, _)))
+                {
+                    self.carry_out(output, config, cx)
+                        .map_err(|text| Stop(Cause::Garbage, text))?;
                 }
             }
             result?;
@@ -254,10 +231,8 @@ impl Node {
                 Printed::Setup { message_id, .. }
                     if message_id < self.phase as u64 && message_id > 0 => {}
                 Printed::Setup { message_id, kind, body } => {
-                    let (awaited, id) = (
-                        if self.phase == Phase::Init { "init" } else { "topology" },
-                        self.phase as u64,
-                    );
+                    let awaited = if self.phase == Phase::Init { "init" } else { "topology" };
+                    let id = self.phase as u64;
                     if kind != format!("{awaited}_ok") || message_id != id {
                         let body = body.quoted();
                         return Err(format!(
@@ -265,11 +240,7 @@ impl Node {
                         ));
                     }
                     match config.topology.as_ref().filter(|_| self.phase == Phase::Init) {
-                        Some(topology) => self.ask(
-                            Phase::Topology,
-                            cx.me().node,
-                            json!({ "type": "topology", "topology": topology }),
-                        ),
+                        Some(request) => self.ask(Phase::Topology, cx.me().node, request.clone()),
                         None => self.phase = Phase::Serving,
                     }
                 }
@@ -287,27 +258,21 @@ impl Node {
         cx.fact(Fact::Log(line));
     }
 
-    fn stop(&mut self, stop: Stop, cx: &mut Context<'_, Self>) {
-        let [_, unfinished] = self.process.os().unfinished_lines();
+    fn stop(&mut self, Stop(cause, mut text): Stop, cx: &mut Context<'_, Self>) {
+        let [_, unfinished] = &self.process.os().unfinished_lines;
         if !unfinished.is_empty() {
             self.log(Text::of(unfinished), cx);
         }
-        let (cause, mut text) = match stop {
-            Stop::Exit(_) | Stop::Trap(_) if self.has_failed_sync => {
-                return cx.halt("the module ends after a failed sync");
-            }
-            Stop::Exit(code) => (Cause::Ended, format!("exits with code {code}")),
-            Stop::Trap(reason) => (Cause::Ended, format!("traps: {reason}")),
-            Stop::Limit(excess) => (Cause::Limit, excess.to_owned()),
-            Stop::Garbage(reason) => (Cause::Garbage, reason),
-        };
+        if cause == Cause::Ended && self.has_failed_sync {
+            return cx.halt("the module ends after a failed sync");
+        }
         let tail: Vec<_> = self.log_tail.iter().map(Text::quoted).collect();
         match &self.logged_cause {
             Some(line) => text += &format!("; its standard error has {}", line.quoted()),
             None if tail.is_empty() || cause == Cause::Garbage => {}
             None => text += &format!("; its standard error ends with {}", tail.join(", ")),
         }
-        cx.fact(Fact::Stopped(cause, text));
+        cx.fact(Fact::Stopped(Stop(cause, text)));
         cx.halt("the module has stopped");
     }
 }

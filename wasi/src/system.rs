@@ -4,7 +4,7 @@ use crate::checks::{self, LIMITS, PROPERTIES, SERVED, STEPS};
 use crate::clients::{Clients, Kind, Load, grid};
 use crate::module::Module;
 use crate::node::{Config, Node};
-use crate::os::{Record, Synced};
+use crate::os::{Command, Record, Synced};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
 use schemars::JsonSchema;
@@ -87,14 +87,11 @@ impl System for WasiSystem {
                     .with_help("name it with `--module node.wasm`"),
             ]
         })?;
-        let config = Arc::new(Config {
-            module,
-            arguments: ["node".to_owned()].into_iter().chain(args.iter().cloned()).collect(),
-            environment: env.iter().map(|(name, value)| format!("{name}={value}")).collect(),
-            fuel: *fuel,
-            node_count,
-            topology: (setup.load.name == Kind::Broadcast).then(|| grid(node_count)),
-        });
+        let arguments = ["node".to_owned()].into_iter().chain(args.iter().cloned()).collect();
+        let environment = env.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let command = Arc::new(Command { arguments, environment, fuel: *fuel });
+        let topology = (setup.load.name == Kind::Broadcast).then(|| grid(node_count));
+        let config = Arc::new(Config { module, command, node_count, topology });
         Ok(Deployment::one_each(node_count, |_| Arc::clone(&config)))
     }
 

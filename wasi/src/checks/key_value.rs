@@ -10,12 +10,16 @@ pub(super) const LINEARIZABLE: Property = Property::invariant(
     "one order of all operations on a key explains their results, including the errors 20 and 22",
 );
 
+pub(super) fn check() -> Box<dyn Check<Node>> {
+    Box::new(Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default()))
+}
+
 #[derive(Clone, Debug)]
-pub(super) struct Store;
+struct Store;
 
 /// The content of a key, and the result of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub(super) enum Found {
+enum Found {
     NoKey,
     Value(u64),
     OtherValue,

@@ -6,7 +6,8 @@ mod service;
 mod unique_ids;
 
 use crate::clients::Kind;
-use crate::node::{Cause, Fact, Node};
+use crate::node::{Fact, Node};
+use crate::os::{Cause, Stop};
 use crate::protocol::{Reply, Request, Text};
 use interregnum_sim::check::EventName;
 use interregnum_sim::prelude::*;
@@ -49,6 +50,12 @@ pub(crate) const PROPERTIES: [Property; 9] = [
 
 /// The count of the inputs that modules have handled.
 pub(crate) const STEPS: &str = "steps";
+const INPUTS: EventKinds = EventKinds::of(&[
+    EventKind::Called,
+    EventKind::Delivered,
+    EventKind::DiskDone,
+    EventKind::Fired,
+]);
 /// The most bytes of messages on their way.
 const MAX_BYTES_IN_FLIGHT: usize = 256 << 20;
 
@@ -57,11 +64,7 @@ pub(crate) fn checks(kind: Kind, recovery: Span) -> Vec<Box<dyn Check<Node>>> {
         Kind::Echo => Echoes::default().into_check(),
         Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),
         Kind::Broadcast => broadcast::Broadcasts::new(recovery).into_check(),
-        Kind::LinKv => Box::new(Linearizability::new(
-            &key_value::LINEARIZABLE,
-            key_value::Store,
-            CheckerBudget::default(),
-        )),
+        Kind::LinKv => key_value::check(),
     };
     vec![Conduct::default().into_check(), service::Service::new(kind, recovery).into_check(), own]
 }
@@ -115,18 +118,13 @@ struct Conduct {
 
 impl CheckRule<Node> for Conduct {
     const PROPERTIES: &[Property] = &[RUNS, LIMITS, PROTOCOL];
-    const EVENTS: EventKinds = {
-        use EventKind::{Called, Delivered, DiskDone, Dropped, Fact, Fired, Sent};
-        OpenRequests::EVENTS
-            .union(EventKinds::of(&[Called, Delivered, DiskDone, Dropped, Fact, Fired, Sent]))
-    };
+    const EVENTS: EventKinds =
+        EventKinds::of(&[EventKind::Dropped, EventKind::Fact, EventKind::Sent])
+            .union(INPUTS)
+            .union(OpenRequests::EVENTS);
 
     fn observe(&mut self, event: &Event<'_, Node>, view: View<'_, Node>, judge: &mut Judge) {
-        if let Event::Delivered { .. }
-        | Event::Called { .. }
-        | Event::Fired { .. }
-        | Event::DiskDone { .. } = event
-        {
+        if INPUTS.contains(event.kind()) {
             self.step_count += 1;
             [RUNS, LIMITS].iter().for_each(|property| judge.exercised(property));
         }
@@ -135,15 +133,11 @@ impl CheckRule<Node> for Conduct {
             judge.fail(failure.because_of(EventName::of(event, view.now()), "it stops here"));
         };
         match *event {
-            Event::Fact { process, fact: Fact::Stopped(Cause::Ended, text) } => {
-                fail(&RUNS, process, text)
-            }
-            Event::Fact { process, fact: Fact::Stopped(Cause::Limit, text) } => {
-                fail(&LIMITS, process, text)
-            }
-            Event::Fact { process, fact: Fact::Stopped(Cause::Garbage, text) } => {
-                fail(&PROTOCOL, process, text)
-            }
+            Event::Fact { process, fact: Fact::Stopped(Stop(cause, text)) } => match cause {
+                Cause::Ended => fail(&RUNS, process, text),
+                Cause::Limit => fail(&LIMITS, process, text),
+                Cause::Garbage => fail(&PROTOCOL, process, text),
+            },
             Event::Sent { from, message, .. } => {
                 self.bytes_in_flight += message.0.len() + 1_024;
                 if self.bytes_in_flight > MAX_BYTES_IN_FLIGHT {

@@ -12,15 +12,17 @@ const MAX_SUBSCRIPTIONS: u64 = 1_024;
 const SUBSCRIPTION_BYTES: u64 = 48;
 
 pub(super) const CALLS: &[(&str, SystemCall)] = &[
-    ("args_get", |os, memory, [list, texts, ..]| put_texts(&os.arguments, memory, list, texts)),
+    ("args_get", |os, memory, [list, texts, ..]| {
+        put_texts(&os.command.arguments, memory, list, texts)
+    }),
     ("args_sizes_get", |os, memory, [count, size, ..]| {
-        put_sizes(&os.arguments, memory, count, size)
+        put_sizes(&os.command.arguments, memory, count, size)
     }),
     ("environ_get", |os, memory, [list, texts, ..]| {
-        put_texts(&os.environment, memory, list, texts)
+        put_texts(&os.command.environment, memory, list, texts)
     }),
     ("environ_sizes_get", |os, memory, [count, size, ..]| {
-        put_sizes(&os.environment, memory, count, size)
+        put_sizes(&os.command.environment, memory, count, size)
     }),
     ("clock_res_get", |_, memory, [_, out, ..]| memory.put_words(out, &[1])),
     ("clock_time_get", |os, memory, [clock, _, out, ..]| {
@@ -32,7 +34,7 @@ pub(super) const CALLS: &[(&str, SystemCall)] = &[
         memory.get_mut(at, length)?.chunks_mut(8).for_each(fill);
         Ok(())
     }),
-    ("proc_exit", |_, _, [code, ..]| Err(Interrupt::Stop(Stop::Exit(code)))),
+    ("proc_exit", |_, _, [code, ..]| Err(Interrupt::Stop(Stop::exit(code)))),
     ("sched_yield", |os, _, _| os.yield_now()),
     ("poll_oneoff", |os, memory, [list, events, count, out, ..]| {
         os.poll(memory, (list, count), events, out)
@@ -137,7 +139,7 @@ impl Os {
         self.yield_count = self.yield_count.wrapping_add(1);
         if self.yield_count > MAX_YIELDS && !self.stdin.is_empty() {
             let excess = "only yields, and does not read its input; Go does that after `signal.Notify`, so leave that out";
-            return Err(Interrupt::Stop(Stop::Limit(excess)));
+            return Err(Interrupt::Stop(Stop::limit(excess)));
         } else if !self.yield_count.is_multiple_of(YIELDS_PER_SLEEP) {
             return Ok(());
         }

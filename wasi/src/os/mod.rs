@@ -20,15 +20,17 @@ pub(crate) use files::Files;
 pub(crate) use memory::Memory;
 pub(crate) use records::{DiskChange, NAMES, Record, Synced};
 
-use crate::module::MAX_PARAMETERS;
 use descriptors::Descriptors;
-use interregnum_core::{DiskError, Span};
+use interregnum_core::{DiskError, Span, StableHash};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use records::SECTOR_BYTES;
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 pub(crate) type Outcome<T = ()> = Result<T, Interrupt>;
-pub(crate) type SystemCall = fn(&mut Os, &mut Memory<'_>, [u64; MAX_PARAMETERS]) -> Outcome;
+/// No call has more parameters than `path_open`.
+pub(crate) type Arguments = [u64; 9];
+pub(crate) type SystemCall = fn(&mut Os, &mut Memory<'_>, Arguments) -> Outcome;
 
 const MAX_LINE_BYTES: usize = 1 << 20;
 /// A longer line of standard error is split.
@@ -72,14 +74,26 @@ pub(crate) enum Interrupt {
     Stop(Stop),
 }
 
-/// The reason why a module cannot go on. Texts continue a sentence about its node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Stop {
-    Exit(u64),
-    Trap(String),
-    Limit(&'static str),
+/// The reason why a module cannot go on. The text continues a sentence about its node.
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+pub(crate) struct Stop(pub(crate) Cause, pub(crate) String);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+pub(crate) enum Cause {
+    Ended,
+    Limit,
     /// It has printed something that is no message.
-    Garbage(String),
+    Garbage,
+}
+
+impl Stop {
+    pub(crate) fn limit(excess: &str) -> Self {
+        Self(Cause::Limit, excess.to_owned())
+    }
+
+    pub(crate) fn exit(code: u64) -> Self {
+        Self(Cause::Ended, format!("exits with code {code}"))
+    }
 }
 
 impl From<Errno> for Interrupt {
@@ -115,9 +129,16 @@ impl Allowance {
     }
 }
 
+/// The way in which a module is started.
+#[derive(Debug, Default)]
+pub(crate) struct Command {
+    pub(crate) arguments: Vec<String>,
+    pub(crate) environment: Vec<String>,
+    pub(crate) fuel: u64,
+}
+
 pub(crate) struct Os {
-    arguments: Vec<String>,
-    environment: Vec<String>,
+    command: Arc<Command>,
     rng: SeededRng,
     /// The node's monotonic clock at the last input, and the module's, which its readings may have advanced. In nanoseconds.
     input_time: u64,
@@ -130,7 +151,7 @@ pub(crate) struct Os {
     yield_count: u32,
     pub(crate) stdin: VecDeque<u8>,
     /// The beginnings of lines on standard output and standard error.
-    unfinished_lines: [Vec<u8>; 2],
+    pub(crate) unfinished_lines: [Vec<u8>; 2],
     descriptors: Descriptors,
     pub(crate) files: Files,
     /// The result of the sync for which the present call has waited.
@@ -141,15 +162,8 @@ pub(crate) struct Os {
 }
 
 impl Os {
-    pub(crate) fn new(
-        (arguments, environment): (Vec<String>, Vec<String>),
-        files: Files,
-        fuel: u64,
-        seed: u64,
-    ) -> Self {
+    pub(crate) fn new(command: Arc<Command>, files: Files, seed: u64) -> Self {
         Self {
-            arguments,
-            environment,
             rng: SeededRng::new(seed, RandomSource::Workload),
             input_time: 0,
             time: 0,
@@ -163,14 +177,15 @@ impl Os {
             files,
             sync_result: None,
             outputs: Vec::new(),
-            fuel: Allowance::new(fuel),
+            fuel: Allowance::new(command.fuel),
+            command,
             output_bytes: Allowance::new(MAX_OUTPUT_BYTES),
         }
     }
 
     /// Returns a system for an instance that is never run.
     pub(crate) fn unused() -> Self {
-        Self::new(Default::default(), Files::recover(&Default::default(), 0, 0), 0, 0)
+        Self::new(Default::default(), Files::recover(&Default::default(), 0, 0), 0)
     }
 
     /// Sets the clocks for an input, in nanoseconds.
@@ -191,7 +206,7 @@ impl Os {
         &mut self,
         call: SystemCall,
         memory: &mut Memory<'_>,
-        arguments: [u64; MAX_PARAMETERS],
+        arguments: Arguments,
     ) -> Outcome {
         self.deadline = None;
         self.waiting_since.get_or_insert(self.time);
@@ -219,21 +234,19 @@ impl Os {
         let left = self.output_bytes.left.checked_sub(bytes.max(SECTOR_BYTES) as u64);
         let flood =
             "floods: it prints and writes more than 200,000 lines and sectors in a short time";
-        self.output_bytes.left = left.ok_or(Interrupt::Stop(Stop::Limit(flood)))?;
+        self.output_bytes.left = left.ok_or(Interrupt::Stop(Stop::limit(flood)))?;
         self.outputs.push(output);
         Ok(())
     }
 
     /// Adds bytes to standard output or standard error.
     fn print(&mut self, is_error: bool, bytes: &[u8]) -> Outcome {
-        for part in bytes
-            .split_inclusive(|byte| *byte == b'\n')
-            .flat_map(|line| line.chunks(MAX_LOG_LINE_BYTES))
-        {
+        let lines = bytes.split_inclusive(|byte| *byte == b'\n');
+        for part in lines.flat_map(|line| line.chunks(MAX_LOG_LINE_BYTES)) {
             let line = &mut self.unfinished_lines[usize::from(is_error)];
             line.extend_from_slice(part);
             if line.len() > MAX_LINE_BYTES {
-                return Err(Interrupt::Stop(Stop::Limit("prints a line of more than 1 MiB")));
+                return Err(Interrupt::Stop(Stop::limit("prints a line of more than 1 MiB")));
             }
             if line.pop_if(|last| *last == b'\n').is_some()
                 || is_error && line.len() >= MAX_LOG_LINE_BYTES
@@ -243,11 +256,6 @@ impl Os {
             }
         }
         Ok(())
-    }
-
-    /// Returns the last bytes of standard output and of standard error, if no line break has followed them.
-    pub(crate) const fn unfinished_lines(&self) -> &[Vec<u8>; 2] {
-        &self.unfinished_lines
     }
 
     fn read_clock(&mut self) -> u64 {
@@ -286,7 +294,7 @@ mod tests {
                 prop::array::uniform9(prop_oneof![8 => 0..10_u64, 3 => 0..210_u64, 1 => u64::MAX - 50.., 1 => any::<u64>()]),
             ), 300),
         ) {
-            let mut os = Os::new(Default::default(), Files::recover(&Default::default(), 1, 0), 0, 0);
+            let mut os = Os::unused();
             os.stdin.extend(b"a line\n");
             for ((_, call), arguments) in calls {
                 if os.call(call, &mut Memory::new(&mut bytes), arguments) == Err(Interrupt::Wait) {
