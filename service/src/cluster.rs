@@ -11,7 +11,6 @@
 
 use crate::address;
 use crate::exit::Failure;
-use crate::roster::unknown_node;
 use crate::settings::{Member, Settings, node_address, parse_name};
 use interregnum_core::encoded::checksum;
 use interregnum_core::{NodeId, NodePart, ProcessId};
@@ -230,4 +229,8 @@ pub(crate) fn write_whole(path: &Path, text: &str, mode: u32) -> Result<(), Fail
         File::open(folder)?.sync_all()
     };
     write().map_err(Failure::of_file(path))
+}
+
+pub(crate) fn unknown_node<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Failure {
+    Failure::usage(format!("the cluster has no node `{name}`{}", suggestion(name, known)))
 }

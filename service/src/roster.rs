@@ -1,6 +1,6 @@
 //! The nodes of a cluster: its members, and those that were removed.
 
-use crate::cluster::{Cluster, suggestion};
+use crate::cluster::{Cluster, unknown_node};
 use crate::exit::Failure;
 use crate::settings::Member;
 use interregnum_core::paxos::eras::{self, Era};
@@ -102,8 +102,4 @@ impl fmt::Display for Roster {
         let member = |node| format!("{}={}", self.name(node), self.address(node));
         f.write_str(&self.members().iter().map(member).collect::<Vec<_>>().join(","))
     }
-}
-
-pub(crate) fn unknown_node<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Failure {
-    Failure::usage(format!("the cluster has no node `{name}`{}", suggestion(name, known)))
 }

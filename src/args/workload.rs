@@ -1,9 +1,9 @@
 //! The options with which a module runs without a scenario file.
 
-use crate::input::module::{WORKLOADS, scenario_name};
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
+pub(crate) const WORKLOADS: [&str; 4] = ["echo", "unique-ids", "broadcast", "lin-kv"];
 const IS_HIDDEN: bool = !cfg!(feature = "wasi");
 
 #[derive(Debug, ClapArgs)]
@@ -28,7 +28,8 @@ impl WorkloadArgs {
         has_module: bool,
     ) -> Result<(), &'static str> {
         let Some(workload) = &self.workload else { return Ok(()) };
-        *paths = vec![scenario_name(workload, self.nodes, self.durable)];
+        let ending = if self.durable { "-durable" } else { "" };
+        *paths = vec![format!("wasi/{workload}-{}{ending}", self.nodes).into()];
         has_module
             .then_some(())
             .ok_or("`--workload` needs a program to run; name it with `--module node.wasm`\n")

@@ -94,7 +94,7 @@ fn missing_path_hint(program: &Program, path: &Path) -> String {
         if program.version.contains(module::MODULE_SEPARATOR) {
             return format!(
                 "name a scenario file, or `--workload` with one of: {}",
-                module::WORKLOADS.join(", ")
+                crate::args::WORKLOADS.join(", ")
             );
         }
         return format!(

@@ -1,14 +1,14 @@
 //! `--module`: runs the command for a WebAssembly module, and names scenarios for it that need no file.
 
 use crate::Program;
+use crate::args::WORKLOADS;
 use crate::files::path_error;
 use interregnum_reports::shell_quoted;
 use interregnum_sim::registry::Registry;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The separator between the version of the command and the hash of the module.
 pub(crate) const MODULE_SEPARATOR: &str = "/module-";
-pub(crate) const WORKLOADS: [&str; 4] = ["echo", "unique-ids", "broadcast", "lin-kv"];
 const MAX_MODULE_BYTES: u64 = 256 << 20;
 
 /// Returns the program whose only system runs this module. Its printed commands name the module, and its version has the
@@ -41,12 +41,7 @@ fn compile(_: &[u8]) -> Result<(Registry, String), String> {
     Err("this build cannot run modules; build the command with `--features wasi`".to_owned())
 }
 
-/// Returns the name of a built-in scenario with random faults, such as `wasi/lin-kv-3-durable`.
-pub(crate) fn scenario_name(workload: &str, nodes: u8, is_durable: bool) -> PathBuf {
-    format!("wasi/{workload}-{nodes}{}", if is_durable { "-durable" } else { "" }).into()
-}
-
-/// Returns the scenario that has such a name.
+/// Returns the scenario for a name that `--workload` gives, such as `wasi/lin-kv-3-durable`.
 pub(super) fn scenario_text(name: &Path) -> Option<String> {
     let name = name.to_str()?.strip_prefix("wasi/")?;
     let rest = name.strip_suffix("-durable");

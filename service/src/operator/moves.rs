@@ -2,12 +2,11 @@
 
 use super::ask_status;
 use crate::args::{DrainArgs, MoveArgs};
-use crate::cluster::{Cluster, Place};
+use crate::cluster::{Cluster, Place, unknown_node};
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::protocol::{Request, Response, RoleStatus};
-use crate::roster::unknown_node;
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
