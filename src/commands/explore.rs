@@ -317,7 +317,7 @@ mod tests {
         let io = Io::new(Box::new(std::io::sink()), Box::new(std::io::sink()));
         let monitor = SearchMonitor::new(&io, Path::new("model"), true);
         assert_eq!(monitor.process_bytes(), None);
-        let states = vec![1_u8; 64 << 20];
+        let states = std::hint::black_box(vec![1_u8; 64 << 20]);
         let counted = monitor.process_bytes();
         assert!(counted.is_some_and(|bytes| bytes > states.len() as u64), "{counted:?}");
         drop(states);
