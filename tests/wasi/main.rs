@@ -88,13 +88,14 @@ fn raft_survives_partitions_and_power_failures() {
 
 #[test]
 fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
-    for (mistake, lost) in [
+    let mistakes = [
         ("no-fsync", "/data/log"),
         ("no-directory-sync", "Directory("),
         ("torn-record-is-fatal", "/data/log"),
         ("append-after-torn-record", "/data/log"),
         ("rename-without-fsync", "/data/log.new"),
-    ] {
+    ];
+    let check = |mistake: &str, lost: &str| {
         let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let mut runs = (0..300)
@@ -111,7 +112,23 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         assert!(steps.lines().any(|line| {
             line.split_once("loses the unsynced write").is_some_and(|(_, what)| what.contains(lost))
         }));
-    }
+    };
+    // Each reduction takes minutes on one core.
+    std::thread::scope(|scope| {
+        for (mistake, lost) in mistakes {
+            scope.spawn(move || check(mistake, lost));
+        }
+    });
+}
+
+#[test]
+fn a_reduction_keeps_the_workload_even_if_another_one_fails_alike() {
+    let folder = c_node("exit", "lin-kv");
+    folder.expect("run s.json --module node.wasm --out report", 1, "Reduced from");
+    let stored = fs::read_dir(folder.0.path().join("report/regressions")).unwrap().next().unwrap();
+    assert!(fs::read_to_string(stored.unwrap().path()).unwrap().contains("lin-kv"));
+    let unnamed = folder.with("", json!({}), json!({ "workload": {} }));
+    unnamed.expect("run s.json --module node.wasm", 2, "expected a `name`");
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Load {
-    /// The workload.
+    /// The workload. It must be named.
     pub(crate) name: Kind,
     /// The number of clients.
     #[schemars(range(max = 100))]

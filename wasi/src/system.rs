@@ -96,6 +96,11 @@ impl System for WasiSystem {
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
+        // A reduction drops every field that has a default, and would send the module requests that it does not know.
+        if !setup.scenario.workload.contains_key("name") {
+            let text = "expected a `name`: echo, unique-ids, broadcast or lin-kv";
+            return Err(vec![Mistake::new("workload", text)]);
+        }
         let Load { clients, keys, timeout, pause, .. } = *setup.load;
         let zeros = [
             ("clients", clients == 0),
