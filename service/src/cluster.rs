@@ -11,7 +11,7 @@
 
 use crate::address;
 use crate::exit::Failure;
-use crate::settings::{Member, Settings, node_address, parse_name};
+use crate::settings::{KEY_FILE, Member, Settings, node_address, parse_name};
 use interregnum_core::encoded::checksum;
 use interregnum_core::{NodeId, NodePart, ProcessId};
 use interregnum_host::{Identity, Keys};
@@ -24,7 +24,6 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 pub(crate) const SETTINGS_FILE: &str = "cluster.toml";
-pub(crate) const KEY_FILE: &str = "key";
 const JOINED_ENDING: &str = ".joined";
 const DEFAULT_FOLDER: &str = "/var/lib/regent";
 /// The size at which the recordings of one process end.

@@ -5,12 +5,13 @@
 //! second time, the disks have the simulator's numbers, too.
 
 use crate::args::ExportArgs;
-use crate::cluster::{Cluster, KEY_FILE, Place, SETTINGS_FILE, write_whole};
+use crate::cluster::{Cluster, Place, SETTINGS_FILE, write_whole};
 use crate::election::{self, CLOCK_ERROR, Election, Process, encode_call, encode_stop, heartbeat};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::roster::{KnownNode, Roster};
 use crate::serve::ProgramFile;
+use crate::settings::KEY_FILE;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
 use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::paxos::eras::{self, DiskNumber, Stop};

@@ -3,13 +3,13 @@
 //! A data folder cannot be copied, so each computer creates its own.
 
 use crate::args::{InitArgs, JoinArgs};
-use crate::cluster::{Cluster, KEY_FILE, Place, SETTINGS_FILE, write_whole};
+use crate::cluster::{Cluster, Place, SETTINGS_FILE, write_whole};
 use crate::election::Election;
 use crate::exit::{self, Failure, Outcome};
 use crate::protocol::PeerRequest;
 use crate::roster::{KnownNode, Roster};
 use crate::serve::ProgramFile;
-use crate::settings::{Member, Settings, default_term};
+use crate::settings::{KEY_FILE, Member, Settings, default_term};
 use crate::{address, log, peers};
 use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;

@@ -1,10 +1,10 @@
 //! `cluster.toml`, and the names, addresses and times in it and on the command line.
 
 use crate::address;
-use crate::cluster::KEY_FILE;
 use interregnum_core::{NodeSet, Span};
 use serde::{Deserialize, Deserializer, Serialize, de};
 
+pub(crate) const KEY_FILE: &str = "key";
 const MAX_NAME_BYTES: usize = 32;
 /// With a higher generation, epochs would not fit into the signed 64 bits of databases.
 const MAX_GENERATION: u32 = i32::MAX as u32;
