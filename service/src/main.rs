@@ -12,6 +12,7 @@
 //! | `protocol`, `socket` | the messages on a node's local socket, and their transport |
 //! | `peers` | requests to the services of other nodes |
 //! | `cgroup`, `procfs` | the kernel's view of a program's processes |
+//! | `program_file` | what a node remembers of its programs and of the members |
 //! | `serve` | the service of a node |
 //! | `lead` | waits for a role, runs the program, and kills it in time |
 //! | `operator` | `status`, `watch`, `move` and `drain` |
@@ -49,6 +50,8 @@ mod operator;
 mod peers;
 #[cfg(target_os = "linux")]
 mod procfs;
+#[cfg(target_os = "linux")]
+mod program_file;
 #[cfg(target_os = "linux")]
 mod protocol;
 #[cfg(target_os = "linux")]

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `state`, `hooks` | the state that all threads share, and the hooks by which the election's main loop updates it |
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
-//! | `programs`, `program_file`, `kill_time` | the node's `regent lead` processes, in memory and on disk |
+//! | `programs`, `kill_time` | the node's `regent lead` processes |
 //! | `clock_lag` | converts deadlines to the clock of a `regent lead` |
 //! | `drains` | the orders of `regent drain` |
 //! | `membership`, `spare`, `probe` | the part of a member and of a new node in `regent members` |
@@ -19,20 +19,18 @@ mod kill_time;
 mod membership;
 mod metrics;
 mod probe;
-mod program_file;
 mod programs;
 mod spare;
 mod state;
 mod status;
 mod table;
 
-pub(crate) use program_file::ProgramFile;
-
 use crate::args::ServeArgs;
 use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::election::{Election, duration, heartbeat};
 use crate::exit::{Failure, Outcome};
 use crate::init::replacement_steps;
+use crate::program_file::ProgramFile;
 use crate::protocol::Spare;
 use crate::roster::Roster;
 use crate::settings::{Member, Settings};

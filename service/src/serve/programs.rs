@@ -4,10 +4,10 @@
 //! `regent lead` is gone and its cgroup is empty. A lost connection is only silence, and the election waits for the deadline.
 
 use super::clock_lag::ClockLag;
-use super::program_file::{ProgramFile, StoredProgram};
 use crate::cgroup::Cgroup;
 use crate::election::beat;
 use crate::procfs::{self, ProcessStart};
+use crate::program_file::{ProgramFile, StoredProgram};
 use crate::protocol::{ProgramReport, Standing};
 use crate::socket::Sender;
 use interregnum_core::leadership::{RoleName, STORE};

@@ -3,11 +3,11 @@
 //! That command chooses its id. Without one it has no data folder, and only answers requests. With one it runs the election
 //! like any node, and the log lets it in once a change has named it.
 
-use super::ProgramFile;
 use super::probe::Probe;
 use crate::cluster::Cluster;
 use crate::election::duration;
 use crate::exit::Failure;
+use crate::program_file::ProgramFile;
 use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare};
 use crate::roster::Roster;
 use crate::settings::Member;

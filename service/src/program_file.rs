@@ -26,32 +26,32 @@ pub(crate) struct ProgramFile {
     #[serde(default)]
     pub(crate) longest_term: Span,
     /// The newest nodes that this one knows, if they have changed. It is saved before the log follows a change.
-    pub(super) roster: Option<Roster>,
+    pub(crate) roster: Option<Roster>,
     /// The start of the computer in which the programs ran.
-    pub(super) boot_id: String,
+    pub(crate) boot_id: String,
     /// The namespaces in which the ids and cgroups of the programs are valid.
-    pub(super) namespaces: Option<String>,
-    pub(super) is_drained: bool,
+    pub(crate) namespaces: Option<String>,
+    pub(crate) is_drained: bool,
     /// The latest known order for each node, by its name.
     #[serde(default)]
-    pub(super) drain_orders: BTreeMap<String, DrainOrder>,
+    pub(crate) drain_orders: BTreeMap<String, DrainOrder>,
     /// The last life of each number. A life that was used twice would inherit the epoch of its first user.
-    pub(super) lives: BTreeMap<u8, Life>,
+    pub(crate) lives: BTreeMap<u8, Life>,
     /// The programs by their numbers, which are the election's parts of a node.
-    pub(super) programs: BTreeMap<u8, StoredProgram>,
+    pub(crate) programs: BTreeMap<u8, StoredProgram>,
 }
 
 /// A `regent lead`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct StoredProgram {
-    pub(super) role: String,
+pub(crate) struct StoredProgram {
+    pub(crate) role: String,
     /// `None` if the service cannot see the process.
-    pub(super) process: Option<ProcessStart>,
-    pub(super) user: u32,
+    pub(crate) process: Option<ProcessStart>,
+    pub(crate) user: u32,
     /// The cgroup, or the reason why there is none.
-    pub(super) cgroup: Result<Cgroup, String>,
+    pub(crate) cgroup: Result<Cgroup, String>,
     /// The longest term for which it may have received a deadline.
-    pub(super) term: Span,
+    pub(crate) term: Span,
 }
 
 impl ProgramFile {
@@ -82,14 +82,14 @@ impl ProgramFile {
         Ok(newest)
     }
 
-    pub(super) fn read(node_folder: &Path) -> Result<Self, Failure> {
+    pub(crate) fn read(node_folder: &Path) -> Result<Self, Failure> {
         let path = node_folder.join(NAME);
         let text = fs::read(&path).map_err(Failure::of_file(&path))?;
         let file: Self = serde_json::from_slice(&text).map_err(Failure::of_file(&path))?;
         Ok(Self { path, ..file })
     }
 
-    pub(super) fn save(&self) -> Result<(), Failure> {
+    pub(crate) fn save(&self) -> Result<(), Failure> {
         let text = serde_json::to_string(self).map_err(Failure::of_file(&self.path))?;
         write_whole(&self.path, &text, 0o600)
     }
