@@ -125,6 +125,12 @@ impl Scenario {
         }
     }
 
+    /// Returns true if the scenario has neither spares nor changes, even if it has the field `workload.members`.
+    #[must_use]
+    pub fn has_fixed_members(&self) -> bool {
+        is_default(&self.members())
+    }
+
     /// Returns the members at the start: all nodes but the spares.
     #[must_use]
     pub fn founders(&self) -> NodeSet {

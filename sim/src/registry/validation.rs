@@ -64,7 +64,7 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
     let mut known = common_counter_names();
     known.retain(|name| *name != DEVIATIONS || setup.mutant.is_some());
     known.extend(system.counters());
-    known.extend(scenario.workload.get(Members::FIELD).map(|_| Members::COUNT));
+    known.extend((!scenario.has_fixed_members()).then_some(Members::COUNT));
     for check in system.checks(setup) {
         known.extend(check.counts().into_iter().map(|(name, _)| name));
         known.extend(check.tallies().iter().map(|counts| counts.property.id));

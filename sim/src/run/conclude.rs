@@ -48,7 +48,7 @@ impl<S: System> Run<'_, S> {
         let mut lanes: Vec<_> =
             observers.checks.iter().rev().flat_map(|check| check.lanes()).collect();
         caveats.extend(count_leaders(&lanes, leader_lane, &periods, scenario, &mut counts));
-        lanes.extend(self.operator.take().map(|operator| operator.lane));
+        lanes.extend(self.operator.take_if(|it| !it.is_idle).map(|operator| operator.lane));
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
         let curves = observers.checks.iter().flat_map(|check| check.curves());
         let curves = curves.chain(summary).chain(observers.waits.take_refusals()).collect();
@@ -219,7 +219,7 @@ impl<S: System> Run<'_, S> {
         let mut tallies = tallies(&self.timeline.observers.checks);
         tallies.extend(self.timeline.observers.assertions.tallies());
         let mut tallies = merge_by_property(tallies);
-        if let Some(service_counts) = self.timeline.observers.service.counts() {
+        if let Some(service_counts) = &self.timeline.observers.service.counts {
             let same_property =
                 tallies.iter_mut().find(|counts| counts.property.id == service_counts.property.id);
             same_property.into_iter().for_each(|counts| counts.add(service_counts));

@@ -75,7 +75,7 @@ struct Run<'r, S: System> {
     clients: RunningWorkload<S::Process>,
     /// The state of each planned fault, in the order of `plan.faults`.
     fault_states: Vec<FaultState>,
-    /// `None` if the members are fixed.
+    /// `None` without `workload.members`.
     operator: Option<Operator>,
     seed: u64,
     /// The time at which the calm phase began. `None` before that.
@@ -131,10 +131,10 @@ fn service_guarantee<'r, S: System>(
         property: system.service(),
         bound: system.calm_bound(setup),
         shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
-        required_nodes: Box::new(|view, members| RequiredNodes {
-            serving: match system.membership().zip(members) {
-                Some((membership, members)) => membership.core_of(members, view),
-                None => system.serving(setup, view),
+        required_nodes: Box::new(|view, sets| RequiredNodes {
+            serving: match system.membership().filter(|_| !sets.is_empty()) {
+                Some(membership) => sets.iter().map(|set| membership.core_of(*set, view)).collect(),
+                None => vec![system.serving(setup, view)],
             },
             disks: system.core_disks(setup, view),
             indispensable: system.always_healed(setup),
@@ -175,7 +175,7 @@ impl<'r, S: System> Run<'r, S> {
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
         observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
         let operator = system.membership().and_then(|_| Operator::new(scenario));
-        observers.service.members = operator.as_ref().map(Operator::members);
+        observers.service.member_sets = operator.iter().flat_map(Operator::member_sets).collect();
         observers.report.excused = plan.excused_properties(system, scenario);
         (observers.ends_claims, observers.parts) = (S::ends_claims, system.parts());
         let mut timeline =

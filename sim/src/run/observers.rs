@@ -353,7 +353,7 @@ impl<'r, M: Machine> Observers<'r, M> {
     pub(crate) fn all_counts(&self) -> BTreeMap<String, u64> {
         let mut extra_counts = Vec::new();
         self.checks.iter().for_each(|check| extra_counts.extend(check.counts()));
-        extra_counts.push(("served", self.service.served_count()));
+        extra_counts.push(("served", self.service.served_count));
         extra_counts.push((WALL_CLOCK_READ, self.wall_clock_read));
         nonzero_counts(&self.event_counts, &self.probe_counts, &extra_counts)
     }

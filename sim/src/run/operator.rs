@@ -26,6 +26,8 @@ const MIN_INTERVAL: Span = Span::millis(10);
 pub(super) struct Operator {
     members: NodeSet,
     version: u64,
+    /// True if the scenario has neither spares nor changes, until a recording shows a change.
+    pub(super) is_idle: bool,
     /// The spares that have never been members.
     spares: NodeSet,
     /// The wanted members of each change that may still take effect, by its index among the planned faults.
@@ -47,7 +49,7 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    /// Returns `None` for a scenario with fixed members.
+    /// Returns `None` for a scenario without `workload.members`.
     pub(super) fn new(scenario: &Scenario) -> Option<Self> {
         scenario.workload.get(Members::FIELD)?;
         let members = scenario.founders();
@@ -56,6 +58,7 @@ impl Operator {
         Some(Self {
             members,
             version: 0,
+            is_idle: scenario.has_fixed_members(),
             spares: NodeSet::first(scenario.cluster.nodes).difference(members),
             requested: BTreeMap::new(),
             outdated: BTreeMap::new(),
@@ -69,8 +72,10 @@ impl Operator {
         })
     }
 
-    pub(super) const fn members(&self) -> NodeSet {
-        self.members
+    /// Returns the members, and the wanted members of each change that may still take effect. Empty if they are fixed.
+    pub(super) fn member_sets(&self) -> Vec<NodeSet> {
+        let sets = [self.members].into_iter().chain(self.requested.values().copied());
+        sets.filter(|_| !self.is_idle).collect()
     }
 
     /// Returns the nodes that a target word names, or `None` if it is no word of changes.
@@ -119,6 +124,11 @@ impl Operator {
 }
 
 impl<S: System> Run<'_, S> {
+    /// Returns the present members.
+    pub(super) fn members(&self) -> NodeSet {
+        self.operator.as_ref().map_or(self.cluster.computers(), |operator| operator.members)
+    }
+
     /// Begins the change with this index among the planned faults.
     #[cold]
     pub(super) fn begin_change(&mut self, index: u32, change: &MemberChange) {
@@ -140,6 +150,7 @@ impl<S: System> Run<'_, S> {
             Err(reason) => return drop(operator.failures.insert(index, reason)),
         };
         operator.requested.insert(index, to);
+        self.timeline.observers.service.member_sets = operator.member_sets();
         operator.outdated.clear();
         operator.latest = [to.difference(from), from.difference(to)];
         operator.waiting_faults.values_mut().for_each(|count| *count = count.saturating_sub(1));
@@ -195,10 +206,11 @@ impl<S: System> Run<'_, S> {
             return;
         }
         operator.completed_count += 1;
+        operator.is_idle = false;
         operator.spares = operator.spares.difference(members);
         operator.lane.begin(members.to_string(), self.timeline.time());
-        self.timeline.observers.service.members = Some(members);
         let ended = std::mem::take(&mut operator.requested);
+        self.timeline.observers.service.member_sets = operator.member_sets();
         let repeat = |(index, to): (&u32, &NodeSet)| {
             (*index, (ChangeRequest { to: *to, ..former }, operator.interval))
         };
@@ -229,11 +241,14 @@ impl<S: System> Run<'_, S> {
     /// may still take effect. With fixed members, returns the system's own.
     pub(super) fn healable_sets(&self) -> Vec<SufficientSets> {
         let view = self.timeline.view(&self.cluster);
-        let (Some(operator), Some(membership)) = (&self.operator, self.system.membership()) else {
+        let operator = self.operator.as_ref().filter(|operator| !operator.is_idle);
+        let Some((operator, membership)) = operator.zip(self.system.membership()) else {
             return vec![self.system.core(self.setup, view)];
         };
-        let sets = [&operator.members].into_iter().chain(operator.requested.values());
-        sets.map(|set| SufficientSets { hub: false, ..membership.core_of(*set, view) }).collect()
+        // After a change, the one node with links might not know yet that it is a member.
+        let allows_hub = operator.completed_count == 0 && operator.requested.is_empty();
+        let cores = operator.member_sets().into_iter().map(|set| membership.core_of(set, view));
+        cores.map(|core| SufficientSets { hub: core.hub && allows_hub, ..core }).collect()
     }
 
     /// Returns a caveat for each listed change that was not completed, and for random ones if no fault explains that none was.

@@ -44,15 +44,15 @@ use std::collections::BTreeSet;
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
 
-/// A function that returns the nodes and disks that the system needs to serve at this moment. It gets the members
-/// if these can change.
-type RequiredNodesOf<'r, M> =
-    Box<dyn Fn(View<'_, M>, Option<NodeSet>) -> RequiredNodes + Send + 'r>;
+/// A function that returns the nodes and disks that the system needs to serve at this moment. It gets
+/// [`ServiceTracker::member_sets`].
+type RequiredNodesOf<'r, M> = Box<dyn Fn(View<'_, M>, &[NodeSet]) -> RequiredNodes + Send + 'r>;
 
 /// The nodes and disks that a system needs to serve.
 pub(crate) struct RequiredNodes {
-    /// The nodes that can serve together, and how many of them are needed.
-    pub(crate) serving: SufficientSets,
+    /// The nodes that can serve together, and how many of them are needed. During a change, both the old and the new
+    /// members are needed: the old ones may have stopped for good, and the new ones may lack their state.
+    pub(crate) serving: Vec<SufficientSets>,
     /// The shared disks that each of these nodes must reach.
     pub(crate) disks: Option<SufficientSets>,
     /// The nodes without which the others cannot serve.
@@ -75,10 +75,10 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
 /// `waiting_..._since`.
 pub(crate) struct ServiceTracker<'r, M: Machine> {
     guarantee: Option<ServiceGuarantee<'r, M>>,
-    /// The present members. `None` if they are fixed.
-    pub(crate) members: Option<NodeSet>,
+    /// The present members, and the wanted ones of each change that is not complete. Empty if they are fixed.
+    pub(crate) member_sets: Vec<NodeSet>,
     /// The counts of the property that requires service. `None` if the system has no such property.
-    counts: Option<PropertyCounts>,
+    pub(crate) counts: Option<PropertyCounts>,
     /// The ids of current faults whose effect is not constant, such as message loss.
     unstable_faults: BTreeSet<u32>,
     /// The processes that a fault or an error has stopped. Only their next start is a change.
@@ -99,7 +99,7 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     waiting_unchanged_since: Option<TrueTime>,
     longest_wait_with_quorum: Outage,
     /// The number of answers that served their clients.
-    served_count: u64,
+    pub(crate) served_count: u64,
     /// True until a client is served, or until a fault stops a process or cuts a link.
     is_starting: bool,
     outages: Vec<Outage>,
@@ -114,7 +114,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         let property = guarantee.as_ref().and_then(|guarantee| guarantee.property);
         Self {
             guarantee,
-            members: None,
+            member_sets: Vec::new(),
             counts: property.map(PropertyCounts::new),
             unstable_faults: BTreeSet::new(),
             stopped: Vec::new(),
@@ -303,7 +303,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Returns true if enough nodes can serve since the last change.
     fn can_serve_now(&mut self, view: View<'_, M>) -> bool {
         let Some(guarantee) = &self.guarantee else { return false };
-        let required = || (guarantee.required_nodes)(view, self.members);
+        let required = || (guarantee.required_nodes)(view, &self.member_sets);
         *self.has_quorum.get_or_insert_with(|| can_serve(&required(), view))
     }
 
@@ -349,11 +349,6 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         report.fail(Failure::new(counts.property, description));
     }
 
-    /// Returns the counts of the property that requires service.
-    pub(crate) const fn counts(&self) -> Option<&PropertyCounts> {
-        self.counts.as_ref()
-    }
-
     /// Ends the measurement and adds its results to `latency`.
     pub(crate) fn finish(&mut self, now: TrueTime, latency: Latency) -> Latency {
         self.stop_judging(now);
@@ -366,18 +361,13 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             ..latency
         }
     }
-
-    /// Returns the number of answers that served their clients.
-    pub(crate) const fn served_count(&self) -> u64 {
-        self.served_count
-    }
 }
 
 /// Returns true if enough nodes are up, connected to each other and to enough shared disks. Each node in
 /// `indispensable` must be among them.
 ///
 /// Each usable node is tried as the centre of such a set. Other nodes are added if they are connected to the centre,
-/// and also to all nodes added before, unless the system can serve with one central node (`serving.hub`). The order of
+/// and also to all nodes added before, unless the system can serve with one central node (`hub`). The order of
 /// the nodes may hide a larger set. Then the function returns false and the wait is not judged, so no run fails
 /// wrongly.
 fn can_serve<M: Machine>(
@@ -400,18 +390,20 @@ fn can_serve<M: Machine>(
     let is_usable = |node: &NodeId| {
         view.is_up(ProcessId::main(*node)) && runs_all_processes(*node) && has_disks(*node)
     };
+    let among = serving.iter().fold(NodeSet::EMPTY, |all, sets| all.union(sets.among));
+    let allows_hub = matches!(serving[..], [SufficientSets { hub: true, .. }]);
     // Nodes in `indispensable` come first, so that they are chosen before others that they are not connected to.
-    let candidates = indispensable.iter().chain(serving.among.difference(*indispensable).iter());
+    let candidates = indispensable.iter().chain(among.difference(*indispensable).iter());
     let usable: Vec<_> = candidates.filter(is_usable).collect();
     let is_enough = |members: NodeSet| {
         indispensable.is_subset(members)
-            && members.intersection(serving.among).len() >= serving.at_least
+            && serving.iter().all(|sets| members.intersection(sets.among).len() >= sets.at_least)
     };
-    serving.at_least > 0
+    serving.iter().all(|sets| sets.at_least > 0)
         && usable.iter().any(|centre| {
             let mut members = NodeSet::EMPTY;
             for node in usable.iter().filter(|node| are_connected(*centre, **node)) {
-                if serving.hub || members.iter().all(|member| are_connected(member, *node)) {
+                if allows_hub || members.iter().all(|member| are_connected(member, *node)) {
                     members.insert(*node);
                 }
             }

@@ -11,6 +11,7 @@ mod lease_holder;
 mod leases;
 mod linearizability;
 mod liveness;
+mod member_verdicts;
 mod members;
 mod parts;
 mod recording;

@@ -51,8 +51,11 @@ impl ScenarioChecker<'_> {
 
     /// Checks the changes in `workload.members`, for a system that can change its members.
     pub fn check_members(&mut self) {
-        if !self.scenario.workload.contains_key(Members::FIELD) {
+        if self.scenario.has_fixed_members() {
+            // The reduction of a failure may have removed the change at which a random fault aims.
+            let has_field = self.scenario.workload.contains_key(Members::FIELD);
             let faults = self.scenario.faults.iter().enumerate();
+            let faults = faults.filter(|(_, fault)| fault.dice.is_none() || !has_field);
             for (index, _) in faults.filter(|(_, fault)| aims_at_change(fault)) {
                 let message = "this fault aims at a change of members, but there is none";
                 self.add_with_help(&format!("faults[{index}]"), message, "add `workload.members`");
@@ -215,6 +218,6 @@ fn aims_at_change(fault: &Fault) -> bool {
         Target::Named(word) | Target::Any { word, .. } => Members::TARGET_WORDS.contains(&&**word),
         _ => false,
     };
-    fault.targets().into_iter().any(is_of_change)
+    fault.targets().into_iter().chain(&fault.reached_by).any(is_of_change)
         || fault.when.as_ref().is_some_and(|when| when.seam == Members::CHANGE)
 }

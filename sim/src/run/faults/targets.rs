@@ -6,7 +6,6 @@
 use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
 use crate::run::Run;
-use crate::run::operator::Operator;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::scenario::{Target, split_role_and_part};
@@ -55,11 +54,10 @@ impl<S: System> Run<'_, S> {
             let clients = Vec::from_iter(exists.then_some(Client(number)));
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
         }
-        let all_nodes = self.cluster.computers();
-        let members = self.operator.as_ref().map_or(all_nodes, Operator::members);
+        let members = self.members();
         let candidates = members.difference(excluded.nodes);
         let nodes = match target {
-            Target::All => all_nodes,
+            Target::All => self.cluster.computers(),
             Target::Majority => random_nodes(candidates, members.len() / 2 + 1, rng),
             Target::Minority => random_nodes(candidates, members.len().saturating_sub(1) / 2, rng),
             Target::Random(count) => random_nodes(candidates, u32::from(*count), rng),

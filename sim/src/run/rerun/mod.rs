@@ -23,7 +23,6 @@ use super::Run;
 use crate::check::PropertyKind;
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::outcome::{Observed, Outcome};
-use crate::run::service::{ServiceGuarantee, ServiceTracker};
 use crate::run::trace::Recorder;
 use crate::system::{Setup, System};
 use execution::{Arrivals, Rerun, further_arrivals};
@@ -134,9 +133,7 @@ fn execute<S: System<Process: EncodableMachine>>(
 
 /// Prevents that liveness is judged. The computer may have been busy, so no client has waited too long.
 fn excuse_liveness<S: System>(run: &mut Run<'_, S>) {
-    let guarantee = super::service_guarantee(run.system, run.setup);
-    let guarantee = ServiceGuarantee { property: None, ..guarantee };
-    run.timeline.observers.service = ServiceTracker::new(Some(guarantee));
+    run.timeline.observers.service.counts = None;
     let properties = run.system.properties().into_iter();
     let liveness = properties.filter(|property| property.kind == PropertyKind::Liveness);
     run.timeline.observers.report.excused.extend(liveness.map(|property| property.id));
