@@ -80,6 +80,13 @@ impl Members {
         }
         Ok(members)
     }
+
+    /// Returns the number of spares that no change can add. They are the last nodes.
+    #[must_use]
+    pub fn unused_spares(&self) -> u8 {
+        let spares = if self.random > 0 { 0 } else { self.spares };
+        self.changes.iter().fold(spares, |rest, change| rest.saturating_sub(change.add))
+    }
 }
 
 impl MemberChange {

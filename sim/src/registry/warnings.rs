@@ -66,7 +66,7 @@ pub(super) fn ineffective_faults(
 /// Warns about faults that the file asks for and a run gets only in part. `tolerated` are the kinds that the system
 /// claims to survive.
 pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> Vec<Mistake> {
-    let mut warnings = Vec::new();
+    let mut warnings = oversized_faults(scenario);
     let mut check_end = |field: String, end| {
         if let Some(duration) = scenario.duration.filter(|duration| duration.0 < end) {
             let message = format!(
@@ -97,6 +97,20 @@ pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> 
         warnings.push(Mistake::new(format!("chaos.kinds[{index}]"), message).with_help(help));
     }
     warnings
+}
+
+/// Warns about shapes and random targets that need more members than the cluster ever has.
+fn oversized_faults(scenario: &Scenario) -> Vec<Mistake> {
+    let count = scenario.cluster.nodes.saturating_sub(scenario.members().unused_spares());
+    let faults = scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none());
+    let oversized = faults.filter_map(|(index, fault)| {
+        let size = |target: &Target| if let Target::Random(size) = target { *size } else { 0 };
+        let shape = fault.partition.as_ref().and_then(|it| Some(it.shape?.min_nodes()));
+        let needed = fault.targets().into_iter().map(size).chain(shape).max()?;
+        let message = format!("this fault takes {needed} members, the cluster has at most {count}");
+        (needed > count).then(|| Mistake::new(format!("faults[{index}]"), message))
+    });
+    oversized.map(|warning| warning.with_help("raise `cluster.nodes`")).collect()
 }
 
 /// Warns about limits that may be unable to fail.

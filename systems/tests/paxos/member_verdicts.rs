@@ -38,3 +38,33 @@ fn members_without_spares_and_changes_have_no_effect() {
         assert_eq!(held(&empty, seed), held(&with(&empty, "workload", json!({})), seed));
     }
 }
+
+#[test]
+fn a_shape_is_formed_by_the_members() {
+    let shaped = |nodes, shape| {
+        let fault = json!({ "at": "1s", "for": "4s", "partition": { "shape": shape } });
+        let expect = json!({ "at_most": { "max_ms_without_leader": 3000 } });
+        cluster(nodes, &json!({ "spares": 4 }), &json!({ "faults": [fault], "expect": expect }))
+    };
+    for (nodes, shape) in [(7, "bridge"), (9, "quorum-loss"), (9, "ring"), (9, "constrained")] {
+        let (outcome, judgement) = judged(&shaped(nodes, shape), 0);
+        assert_eq!(judgement.verdict, Verdict::Passed, "{shape}: {judgement:?}");
+        let links = &outcome.scripted[0].whom;
+        assert!((nodes - 4..nodes).all(|spare| !links.contains(&format!("n{spare}"))), "{links}");
+    }
+    assert_eq!(warnings(&shaped(7, "ring")), ["faults[0]"]);
+}
+
+#[test]
+fn random_damage_spares_a_majority_of_the_smallest_cluster() {
+    let members = json!({ "changes": [{ "at": "1s", "remove": "minority" }] });
+    let fields = json!({ "chaos": { "for": "6s", "kinds": ["blank-disk"] } });
+    let prepared = prepare(&cluster(5, &members, &fields));
+    let lost_counts = (0..20).map(|seed| {
+        let faults = prepared.explicit(seed).unwrap().faults;
+        let mut lost = Vec::from_iter(faults.into_iter().filter_map(|fault| fault.blank_disk));
+        lost.dedup();
+        lost.len()
+    });
+    assert_eq!(lost_counts.max(), Some(1));
+}

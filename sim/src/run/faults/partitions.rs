@@ -21,7 +21,8 @@ struct PartitionedNodes {
     all: NodeSet,
     /// The nodes that run processes.
     computers: NodeSet,
-    /// A node that leads, if one is known.
+    members: NodeSet,
+    /// A member that leads, if one is known.
     leader: Option<NodeId>,
 }
 
@@ -35,16 +36,17 @@ impl<S: System> Run<'_, S> {
         let nodes = PartitionedNodes {
             all: self.cluster.all_nodes(),
             computers: self.cluster.computers(),
+            members: self.members(),
             leader: partition.shape.and_then(|_| self.first_leader()),
         };
         nodes.cut(partition, &mut |target, rng| self.resolve(target, rng).ends(), rng)
     }
 
-    /// Returns the node of a leader, if the system has the role `leader`.
+    /// Returns a member that leads, if the system has the role `leader`.
     fn first_leader(&self) -> Option<NodeId> {
         let has_role = self.system.target_words().contains(&"leader");
         let leaders = has_role.then(|| self.processes_in_role("leader", None));
-        leaders?.first().map(|process| process.node)
+        leaders?.iter().map(|process| process.node).find(|node| self.members().contains(*node))
     }
 }
 
@@ -71,8 +73,7 @@ impl PartitionedNodes {
     ) -> ResolvedTarget {
         let mut cut = ResolvedTarget::default();
         if let Some(shape) = partition.shape {
-            (cut.nodes, cut.cut_links) =
-                (self.computers, self.cut_shape(shape, partition, resolve, rng));
+            (cut.nodes, cut.cut_links) = self.cut_shape(shape, partition, resolve, rng);
         } else if let (Some(from), Some(to)) = (&partition.from, &partition.to) {
             let (from, to) = (resolve(from, rng), resolve(to, rng));
             cut.nodes = from.nodes;
@@ -99,7 +100,8 @@ impl PartitionedNodes {
         cut
     }
 
-    /// Returns the links between nodes that a partition of this shape cuts. Links to shared disks stay.
+    /// Returns the nodes of a shape, and the links that it cuts. Links to shared disks stay. So do those to spares and
+    /// removed nodes, unless the scenario gives them a place.
     ///
     /// The nodes are put into a random order, and the shape says which positions in this order reach each other. For
     /// example, in a chain each node reaches its neighbours. An isolated node is not in the order, so all of its links
@@ -113,37 +115,39 @@ impl PartitionedNodes {
         partition: &Partition,
         resolve: ResolveTarget<'_>,
         rng: &mut SeededRng,
-    ) -> Vec<Links> {
-        let Self { computers, leader, .. } = self;
+    ) -> (NodeSet, Vec<Links>) {
+        let Self { computers, members, leader, .. } = self;
         let mut resolve_one = |target: &Target, rng: &mut SeededRng| {
             let nodes = resolve(target, rng).nodes;
-            random_node(nodes.intersection(computers), rng)
+            let among = if nodes.intersection(members).is_empty() { computers } else { members };
+            random_node(nodes.intersection(among), rng)
         };
         let isolated = match (&partition.without, shape) {
             (Some(target), _) => resolve_one(target, rng),
-            (None, PartitionShape::Constrained) => leader.or_else(|| random_node(computers, rng)),
+            (None, PartitionShape::Constrained) => leader.or_else(|| random_node(members, rng)),
             _ => None,
         };
         let as_set = |node: Option<NodeId>| node.into_iter().collect::<NodeSet>();
         let centre = match &partition.around {
             Some(target) => resolve_one(target, rng),
             None => {
-                random_node(computers.difference(as_set(isolated)).difference(as_set(leader)), rng)
+                random_node(members.difference(as_set(isolated)).difference(as_set(leader)), rng)
             }
         };
         let mut ordered_nodes: Vec<_> =
-            computers.difference(as_set(isolated)).difference(as_set(centre)).iter().collect();
+            members.difference(as_set(isolated)).difference(as_set(centre)).iter().collect();
         rng.shuffle(&mut ordered_nodes);
         // In a chain or a ring, the first position has no special role.
         ordered_nodes.splice(0..0, centre.filter(|centre| Some(*centre) != isolated));
         let reachable_from = reachable_nodes(shape, &ordered_nodes);
-        let cut_links = computers.iter().map(|node| {
+        let nodes = members.union(as_set(isolated)).union(as_set(centre));
+        let cut_links = nodes.iter().map(|node| {
             let position = ordered_nodes.iter().position(|other| *other == node);
             let reachable = position.map_or(NodeSet::EMPTY, |position| reachable_from[position]);
             let from = as_set(Some(node));
-            (from, computers.difference(reachable).difference(from))
+            (from, nodes.difference(reachable).difference(from))
         });
-        cut_links.collect()
+        (nodes, cut_links.collect())
     }
 }
 

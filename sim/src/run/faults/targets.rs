@@ -88,6 +88,10 @@ impl<S: System> Run<'_, S> {
                     let is_allowed = |index: usize| !excluded.process_indices.contains(&index);
                     processes.retain(|id| self.cluster.process_index(*id).is_none_or(is_allowed));
                 }
+                // Spares and removed nodes may take themselves for followers or leaders.
+                if processes.iter().any(|id| members.contains(id.node)) {
+                    processes.retain(|id| members.contains(id.node));
+                }
                 let chosen = rng.choose(&processes).copied().into_iter().collect();
                 return self.expand_to_nodes(role, chosen);
             }

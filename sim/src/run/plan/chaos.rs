@@ -49,7 +49,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         && cluster.allows(ChaosKind::Partition)
         && cluster.allows(ChaosKind::Crash);
     // They also look for the quorums among computers, so they find less where shared disks form them.
-    let dense_share = if cluster.has_shared_disks() { 2 * THIRD_PPM } else { THIRD_PPM };
+    let dense_share = if cluster.has_shared_disks { 2 * THIRD_PPM } else { THIRD_PPM };
     let is_dense = plan_rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
     let kinds_on = choose_kinds(cluster, is_dense, &mut plan_rng);
     for &kind in &cluster.kinds {

@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 pub(super) struct ClusterInfo<'s> {
     /// The number of nodes, including shared disks.
     pub(super) node_count: u8,
-    /// The number of nodes that run processes. The other nodes are shared disks.
-    pub(super) computer_count: u8,
+    /// The number of nodes that can be members at some time. They are the first ones.
+    pub(super) member_count: u8,
+    pub(super) has_shared_disks: bool,
     /// The number of clients that faults can name.
     pub(super) client_count: u32,
     /// The kinds of faults to choose from.
@@ -59,14 +60,15 @@ impl<'s> ClusterInfo<'s> {
                 && (chaos.limits == ChaosLimits::Beyond || tolerance.kinds.contains(kind))
         };
         let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
-        let random_changes = system.membership().map_or(0, |_| scenario.members().random);
+        let members = system.membership().map(|_| scenario.members()).unwrap_or_default();
         // Changes and the faults in the scenario file keep their times, so no period can be inserted.
         let has_periods = chaos.settings == ChaosSettings::Drawn
             && scenario.fault_count() == 0
-            && random_changes == 0;
+            && members.random == 0;
         Self {
             node_count,
-            computer_count: scenario.cluster.nodes,
+            member_count: scenario.cluster.nodes.saturating_sub(members.unused_spares()),
+            has_shared_disks: node_count > scenario.cluster.nodes,
             client_count: Target::client(0).as_client(roles).map_or(0, |_| client_count),
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
@@ -79,12 +81,8 @@ impl<'s> ClusterInfo<'s> {
             tolerance,
             expendable_nodes,
             stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
-            random_changes,
+            random_changes: members.random,
         }
-    }
-
-    pub(super) const fn has_shared_disks(&self) -> bool {
-        self.node_count > self.computer_count
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

@@ -9,9 +9,9 @@
 //!
 //! The choice depends only on the seed. So removing one fault does not change the records that the others may damage.
 
-use super::random_nodes;
+use super::{random_nodes, to_u32};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::Ratio;
+use crate::scenario::{Members, Ratio, Scenario, Target};
 use crate::system::Chunk;
 use interregnum_core::{NodeId, NodeSet};
 use std::num::NonZeroU64;
@@ -69,6 +69,33 @@ impl DamageBudget {
                 random_nodes(others, self.other_damaged_copies, &mut rng).contains(node)
             }
         }
+    }
+}
+
+/// Returns the lowest number of members that the listed changes leave. Optional changes keep enough members by themselves.
+pub(super) fn fewest_members(scenario: &Scenario, members: &Members) -> u32 {
+    let mut changes = Vec::from_iter(members.changes.iter().filter(|change| !change.optional));
+    changes.sort_by_key(|change| change.at);
+    let mut count = scenario.founders().len();
+    changes.into_iter().fold(count, |fewest, change| {
+        let removed = change.remove.as_ref().map_or(0, |it| count_nodes(it, count, scenario));
+        count = count.saturating_sub(removed) + u32::from(change.add);
+        fewest.min(count)
+    })
+}
+
+/// Returns the number of nodes that a target names among so many members. A role or a fault counts as one node.
+fn count_nodes(target: &Target, members: u32, scenario: &Scenario) -> u32 {
+    use Target::*;
+    match target {
+        All => members,
+        Majority => members / 2 + 1,
+        Minority => members.saturating_sub(1) / 2,
+        Random(count) | OtherThan { random: Some(count), .. } => (*count).into(),
+        Nodes(nodes) => to_u32(nodes.len()),
+        Group(name) => to_u32(scenario.cluster.groups.get(name).map_or(0, Vec::len)),
+        Together(targets) => targets.iter().map(|it| count_nodes(it, members, scenario)).sum(),
+        Node { .. } | OtherThan { .. } | Any { .. } | Named(_) | Asked(..) | Fault(_) => 1,
     }
 }
 

@@ -284,7 +284,7 @@ impl<'s> FaultGenerator<'s> {
     }
 
     fn random_shape(&mut self) -> Option<PartitionShape> {
-        let fits = |shape: &PartitionShape| shape.min_nodes() <= self.cluster.computer_count;
+        let fits = |shape: &PartitionShape| shape.min_nodes() <= self.cluster.member_count;
         let shapes: Vec<_> = PartitionShape::ALL.iter().copied().filter(fits).collect();
         self.rng.choose(&shapes).copied()
     }

@@ -16,9 +16,9 @@ pub(super) const LONGEST: Span = Span::secs(4);
 pub(super) fn random_faults(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Vec<Fault> {
     let chaos_length = cluster.chaos_length;
     let reads_fail = cluster.allows(ChaosKind::DiskError) && rng.chance(Ratio::ppm(500_000));
-    let mut nodes: Vec<_> = (0..cluster.computer_count).collect();
+    let mut nodes: Vec<_> = (0..cluster.member_count).collect();
     rng.shuffle(&mut nodes);
-    let healthy_nodes = nodes.split_off(usize::from(cluster.computer_count.saturating_sub(1) / 2));
+    let healthy_nodes = nodes.split_off(usize::from(cluster.member_count.saturating_sub(1) / 2));
     // Other nodes need time to notice a crash, and to start what reads the disks.
     let longest = if reads_fail { LONGEST } else { Span::secs(1) };
     // Each fault must still be active when the calm phase begins. On nodes that are not healed, it then becomes

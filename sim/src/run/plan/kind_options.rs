@@ -126,7 +126,7 @@ fn random_filter(
             let peer = u32::try_from(client).ok().filter(|client| *client < cluster.client_count);
             MessageFilter { peer: peer.map(Target::client), ..on(LinkKind::Clients) }
         }
-        1 if cluster.has_shared_disks() => on(LinkKind::Disks),
+        1 if cluster.has_shared_disks => on(LinkKind::Disks),
         2 if !cluster.parts.is_empty() => on(LinkKind::Parts),
         3..=5 => MessageFilter { class: Some(class?.to_owned()), ..MessageFilter::default() },
         _ => return None,

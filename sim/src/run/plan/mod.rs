@@ -39,7 +39,7 @@ use crate::scenario::{
 use crate::system::{Chunk, Setup, System};
 use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
-use damage_budget::DamageBudget;
+use damage_budget::{DamageBudget, fewest_members};
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use kind_options::damages_records;
 use std::sync::Arc;
@@ -103,9 +103,14 @@ impl Plan {
         seed: u64,
     ) -> Self {
         let tolerance = tolerance(system, setup);
-        let budget = DamageBudget::random(counts.0, tolerance.damaged_copies, seed);
-        let (scenario, damaged_copies) = (setup.scenario, tolerance.damaged_copies);
+        let (scenario, mut damaged_copies) = (setup.scenario, tolerance.damaged_copies);
         let members = system.membership().map(|_| scenario.members()).unwrap_or_default();
+        let (founders, fewest) = (scenario.founders().len(), fewest_members(scenario, &members));
+        // A minority of the first members may be a majority of later ones.
+        if 2 * u64::from(damaged_copies) < founders.into() {
+            damaged_copies = damaged_copies.min(fewest.saturating_sub(1) / 2);
+        }
+        let budget = DamageBudget::random(counts.0, damaged_copies, seed);
         // Random changes are chosen with the faults that aim at them.
         let only_changes = (members.random > 0).then(|| Chaos {
             lasts: Duration(time_until_calm(scenario)),
@@ -126,7 +131,7 @@ impl Plan {
                 && planned.fault.chaos_kind().is_some_and(ChaosKind::damages_data)
         };
         if plan.faults.iter().any(is_damaging) {
-            plan.min_members = (2 * damaged_copies + 1).min(scenario.founders().len());
+            plan.min_members = (2 * damaged_copies + 1 + founders - fewest).min(founders);
         }
         plan
     }

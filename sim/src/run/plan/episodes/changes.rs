@@ -48,7 +48,7 @@ fn change(script: &mut Script<'_>) -> MemberChange {
     change.remove = match remove {
         0 => None,
         1 if script.percent(50) => Some(leader(script)),
-        count => Some(Target::Random(count.min(script.cluster.computer_count))),
+        count => Some(Target::Random(count.min(script.cluster.member_count))),
     };
     (change.optional, change.switch_off) = (true, remove > 0 && script.percent(50));
     change
@@ -115,7 +115,7 @@ fn missed(script: &mut Script<'_>) -> MemberChange {
 fn competing(script: &mut Script<'_>) -> MemberChange {
     let (away, rejoined) = (script.long().max(script.long()), script.longest);
     let side = Target::Together(vec![leader(script), any(Members::ADDED)]);
-    let (voter, random) = (Target::from(script.node()), Some(script.cluster.computer_count));
+    let (voter, random) = (Target::from(script.node()), Some(script.cluster.member_count));
     let deaf = |to: &Target, heard: Target| {
         let target = Box::new(Target::Together(vec![to.clone(), heard]));
         let from = Some(Target::OtherThan { target, random });

@@ -223,8 +223,8 @@ pub(super) fn deposed_leader(script: &mut Script<'_>) {
                 PartitionShape::Ring,
                 PartitionShape::Chained,
             ]));
-            let shape = shape
-                .filter(|shape| form == 3 && shape.min_nodes() <= script.cluster.computer_count);
+            let shape =
+                shape.filter(|shape| form == 3 && shape.min_nodes() <= script.cluster.member_count);
             if shape.is_some() {
                 let partition = Some(Partition { shape, ..Partition::default() });
                 script.add(Fault { partition, ..Fault::default() }, away + after);

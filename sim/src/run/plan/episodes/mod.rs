@@ -140,7 +140,8 @@ mod tests {
     fn cluster(kinds: &[ChaosKind], round_trip: Span, chaos_length: Span) -> ClusterInfo<'static> {
         ClusterInfo {
             node_count: 3,
-            computer_count: 3,
+            member_count: 3,
+            has_shared_disks: false,
             client_count: 2,
             kinds: kinds.to_vec(),
             chaos_length,

@@ -70,21 +70,21 @@ impl Script<'_> {
     }
 
     pub(super) fn node(&mut self) -> u8 {
-        u8::try_from(self.up_to(self.cluster.computer_count.into()) - 1).unwrap_or(0)
+        u8::try_from(self.up_to(self.cluster.member_count.into()) - 1).unwrap_or(0)
     }
 
     pub(super) fn others(&self, node: u8) -> Target {
-        Target::Nodes((0..self.cluster.computer_count).filter(|own| *own != node).collect())
+        Target::Nodes((0..self.cluster.member_count).filter(|own| *own != node).collect())
     }
 
     /// Returns this moment of a sync, or the moment after a write if the disks are shared. Their syncs are no seam.
     pub(super) const fn at_disk(&self, moment: Moment) -> Moment {
-        if self.cluster.has_shared_disks() { (SeamSide::After, WRITE_SEAM) } else { moment }
+        if self.cluster.has_shared_disks { (SeamSide::After, WRITE_SEAM) } else { moment }
     }
 
     /// Returns two random halves of the other nodes. With an odd number of nodes, each forms a majority with `node`.
     pub(super) fn halves(&mut self, node: u8) -> [Target; 2] {
-        let mut nodes = Vec::from_iter((0..self.cluster.computer_count).filter(|own| *own != node));
+        let mut nodes = Vec::from_iter((0..self.cluster.member_count).filter(|own| *own != node));
         self.rng.shuffle(&mut nodes);
         let first_count = (nodes.len() + usize::from(self.percent(50))) / 2;
         [nodes.split_off(first_count), nodes].map(|mut half| {
