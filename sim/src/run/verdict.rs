@@ -219,6 +219,10 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     for caveat in outcome.caveats.iter().filter(|caveat| is_untested(&caveat.what)) {
         judgement.add(Verdict::Inconclusive, caveat.what.clone());
     }
+    if heals_too_few(scenario, outcome) {
+        let reason = "`calm` heals too few nodes or links to serve, so liveness was not tested";
+        judgement.add(Verdict::Inconclusive, reason.to_owned());
+    }
     judge_outages(scenario, outcome, judgement);
     judge_faults(scenario, outcome, judgement);
     judge_counts(scenario, outcome, judgement);
@@ -226,6 +230,19 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
 
 fn is_by_chance(reason: &str) -> bool {
     [BUG_NEVER_ACTED, NO_RANDOM_FAULT].contains(&reason)
+}
+
+/// Returns true if the nodes in `calm.healed` could not serve, although the system claims liveness in this run.
+fn heals_too_few(scenario: &Scenario, outcome: &Outcome) -> bool {
+    let is_claimed = |property: &PropertyOutcome| {
+        property.kind == PropertyKind::Liveness && property.verdict != Finding::NotJudged
+    };
+    // The calm phase then heals only shared disks.
+    let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
+    let nodes = outcome.nodes_drawn().unwrap_or(scenario.cluster.nodes);
+    scenario.calm.healed.is_some()
+        && healed.is_some_and(|healed| healed.iter().all(|node| *node >= nodes))
+        && outcome.properties.iter().any(is_claimed)
 }
 
 /// Returns the reason if no invariant was both exercised and judged. Liveness properties do not count, because progress

@@ -123,7 +123,8 @@ fn a_run_in_which_no_client_was_answered_proves_nothing() {
     let (outcome, judgement) = judged(&isolated, 1);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
-    assert_eq!(judgement.reasons, ["no client was answered"]);
+    let too_few = "`calm` heals too few nodes or links to serve, so liveness was not tested";
+    assert_eq!(judgement.reasons, ["no client was answered", too_few]);
 }
 
 /// Node 0 loses its majority for three seconds and remains leader of the nodes that still reach it. The cluster

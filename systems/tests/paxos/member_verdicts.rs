@@ -68,3 +68,16 @@ fn random_damage_spares_a_majority_of_the_smallest_cluster() {
     });
     assert_eq!(lost_counts.max(), Some(1));
 }
+
+#[test]
+fn a_calm_phase_that_heals_too_few_members_is_inconclusive() {
+    let healing = |nodes: u8, healed: &[u8]| {
+        let fault = json!({ "at": "1s", "crash": { "target": { "nodes": [1, 2] } } });
+        let fields = json!({ "faults": [fault], "duration": "2s", "calm": { "healed": healed } });
+        cluster(nodes, &json!({ "spares": nodes - 3 }), &fields)
+    };
+    assert_judged(&healing(3, &[0]), Verdict::Inconclusive, "heals too few");
+    assert_judged(&healing(5, &[0, 3, 4]), Verdict::Inconclusive, "heals too few");
+    assert_judged(&healing(5, &[0, 1]), Verdict::Passed, "");
+    assert_judged(&with(&healing(5, &[0, 1]), "calm.hub", json!(0)), Verdict::Passed, "");
+}
