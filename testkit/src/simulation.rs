@@ -279,6 +279,17 @@ impl<M: Machine> Simulation<M> {
         )
     }
 
+    /// Requires that each client gets a result within this time after the faults. The time includes the clients' pauses.
+    pub fn serves_all_within(mut self, within: Span) -> Self {
+        self.calm_bound = self.calm_bound.max(within);
+        let name = "all clients are served";
+        self.with_property(Liveness, name, "after the faults", move |property, own| {
+            let custom = own.custom_workload.as_ref().map(|new| new().clients());
+            let count = custom.or(own.clients.as_ref().map(|(count, _)| *count));
+            Box::new(ClientsServed::new(property, within).each_of(count.unwrap_or(0)))
+        })
+    }
+
     /// Declares a name of `Context::sometimes`, so that the test also fails if no run reaches that code.
     pub fn sometimes(self, name: &str) -> Self {
         self.declare(Property::of_assertion(Assertion::Sometimes, name))

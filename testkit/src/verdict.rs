@@ -10,7 +10,7 @@ use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::run::monitor::NoMonitor;
 use interregnum_sim::run::outcome::{Observed, Outcome};
-use interregnum_sim::run::verdict::{NO_INVARIANT, Verdict, judge};
+use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
 use interregnum_sim::scenario::{
     ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
 };
@@ -166,6 +166,9 @@ impl Test<'_> {
         let failed = self.find(loaded, (seeds, verify), |outcome| {
             coverage.add(&loaded.scenario, outcome) == Verdict::Failed
         })?;
+        if coverage.starved_count > 0 && failed.is_none() {
+            println!("{} of {seeds} have `{CLIENTS_NEVER_SERVED}`", coverage.starved_count);
+        }
         failed.map_or(Ok(coverage), |failed| Err(explain(self.system, loaded, &failed)))
     }
 
@@ -205,6 +208,8 @@ struct Coverage {
     /// The number of those that a limit has cut short, so that they could hide a failure.
     unfinished_count: u64,
     first_doubt: Option<String>,
+    /// The number of runs in which a client was never served.
+    starved_count: u64,
 }
 
 impl Coverage {
@@ -216,6 +221,7 @@ impl Coverage {
             let has_changed = outcome.counts.contains_key(Members::COUNT);
             *self.exercised.entry(Members::COUNT.to_owned()).or_default() |= has_changed;
         }
+        self.starved_count += u64::from(outcome.counts.contains_key(CLIENTS_NEVER_SERVED));
         let mut judgement = judge(scenario, outcome);
         // A test may be about liveness alone.
         if !outcome.properties.is_empty()

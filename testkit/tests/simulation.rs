@@ -337,3 +337,22 @@ fn faults_can_name_only_clients_that_exist_and_only_for_links() {
     failure(with(Fault::isolate(Target::client(2))), 0..1, &["there is no client 2"]);
     failure(with(Fault::crash(Target::client(0))), 0..1, &["can be named in a `partition`"]);
 }
+
+#[test]
+fn one_served_client_does_not_stand_for_all() {
+    let favours_first: Script = |node, input, cx| {
+        let Input::Call { id, .. } = input else { return };
+        if *node.received.entry(NodeId(0)).or_insert(id.0 >> 32) == id.0 >> 32 {
+            cx.reply(id, 0);
+        }
+    };
+    let time = Span::secs(1);
+    let serving = |count| {
+        simulation(1, favours_first).clients(count, |_| ()).random_faults([]).serves_within(time)
+    };
+    serving(1).serves_all_within(time).assert_holds(0..2);
+    failure(serving(3).serves_all_within(time), 0..1, &["was not answered for 1s"]);
+    let limit = [("clients_never_served".to_owned(), 1)].into();
+    let limited = serving(3).scenario(|scenario| scenario.expect.at_most = limit);
+    failure(limited, 0..1, &["too many `clients_never_served`: 2"]);
+}

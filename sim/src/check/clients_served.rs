@@ -2,7 +2,7 @@
 
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::event::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -21,6 +21,8 @@ pub struct ClientsServed<M: Machine> {
     /// True after the first call of the run. A search has no calm phase, so this tells none of its states apart.
     has_clients: bool,
     unanswered_calls: BTreeSet<CallId>,
+    /// The clients that must still be served. Empty if any client is enough.
+    awaited_clients: BTreeSet<Client>,
 }
 
 impl<M: Machine> ClientsServed<M> {
@@ -32,16 +34,14 @@ impl<M: Machine> ClientsServed<M> {
     /// [`ClosedLoop`]: crate::system::ClosedLoop
     #[must_use]
     pub fn new(property: &'static Property, bound: Span) -> Self {
-        let counts = PropertyCounts { bound: Some(bound), ..PropertyCounts::new(property) };
-        let unanswered_calls = BTreeSet::new();
-        let (is_excused, has_clients) = (false, false);
         Self {
-            counts,
+            counts: PropertyCounts { bound: Some(bound), ..PropertyCounts::new(property) },
             is_answer: None,
             calm_since: None,
-            is_excused,
-            has_clients,
-            unanswered_calls,
+            is_excused: false,
+            has_clients: false,
+            unanswered_calls: BTreeSet::new(),
+            awaited_clients: BTreeSet::new(),
         }
     }
 
@@ -51,6 +51,12 @@ impl<M: Machine> ClientsServed<M> {
         Self { is_answer: Some(is_answer), ..self }
     }
 
+    /// Requires an answer for each of the first `count` clients, and not only for one.
+    #[must_use]
+    pub fn each_of(self, count: u32) -> Self {
+        Self { awaited_clients: (0..count).map(Client).collect(), ..self }
+    }
+
     fn report_late(&mut self, took: Span, report: &mut Report) {
         let bound = self.counts.bound.unwrap_or(Span::ZERO);
         let limit = if took > bound {
@@ -58,7 +64,9 @@ impl<M: Machine> ClientsServed<M> {
         } else {
             "that is the limit".to_owned()
         };
-        let description = format!("no client was answered for {took} after the faults; {limit}");
+        let awaited = self.awaited_clients.first().map(|it| format!("client {} was not", it.0));
+        let subject = awaited.as_deref().unwrap_or("no client was");
+        let description = format!("{subject} answered for {took} after the faults; {limit}");
         report.fail(self.counts.violation(description));
     }
 }
@@ -74,6 +82,7 @@ impl<M: Machine> Clone for ClientsServed<M> {
         Self {
             counts: self.counts.clone(),
             unanswered_calls: self.unanswered_calls.clone(),
+            awaited_clients: self.awaited_clients.clone(),
             ..*self
         }
     }
@@ -108,10 +117,14 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
             Event::Asked { id, .. } if self.counts.took.is_none() => {
                 self.unanswered_calls.insert(*id);
             }
-            Event::Answered { id, reply, .. }
+            Event::Answered { client, id, reply }
                 if self.unanswered_calls.remove(id)
                     && self.is_answer.map_or(view.is_service(), |is_answer| is_answer(reply)) =>
             {
+                if self.awaited_clients.iter().any(|other| other != client) {
+                    self.awaited_clients.remove(client);
+                    return;
+                }
                 let took = now.since(calm_since);
                 self.counts.exercised(now);
                 self.counts.took = Some(took);

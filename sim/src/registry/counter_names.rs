@@ -5,6 +5,7 @@ use crate::cluster::event::EventKind;
 use crate::registry::AnySystem;
 use crate::run::LEADER_COUNTS;
 use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
+use crate::run::verdict::CLIENTS_NEVER_SERVED;
 use crate::scenario::Scenario;
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 #[must_use]
 pub fn common_counter_names() -> Vec<&'static str> {
     let kinds = EventKind::ALL.iter().map(|kind| kind.name());
-    let others = ["calls", "served", WALL_CLOCK_READ, DEVIATIONS];
+    let others = ["calls", "served", CLIENTS_NEVER_SERVED, WALL_CLOCK_READ, DEVIATIONS];
     kinds.chain(LEADER_COUNTS).chain(others).collect()
 }
 

@@ -5,7 +5,9 @@ use super::faults::FaultState;
 use super::faults::fault_report::FaultReport;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
-use super::verdict::{BUG_NEVER_ACTED, CLIENTS, NO_RANDOM_FAULT, may_exceed_claims};
+use super::verdict::{
+    BUG_NEVER_ACTED, CLIENTS, CLIENTS_NEVER_SERVED, NO_RANDOM_FAULT, may_exceed_claims,
+};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, Property, PropertyKind};
@@ -107,6 +109,11 @@ impl<S: System> Run<'_, S> {
         add_count(&mut counts, "calls", call_count);
         if let Some(operator) = self.operator.as_ref().filter(|it| it.completed_count > 0) {
             add_count(&mut counts, Members::COUNT, operator.completed_count);
+        }
+        // A run that ends early gives its clients no chance.
+        let starved = observers.service.was_served.values().filter(|served| !**served).count();
+        if starved > 0 && matches!(observed, Observed::Held | Observed::Stalled) {
+            add_count(&mut counts, CLIENTS_NEVER_SERVED, starved as u64);
         }
         if !self.system.needs_clients() {
             add_count(&mut counts, CLIENTS, 0);

@@ -35,11 +35,11 @@
 
 use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, View};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::event::{CrashCause, Event};
+use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
 use crate::scenario::{ChaosKind, Members};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
@@ -100,6 +100,8 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     longest_wait_with_quorum: Outage,
     /// The number of answers that served their clients.
     pub(crate) served_count: u64,
+    /// For each client that has made a call, true if it was ever served.
+    pub(crate) was_served: BTreeMap<Client, bool>,
     /// True until a client is served, or until a fault stops a process or cuts a link.
     is_starting: bool,
     outages: Vec<Outage>,
@@ -126,6 +128,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             waiting_with_quorum_since: None,
             longest_wait_with_quorum: Outage::default(),
             served_count: 0,
+            was_served: BTreeMap::new(),
             is_starting: true,
             waiting_since: None,
             outages: Vec::new(),
@@ -220,7 +223,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     ) {
         let now = view.now();
         match event {
-            Event::Asked { .. } => {
+            Event::Asked { client, .. } => {
+                self.was_served.entry(*client).or_default();
                 self.waiting_since.get_or_insert(now);
                 if !self.can_serve_now(view) {
                     self.end_wait_with_quorum(self.quorum_changed_at);
@@ -230,7 +234,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 let since = *self.waiting_unchanged_since.get_or_insert(now);
                 self.judge_wait(view, since, report);
             }
-            Event::Answered { .. } if view.is_service() => {
+            Event::Answered { client, .. } if view.is_service() => {
+                self.was_served.insert(*client, true);
                 self.end_outage(now);
                 if self.can_serve_now(view) {
                     self.end_wait_with_quorum(now);

@@ -29,6 +29,9 @@ pub const NO_INVARIANT: &str = "no invariant was exercised";
 /// The count that is present, and zero, if the system needs no clients.
 pub(super) const CLIENTS: &str = "clients";
 
+/// The count of the clients that made a call, and that no answer of the whole run served.
+pub const CLIENTS_NEVER_SERVED: &str = "clients_never_served";
+
 /// The result of comparing a run with the scenario's expectation.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -348,6 +351,9 @@ fn judge_counts(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
 fn describe_idle_limit<'o>(outcome: &'o Outcome, name: &str, limit: u64) -> Option<&'o str> {
     if LEADER_COUNTS.contains(&name) && !outcome.counts.contains_key(name) {
         return Some("the system reports no leaders");
+    }
+    if name == CLIENTS_NEVER_SERVED && count_of(outcome, "calls") == 0 {
+        return Some("no client made a call");
     }
     let is_unjudged =
         |property: &PropertyOutcome| property.id == name && property.verdict == Finding::NotJudged;

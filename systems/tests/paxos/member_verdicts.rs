@@ -81,3 +81,18 @@ fn a_calm_phase_that_heals_too_few_members_is_inconclusive() {
     assert_judged(&healing(5, &[0, 1]), Verdict::Passed, "");
     assert_judged(&with(&healing(5, &[0, 1]), "calm.hub", json!(0)), Verdict::Passed, "");
 }
+
+#[test]
+fn clients_that_are_never_served_can_be_limited() {
+    let overloaded = scenario_of(
+        "paxos",
+        &json!({
+            "cluster": { "nodes": 3 }, "settings": { "window": 1 }, "duration": "5s",
+            "disks": { "sync": { "min": "20ms", "mean": "30ms" } },
+            "workload": { "clients": 150, "pause": "1ms", "reads": "0%" },
+            "expect": { "at_most": { "clients_never_served": 0 } },
+        }),
+    );
+    assert_judged(&overloaded, Verdict::Failed, "too many `clients_never_served`");
+    assert_judged(&with(&overloaded, "workload.clients", json!(2)), Verdict::Passed, "");
+}
