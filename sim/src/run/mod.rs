@@ -214,10 +214,10 @@ impl<'r, S: System> Run<'r, S> {
 
     /// Handles events in the order of their times until the calm phase is over, a property fails or a limit is reached.
     fn run_events(&mut self) -> Result<Observed, Cancelled> {
-        // A fault can aim at the nodes of a change that has the same time.
-        let all = (0..=u32::MAX).zip(&self.plan.faults);
-        let changes = all.clone().filter(|(_, planned)| planned.change.is_some());
-        for (fault_index, planned) in changes.chain(all.filter(|(_, it)| it.change.is_none())) {
+        // A fault can wait for a change that has the same time, or aim at its nodes.
+        let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
+        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
+        for (fault_index, planned) in faults {
             let begins_at = TrueTime::ZERO.after(planned.fault.at.0);
             if begins_at < self.plan.calm_at {
                 self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));

@@ -159,7 +159,7 @@ impl<S: System> Run<'_, S> {
         self.record_start(index, &fault, &ResolvedTarget { nodes: to, ..Default::default() });
         self.repeat_change(index);
         for (fault_index, _) in due {
-            self.trigger_at_change(fault_index);
+            self.trigger(fault_index);
         }
     }
 

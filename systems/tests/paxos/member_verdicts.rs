@@ -96,3 +96,16 @@ fn clients_that_are_never_served_can_be_limited() {
     assert_judged(&overloaded, Verdict::Failed, "too many `clients_never_served`");
     assert_judged(&with(&overloaded, "workload.clients", json!(2)), Verdict::Passed, "");
 }
+
+#[test]
+fn a_fault_waits_from_its_own_time_on() {
+    let waiting = |fields: Value| {
+        let fault = json!({ "for": "500ms", "partition": { "isolate": { "node": 0 } } });
+        let members = json!({ "spares": 1, "changes": [{ "at": "2s", "add": 1 }] });
+        cluster(4, &members, &json!({ "faults": [merged(fault, &fields)] }))
+    };
+    let at_change = waiting(json!({ "at": "2s", "when": { "seam": "change" } }));
+    assert_eq!(held(&at_change, 1).scripted[0].at_ns, Some(2_000_000_000));
+    let early = json!({ "at": "1ms", "when": { "seam": "accept-sent" }, "reached_by": "leader" });
+    assert_judged(&waiting(early), Verdict::Inconclusive, "`reached_by` matched no process at 1ms");
+}

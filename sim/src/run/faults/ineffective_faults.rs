@@ -35,6 +35,10 @@ pub(super) fn explain(
                 describe_by_kind(kind, miss, state)
             }
         },
+        _ if state.watches_no_process => {
+            let field = if fault.reached_by.is_some() { "`reached_by`" } else { "its target" };
+            return format!("{field} matched no process at {}, when the wait began", fault.at);
+        }
         _ if !state.has_no_target && TrueTime::ZERO.after(fault.at.0) >= end => AFTER_THE_END,
         (_, Some(when)) if !state.has_no_target => {
             let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };

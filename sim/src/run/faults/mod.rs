@@ -41,6 +41,8 @@ use targets::ResolvedTarget;
 pub(super) struct FaultState {
     /// True if the fault's time came, or its seam was reached, and no node or process matched its target.
     pub(super) has_no_target: bool,
+    /// True if no process could reach the fault's seam, because none matched when it began to wait.
+    pub(super) watches_no_process: bool,
     /// True while the fault is in effect.
     pub(super) is_active: bool,
     /// The time at which the fault last began and found a target.
@@ -73,19 +75,18 @@ impl<S: System> Run<'_, S> {
         let PlannedFault { fault, change, .. } = self.plan.faults[fault_index as usize].clone();
         match (change, &fault.when) {
             (Some(change), _) => self.begin_change(fault_index, &change),
-            (None, None) => self.trigger(fault_index, &fault),
+            (None, None) => self.trigger(fault_index),
             (None, Some(when)) => self.await_seam(fault_index, &fault, when),
         }
     }
 
-    /// Begins a fault that has waited for a change of members.
-    pub(super) fn trigger_at_change(&mut self, fault_index: u32) {
-        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
-        self.trigger(fault_index, &fault);
+    pub(super) fn awaits_change(&self, fault: &Fault) -> bool {
+        self.operator.is_some() && fault.when.as_ref().is_some_and(|it| it.seam == Members::CHANGE)
     }
 
     /// Resolves the target of a fault and begins it. If no node or process matches, nothing happens.
-    fn trigger(&mut self, fault_index: u32, fault: &Fault) {
+    pub(super) fn trigger(&mut self, fault_index: u32) {
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         let Some(kind) = fault.fault_kind() else { return };
         let mut rng = self.fault_rng(fault_index);
         let affected = self.resolve_targets_of(kind, &mut rng);
@@ -94,7 +95,7 @@ impl<S: System> Run<'_, S> {
             if let Some(miss) = self.find_obstacle(kind, &affected) {
                 self.cluster.record_miss(fault_index, miss);
             }
-            self.record_start(fault_index, fault, &affected);
+            self.record_start(fault_index, &fault, &affected);
             self.apply(Onset { fault_index, kind, affected: &affected, rng });
         }
     }
@@ -181,6 +182,7 @@ impl<S: System> Run<'_, S> {
         };
         let state = &mut self.fault_states[fault_index as usize];
         (state.rng, state.has_no_target) = (Some(rng), watched.is_empty());
+        state.watches_no_process = watched.process_indices.is_empty();
         let after_effects =
             kind.and_then(FaultKind::after_effects).filter(|_| interruption.is_some());
         let is_any_write = when.seam == WRITE_SEAM && !S::SEAMS.contains(&WRITE_SEAM);
@@ -211,7 +213,7 @@ impl<S: System> Run<'_, S> {
             let affected = ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() };
             self.record_start(fault_index, &fault, &affected);
         } else {
-            self.trigger(fault_index, &fault);
+            self.trigger(fault_index);
         }
     }
 
