@@ -108,6 +108,8 @@ pub(super) struct Steps<'t> {
     pub(super) replies: BTreeMap<&'t str, usize>,
     /// The number of the first line after the last gap.
     pub(super) complete_from: u64,
+    /// The lines in which a fault or a change of members ends. Only the end of a change causes a stop.
+    pub(super) fault_ends: BTreeSet<u64>,
     pub(super) damaged_places: BTreeSet<&'t str>,
     pub(super) processes: BTreeMap<&'t str, Process<'t>>,
 }
@@ -153,7 +155,8 @@ impl<'t> Steps<'t> {
         let process = line.process.as_deref().and_then(|name| self.processes.get(name));
         let latest = process.map(|process| process.latest);
         let owner = match kind {
-            Kind::FaultBegan | Kind::FaultEnded | Kind::Calm => return,
+            Kind::FaultBegan | Kind::Calm => return,
+            Kind::FaultEnded => return self.fault_ends.extend([line.line]),
             // Each power failure restarts the clock.
             Kind::ClockChanged if line.what.starts_with("Restarted") => return,
             Kind::Dropped | Kind::Durable | Kind::Erased if cause.is_none() => return,

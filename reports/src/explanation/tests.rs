@@ -59,6 +59,13 @@ fn told(outcome: &Outcome, trace: &FailureTrace) -> Vec<String> {
 const NOISE: &str = "n2 fired Beat\nn2<n3 sent Ping\n";
 
 #[test]
+fn a_node_that_is_switched_off_does_not_lose_power() {
+    let trace = trace("n1 fault-ended fault 0: change\nn1 crashed Power ^0\nn0 crashed Power");
+    let switched_off = "n1 the change counts as complete, so the operator switches n1 off";
+    assert_eq!(told(&failed(&trace, "", Vec::new()), &trace), [switched_off, "n0 loses power"]);
+}
+
+#[test]
 fn causes_are_followed_and_nothing_is_added() {
     let trace = trace(&format!(
         "n0 fired Retry

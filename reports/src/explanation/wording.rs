@@ -179,6 +179,10 @@ impl Narrator<'_, '_> {
             Kind::ToldExit => format!("learns that {value}"),
             Kind::Booted if line.what == FIRST_LIFE || line.at_ns == 0 => "starts".to_owned(),
             Kind::Booted => "restarts".to_owned(),
+            Kind::Crashed if line.cause.is_some_and(|it| self.steps.fault_ends.contains(&it)) => {
+                let process = line.process.as_deref().unwrap_or("it");
+                format!("the change counts as complete, so the operator switches {process} off")
+            }
             Kind::Crashed if line.what == "Crash" => "crashes".to_owned(),
             Kind::Crashed if line.what == "Power" => "loses power".to_owned(),
             Kind::Crashed => format!("is stopped ({value})"),

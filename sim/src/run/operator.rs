@@ -231,7 +231,12 @@ impl<S: System> Run<'_, S> {
         let change = self.plan.faults[index as usize].change.as_ref();
         // The calm phase has promised the checks that its nodes run.
         if change.is_some_and(|change| change.switch_off) && self.calm_since.is_none() {
+            // In a trace, the end of the change is the cause that tells these stops from power failures.
+            let end_of_change = self.timeline.observers.latest_mark;
             for process_index in self.whole_nodes(removed).process_indices {
+                if self.cluster.process_at(process_index).is_up {
+                    self.timeline.observers.next_cause = end_of_change;
+                }
                 self.cluster.keep_down(process_index, index, CrashCause::Power, &mut self.timeline);
             }
         }

@@ -109,3 +109,13 @@ fn a_fault_waits_from_its_own_time_on() {
     let early = json!({ "at": "1ms", "when": { "seam": "accept-sent" }, "reached_by": "leader" });
     assert_judged(&waiting(early), Verdict::Inconclusive, "`reached_by` matched no process at 1ms");
 }
+
+#[test]
+fn the_end_of_a_change_is_the_cause_of_switching_off() {
+    let change = json!({ "at": "1s", "remove": { "node": 1 }, "switch_off": true });
+    let scenario = cluster(2, &json!({ "changes": [change] }), &json!({ "duration": "2s" }));
+    let mut lines = Vec::new();
+    prepare(&scenario).trace(0, &mut |line| lines.push(line));
+    let first = |kind| lines.iter().find(|line| line.kind == kind).unwrap();
+    assert_eq!(first("crashed").cause, Some(first("fault-ended").line));
+}
