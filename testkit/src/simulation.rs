@@ -1,7 +1,7 @@
 //! The description of a test: nodes, properties, clients and faults.
 
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant};
-use crate::state_checks::{Cluster, Condition, Eventually, StateInvariant};
+use crate::state_checks::{Cluster, Committed, Condition, Eventually, StateInvariant};
 use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, Span};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
@@ -26,7 +26,7 @@ type Role<M> = (&'static str, fn(&M) -> bool);
 
 /// The functions of [`Simulation::members`].
 pub(crate) struct MemberFunctions<M: Machine> {
-    pub(crate) committed: fn(&M) -> (u64, NodeSet),
+    pub(crate) committed: Committed<M>,
     pub(crate) change_call: fn(ChangeRequest) -> Option<M::Call>,
 }
 
@@ -250,7 +250,7 @@ impl<M: Machine> Simulation<M> {
         )
     }
 
-    /// Requires that `holds` becomes true within this time after the faults. It sees only the healed nodes, once all of them
+    /// Requires that `holds` becomes true within this time after the faults. It sees only the healed members, once all of them
     /// run.
     pub fn eventually(
         mut self,
@@ -260,12 +260,11 @@ impl<M: Machine> Simulation<M> {
     ) -> Self {
         let holds = Arc::new(holds);
         self.calm_bound = self.calm_bound.max(within);
-        self.with_property(
-            Liveness,
-            name,
-            "must become true after the faults",
-            move |property, _| Box::new(Eventually::new(property, within, Arc::clone(&holds))),
-        )
+        let demand = "must become true after the faults";
+        self.with_property(Liveness, name, demand, move |property, own| {
+            let committed = own.membership.as_ref().map(|functions| functions.committed);
+            Box::new(Eventually::new(property, within, Arc::clone(&holds), committed))
+        })
     }
 
     /// Requires that a client gets a result within this time after the faults.

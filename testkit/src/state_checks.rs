@@ -179,7 +179,10 @@ where
     }
 }
 
-pub(crate) struct Eventually<F> {
+/// A function that returns the newest members that a node knows, after their version.
+pub(crate) type Committed<M> = fn(&M) -> (u64, NodeSet);
+
+pub(crate) struct Eventually<M, F> {
     counts: PropertyCounts,
     holds: Arc<F>,
     /// The beginning of the calm phase, and the nodes that it has healed.
@@ -188,22 +191,31 @@ pub(crate) struct Eventually<F> {
     active: NodeSet,
     /// The time from the beginning of the calm phase to the latest step, if the condition was true after it.
     true_at: Option<Span>,
+    /// `None` if the members are fixed.
+    committed: Option<Committed<M>>,
+    /// The newest result of `committed`. During a change, the calm phase also heals nodes that leave or never join.
+    members: Option<(u64, NodeSet)>,
 }
 
-impl<F> Eventually<F> {
-    pub(crate) const fn new(property: &'static Property, within: Span, holds: Arc<F>) -> Self {
+impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
+    pub(crate) const fn new(
+        property: &'static Property,
+        within: Span,
+        holds: Arc<F>,
+        committed: Option<Committed<M>>,
+    ) -> Self {
         let counts = PropertyCounts { bound: Some(within), ..PropertyCounts::new(property) };
-        Self { counts, holds, calm: None, active: NodeSet::EMPTY, true_at: None }
+        let active = NodeSet::EMPTY;
+        Self { counts, holds, calm: None, active, true_at: None, committed, members: None }
     }
 
     /// Judges the present state, until the condition was true once.
-    fn judge<M: Machine>(&mut self, view: View<'_, M>, is_last: bool, report: &mut Report)
-    where
-        F: Fn(Cluster<'_, M>) -> bool,
-    {
-        let Some((since, visible)) = self.calm.filter(|_| self.counts.took.is_none()) else {
+    fn judge(&mut self, view: View<'_, M>, is_last: bool, report: &mut Report) {
+        let Some((since, healed)) = self.calm.filter(|_| self.counts.took.is_none()) else {
             return;
         };
+        let members = self.members.map(|(_, members)| members.intersection(healed));
+        let visible = members.filter(|members| !members.is_empty()).unwrap_or(healed);
         let (cluster, took) = (Cluster { view, visible }, view.now().since(since));
         let bound = self.counts.bound.unwrap_or_default();
         let (is_over, are_up) =
@@ -231,7 +243,7 @@ impl<F> Eventually<F> {
     }
 }
 
-impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool + Send + Sync> Check<M> for Eventually<F> {
+impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool + Send + Sync> Check<M> for Eventually<M, F> {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[EventKind::Calm])
     }
@@ -248,6 +260,8 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool + Send + Sync> Check<M> for Event
     }
 
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
+        let known = self.committed.and_then(|committed| view.machine(process).map(committed));
+        self.members = self.members.max(known);
         if self.calm.is_some() {
             self.active.insert(process.node);
         }

@@ -98,7 +98,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
-        self.core_of(NodeSet::first(setup.scenario.cluster.nodes), view)
+        self.core_of(setup.scenario.founders(), view)
     }
 
     fn membership(&self) -> Option<&dyn Membership<M>> {

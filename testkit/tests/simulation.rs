@@ -1,5 +1,6 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
+use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::scenario::{Crash, Scenario};
 use interregnum_testkit::prelude::*;
 use std::collections::{BTreeMap, HashMap};
@@ -355,4 +356,24 @@ fn one_served_client_does_not_stand_for_all() {
     let limit = [("clients_never_served".to_owned(), 1)].into();
     let limited = serving(3).scenario(|scenario| scenario.expect.at_most = limit);
     failure(limited, 0..1, &["too many `clients_never_served`: 2"]);
+}
+
+#[test]
+fn liveness_waits_neither_for_a_removed_node_nor_for_replies_to_the_operator() {
+    const ANSWERED: Property = Property::liveness("T1", "answered", "each call is answered");
+    // The change is complete 200 ms after the calm phase has healed all three nodes.
+    let committed =
+        |node: &Node| (node.number, NodeSet::first(if node.number < 110 { 3 } else { 2 }));
+    let ignores_operator: Script = |_, input, cx| match input {
+        Input::Call { id, .. } if id.0 >> 32 < 2 => cx.reply(id, 0),
+        _ => {}
+    };
+    simulation(3, ignores_operator)
+        .clients(1, |_| ())
+        .eventually("two are left", Span::secs(1), |cluster| cluster.nodes().count() == 2)
+        .check(|| CallsAnswered::new(&ANSWERED, Span::millis(100)).with_earlier_calls())
+        .members(0, committed, |_| Some(()))
+        .changes([MemberChange::at(Span::secs(1)).removing(2)])
+        .random_faults([])
+        .assert_holds(0..2);
 }

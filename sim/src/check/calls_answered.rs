@@ -4,8 +4,9 @@
 //! served.
 
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
+use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::event::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, NodeSet, Span, StableHash};
 use litemap::LiteMap;
 
@@ -113,7 +114,8 @@ impl<M: Machine> Check<M> for CallsAnswered {
                 self.unanswered_calls.retain(|_, call| core.contains(call.node));
                 self.unanswered_calls.iter_mut().for_each(|(_, call)| call.due_since = now);
             }
-            Event::Called { process, id, .. } => {
+            // The operator's calls need no reply.
+            Event::Called { process, id, .. } if client_of(*id) != Some(Client::OPERATOR) => {
                 let is_tracked = match self.healed {
                     None => self.includes_earlier_calls,
                     Some(healed) => {
