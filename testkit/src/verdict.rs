@@ -16,9 +16,10 @@ use interregnum_sim::scenario::{
 };
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::collections::BTreeMap;
+use std::io::{self, Write as _};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
-use std::{env, fs};
+use std::{env, fs, thread};
 
 /// Up to this number of seeds, each run is made twice and compared. Of more, only some are.
 const MAX_FULLY_REPEATED: u64 = 16;
@@ -30,7 +31,7 @@ impl<M: Machine> Simulation<M> {
     /// | --- | --- |
     /// | `INTERREGNUM_SEED` | runs only this seed |
     /// | `INTERREGNUM_SCENARIO` | runs this file with its seed, if it is for this system |
-    /// | `INTERREGNUM_BUG` | plants this bug, if the test has it, so that its failure is explained |
+    /// | `INTERREGNUM_BUG` | plants this bug, so that its failure is explained; a test without it prints a warning |
     ///
     /// # Panics
     /// - If a run fails. The message explains the failure, and names a page about it in cargo's `target` folder.
@@ -52,6 +53,24 @@ fn variable(name: &str) -> Option<String> {
     Some(env::var_os(name)?.to_string_lossy().into_owned()).filter(|text| !text.is_empty())
 }
 
+/// Returns the id of the bug in `INTERREGNUM_BUG`. An unknown name is no failure, because it may belong to another test.
+fn requested_bug(system: &dyn AnySystem) -> Option<String> {
+    let name = variable("INTERREGNUM_BUG")?;
+    let bug = system.mutants().iter().find(|bug| bug.bug == name || bug.id == name);
+    if bug.is_none() {
+        let known = Vec::from_iter(system.mutants().iter().map(|bug| format!("`{}`", bug.bug)));
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        warn(&format!("has no planted bug `{name}`, and ignores INTERREGNUM_BUG; it has {known}"));
+    }
+    bug.map(|bug| bug.id.to_owned())
+}
+
+/// Prints a warning about the running test. `cargo test` would hide `eprintln!` if the test passes.
+fn warn(text: &str) {
+    let line = format!("warning: test `{}` {text}\n", thread::current().name().unwrap_or("main"));
+    let _ = io::stderr().write_all(line.as_bytes());
+}
+
 fn run_test(
     registry: &Registry,
     own: &Scenario,
@@ -66,7 +85,9 @@ fn run_test(
             .ok()
             .and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
         // A file with mistakes is loaded, so that they are shown.
-        json.is_none_or(|json| json["system"] == system.id())
+        let other = json.filter(|json| json["system"] != system.id());
+        let text = format!("ignores INTERREGNUM_SCENARIO, which is not for `{}`", system.id());
+        other.inspect(|_| warn(&text)).is_none()
     };
     let requested_file = variable("INTERREGNUM_SCENARIO").map(PathBuf::from).filter(is_own);
     let mut scenario = match requested_file.as_ref().or(file.as_ref()) {
@@ -74,9 +95,7 @@ fn run_test(
         None => own.clone(),
     };
     (scenario.expect.observed, scenario.expect.invariant) = (ExpectedResult::Held, None);
-    let bug = variable("INTERREGNUM_BUG").map(|name| format!("{}/{name}", system.id()));
-    scenario.mutant =
-        bug.filter(|id| system.mutants().iter().any(|bug| bug.id == id)).or(scenario.mutant);
+    scenario.mutant = requested_bug(system).or(scenario.mutant);
     let loaded = test.load(&scenario)?;
     if let Some(text) = variable("INTERREGNUM_SEED") {
         let seed =

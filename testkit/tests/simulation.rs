@@ -377,3 +377,12 @@ fn liveness_waits_neither_for_a_removed_node_nor_for_replies_to_the_operator() {
         .random_faults([])
         .assert_holds(0..2);
 }
+
+#[test]
+fn a_test_that_passes_without_the_requested_bug_names_its_own() {
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = test.arg("has_tested_nothing").env("INTERREGNUM_BUG", "fsat").output().unwrap();
+    let warnings = String::from_utf8(output.stderr).unwrap();
+    let expected = "has no planted bug `fsat`, and ignores INTERREGNUM_BUG; it has `fast`";
+    assert!(output.status.success() && warnings.contains(expected), "{warnings}");
+}
