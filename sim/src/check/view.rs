@@ -72,7 +72,7 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns the nodes that run processes.
     #[must_use]
     pub fn nodes(self) -> NodeSet {
-        self.cluster.nodes()
+        self.cluster.hardware().nodes()
     }
 
     /// Returns every process, running or not.
@@ -83,19 +83,19 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns true if `process` is running. A paused process counts as running.
     #[must_use]
     pub fn is_up(self, process: ProcessId) -> bool {
-        self.cluster.is_up(process)
+        self.cluster.hardware().is_up(process)
     }
 
     /// Returns true if `process` is paused.
     #[must_use]
     pub fn is_paused(self, process: ProcessId) -> bool {
-        self.cluster.is_paused(process)
+        self.cluster.hardware().is_paused(process)
     }
 
     /// Returns true if a fault keeps `process` down or paused, even if the process should not run anyway.
     #[must_use]
     pub fn is_stopped(self, process: ProcessId) -> bool {
-        self.cluster.is_stopped(process)
+        self.cluster.hardware().is_stopped(process)
     }
 
     /// Returns the state of `process`. Returns `None` if it is down or in the middle of a step.
@@ -113,7 +113,7 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns the number of times that `process` has started.
     #[must_use]
     pub fn start_count(self, process: ProcessId) -> u32 {
-        self.cluster.start_count(process)
+        self.cluster.hardware().start_count(process)
     }
 
     /// Returns the places of `node`'s volumes that faults damaged and that have not been rewritten since. Only damage
@@ -154,25 +154,25 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns true if the disk of `node` was ever replaced by a blank one.
     #[must_use]
     pub fn had_disk_replaced(self, node: NodeId) -> bool {
-        self.cluster.had_disk_replaced(node)
+        self.cluster.hardware().had_disk_replaced(node)
     }
 
     /// Returns true if no fault keeps the shared disk off the network.
     #[must_use]
     pub fn is_disk_up(self, disk: NodeId) -> bool {
-        self.cluster.is_disk_up(disk)
+        self.cluster.hardware().is_disk_up(disk)
     }
 
     /// Returns true if messages can reach `to` from `from`.
     #[must_use]
     pub fn is_connected(self, from: NodeId, to: NodeId) -> bool {
-        self.cluster.is_connected(from, to)
+        self.cluster.hardware().is_connected(from, to)
     }
 
     /// Returns the reading of a node's monotonic clock.
     #[must_use]
     pub fn local_time(self, node: NodeId) -> LocalTime {
-        self.cluster.local_time(node, self.now)
+        self.cluster.hardware().local_time(node, self.now)
     }
 
     /// Returns the true time at which `deadline` passed on the clock of `node`, or `None` if it has not. Assumes that
@@ -187,32 +187,22 @@ impl<'a, M: Machine> View<'a, M> {
     }
 }
 
-/// The source of a view: a cluster, or one layer of it. The methods are those of [`View`].
-trait ClusterAccess<M: Machine>: Debug {
+/// The part of a view that is the same in all layers.
+trait Hardware {
     fn nodes(&self) -> NodeSet;
-    fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_>;
     fn is_up(&self, process: ProcessId) -> bool;
     fn is_paused(&self, process: ProcessId) -> bool;
     fn is_stopped(&self, process: ProcessId) -> bool;
-    fn machine(&self, process: ProcessId) -> Option<&M>;
-    fn config(&self, process: ProcessId) -> Option<&M::Config>;
     fn start_count(&self, process: ProcessId) -> u32;
-    fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_>;
-    fn can_read(&self, node: NodeId, place: DiskPlace) -> bool;
-    fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool;
     fn had_disk_replaced(&self, node: NodeId) -> bool;
     fn is_disk_up(&self, disk: NodeId) -> bool;
     fn is_connected(&self, from: NodeId, to: NodeId) -> bool;
     fn local_time(&self, node: NodeId, now: TrueTime) -> LocalTime;
 }
 
-impl<M: Machine> ClusterAccess<M> for Cluster<M> {
+impl<M: Machine> Hardware for Cluster<M> {
     fn nodes(&self) -> NodeSet {
         self.computers()
-    }
-
-    fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_> {
-        Box::new(self.processes().map(|process| process.id))
     }
 
     fn is_up(&self, process: ProcessId) -> bool {
@@ -227,28 +217,8 @@ impl<M: Machine> ClusterAccess<M> for Cluster<M> {
         self.process(process).is_some_and(|process| process.is_stopped())
     }
 
-    fn machine(&self, process: ProcessId) -> Option<&M> {
-        self.process(process)?.machine.as_deref()
-    }
-
-    fn config(&self, process: ProcessId) -> Option<&M::Config> {
-        Some(self.process(process)?.config())
-    }
-
     fn start_count(&self, process: ProcessId) -> u32 {
         self.process(process).map_or(0, |process| process.life)
-    }
-
-    fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_> {
-        Box::new(self.defective_places(node))
-    }
-
-    fn can_read(&self, node: NodeId, place: DiskPlace) -> bool {
-        matches!(self.content_at(node, place), SlotContent::Intact { .. })
-    }
-
-    fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool {
-        matches!(self.content_at(node, place), SlotContent::Unreadable)
     }
 
     fn had_disk_replaced(&self, node: NodeId) -> bool {
@@ -268,29 +238,58 @@ impl<M: Machine> ClusterAccess<M> for Cluster<M> {
     }
 }
 
+/// The source of a view: a cluster, or one layer of it. The methods are those of [`View`].
+trait ClusterAccess<M: Machine>: Debug {
+    fn hardware(&self) -> &dyn Hardware;
+    fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_>;
+    fn machine(&self, process: ProcessId) -> Option<&M>;
+    fn config(&self, process: ProcessId) -> Option<&M::Config>;
+    fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_>;
+    fn can_read(&self, node: NodeId, place: DiskPlace) -> bool;
+    fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool;
+}
+
+impl<M: Machine> ClusterAccess<M> for Cluster<M> {
+    fn hardware(&self) -> &dyn Hardware {
+        self
+    }
+
+    fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_> {
+        Box::new(self.processes().map(|process| process.id))
+    }
+
+    fn machine(&self, process: ProcessId) -> Option<&M> {
+        self.process(process)?.machine.as_deref()
+    }
+
+    fn config(&self, process: ProcessId) -> Option<&M::Config> {
+        Some(self.process(process)?.config())
+    }
+
+    fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_> {
+        Box::new(self.defective_places(node))
+    }
+
+    fn can_read(&self, node: NodeId, place: DiskPlace) -> bool {
+        matches!(self.content_at(node, place), SlotContent::Intact { .. })
+    }
+
+    fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool {
+        matches!(self.content_at(node, place), SlotContent::Unreadable)
+    }
+}
+
 /// A view of one layer. It passes each question to the view of the whole system, and translates places on disks.
 #[derive(Debug)]
 struct LayerView<'a, U: Machine>(View<'a, U>);
 
 impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {
-    fn nodes(&self) -> NodeSet {
-        self.0.nodes()
+    fn hardware(&self) -> &dyn Hardware {
+        self.0.cluster.hardware()
     }
 
     fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_> {
         Box::new(self.0.processes().filter(|process| process.part == U::PART))
-    }
-
-    fn is_up(&self, process: ProcessId) -> bool {
-        self.0.is_up(process)
-    }
-
-    fn is_paused(&self, process: ProcessId) -> bool {
-        self.0.is_paused(process)
-    }
-
-    fn is_stopped(&self, process: ProcessId) -> bool {
-        self.0.is_stopped(process)
     }
 
     fn machine(&self, process: ProcessId) -> Option<&L> {
@@ -299,10 +298,6 @@ impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {
 
     fn config(&self, process: ProcessId) -> Option<&L::Config> {
         U::layer_config(self.0.config(process)?)
-    }
-
-    fn start_count(&self, process: ProcessId) -> u32 {
-        self.0.start_count(process)
     }
 
     fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_> {
@@ -315,21 +310,5 @@ impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {
 
     fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool {
         self.0.is_unreadable(node, DiskPlace { volume: U::outward(place.volume), ..place })
-    }
-
-    fn had_disk_replaced(&self, node: NodeId) -> bool {
-        self.0.had_disk_replaced(node)
-    }
-
-    fn is_disk_up(&self, disk: NodeId) -> bool {
-        self.0.is_disk_up(disk)
-    }
-
-    fn is_connected(&self, from: NodeId, to: NodeId) -> bool {
-        self.0.is_connected(from, to)
-    }
-
-    fn local_time(&self, node: NodeId, _: TrueTime) -> LocalTime {
-        self.0.local_time(node)
     }
 }

@@ -20,7 +20,6 @@ use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
-use std::sync::Arc;
 
 /// Links that are cut, from each node of the first set to each node of the second.
 type CutLinks = Vec<(NodeSet, NodeSet)>;
@@ -207,11 +206,10 @@ impl<S: System> Run<'_, S> {
         let lost_messages = describe_lost_messages(&affected.cut_links);
         let choice = ("no messages in the calm phase".to_owned(), lost_messages);
         self.plan.random_choices.push(choice);
-        let planned = PlannedFault::by_calm_phase(now);
-        let (fault_index, fault) = (self.next_fault_index(), Arc::clone(&planned.fault));
-        self.plan.faults.push(planned);
+        let fault_index = self.next_fault_index();
+        self.plan.faults.push(PlannedFault::by_calm_phase(now));
         self.fault_states.push(FaultState::default());
-        self.record_start(fault_index, &fault, &affected);
+        self.record_start(fault_index, &affected);
     }
 }
 

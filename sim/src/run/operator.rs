@@ -16,7 +16,6 @@ use crate::scenario::{MemberChange, Members, Scenario};
 use crate::system::{ChangeRequest, SufficientSets, System};
 use interregnum_core::{NodeSet, Span};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// The shortest time between two calls of one change.
 const MIN_INTERVAL: Span = Span::millis(10);
@@ -155,8 +154,7 @@ impl<S: System> Run<'_, S> {
         operator.latest = [to.difference(from), from.difference(to)];
         operator.waiting_faults.values_mut().for_each(|count| *count = count.saturating_sub(1));
         let due = Vec::from_iter(operator.waiting_faults.extract_if(.., |_, count| *count == 0));
-        let fault = Arc::clone(&self.plan.faults[index as usize].fault);
-        self.record_start(index, &fault, &ResolvedTarget { nodes: to, ..Default::default() });
+        self.record_start(index, &ResolvedTarget { nodes: to, ..Default::default() });
         self.repeat_change(index);
         for (fault_index, _) in due {
             self.trigger(fault_index);

@@ -95,7 +95,7 @@ impl<S: System> Run<'_, S> {
             if let Some(miss) = self.find_obstacle(kind, &affected) {
                 self.cluster.record_miss(fault_index, miss);
             }
-            self.record_start(fault_index, &fault, &affected);
+            self.record_start(fault_index, &affected);
             self.apply(Onset { fault_index, kind, affected: &affected, rng });
         }
     }
@@ -128,21 +128,15 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Records that a fault has begun, and schedules its end.
-    pub(super) fn record_start(
-        &mut self,
-        fault_index: u32,
-        fault: &Fault,
-        affected: &ResolvedTarget,
-    ) {
-        let now = self.timeline.time();
+    pub(super) fn record_start(&mut self, fault_index: u32, affected: &ResolvedTarget) {
+        let (now, planned) = (self.timeline.time(), &self.plan.faults[fault_index as usize]);
         let state = &mut self.fault_states[fault_index as usize];
         state.is_active = true;
         state.affected = affected.clone();
         state.began_at = Some(now);
-        state.ends_at = fault.lasts.map(|lasts| now.after(lasts.0));
+        state.ends_at = planned.fault.lasts.map(|lasts| now.after(lasts.0));
         let ends_at = state.ends_at;
         // The event contains the id and not the index in the plan, so that a plan written to a file gives the same run.
-        let planned = &self.plan.faults[fault_index as usize];
         let kind = kind_in_events(planned, affected);
         let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
         self.timeline.see(&self.cluster, &began);
@@ -203,15 +197,13 @@ impl<S: System> Run<'_, S> {
         let ReachedSeam { fault: fault_index, process_index, is_interrupted } = reached;
         let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         if is_interrupted {
-            let nodes = [self.cluster.process_at(process_index).id.node].into_iter().collect();
+            let process = self.single_processes(vec![self.cluster.process_at(process_index).id]);
             if fault.fault_kind().is_some_and(stops_clocks) {
-                let whole_node = self.whole_nodes(nodes);
-                self.record_start(fault_index, &fault, &whole_node);
+                let whole_node = self.whole_nodes(process.nodes);
+                self.record_start(fault_index, &whole_node);
                 return self.suspend(fault_index, &whole_node);
             }
-            let process_indices = vec![process_index];
-            let affected = ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() };
-            self.record_start(fault_index, &fault, &affected);
+            self.record_start(fault_index, &process);
         } else {
             self.trigger(fault_index);
         }

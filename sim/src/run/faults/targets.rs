@@ -191,13 +191,11 @@ impl<S: System> Run<'_, S> {
     fn process_of_part(&self, node: NodeId, part_name: &str) -> ResolvedTarget {
         let part = self.system.parts().iter().position(|name| *name == part_name);
         let index = part.and_then(|part| self.cluster.processes_of(node).nth(part));
-        let nodes = index.map(|_| node).into_iter().collect();
-        let process_indices = index.into_iter().collect();
-        ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }
+        self.single_processes(Vec::from_iter(index.map(|index| self.cluster.process_at(index).id)))
     }
 
     /// Returns only these processes, not the others of their nodes.
-    fn single_processes(&self, ids: Vec<ProcessId>) -> ResolvedTarget {
+    pub(super) fn single_processes(&self, ids: Vec<ProcessId>) -> ResolvedTarget {
         let nodes = ids.iter().map(|id| id.node).collect();
         let process_indices = ids.iter().filter_map(|id| self.cluster.process_index(*id)).collect();
         ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }

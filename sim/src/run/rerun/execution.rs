@@ -288,14 +288,16 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
     fn record_fault(&mut self, injected: &InjectedFault, begins: bool) {
         let planned = &mut self.run.plan.faults[injected.fault as usize];
         planned.file_index = Some(injected.fault as usize);
-        let fault = Fault { lasts: None, ..Fault::clone(&planned.fault) };
+        // The recording says when the fault ends.
+        planned.fault = Fault { lasts: None, ..Fault::clone(&planned.fault) }.into();
+        let is_pause = planned.fault.pause.is_some();
         let affected = injected.targets.resolved(&self.run.cluster);
         if begins {
-            self.run.record_start(injected.fault, &fault, &affected);
+            self.run.record_start(injected.fault, &affected);
         } else {
             self.run.record_end(injected.fault);
         }
-        if fault.pause.is_none() {
+        if !is_pause {
             return;
         }
         for process_index in affected.process_indices {
