@@ -1,6 +1,7 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
 use interregnum_sim::check::CallsAnswered;
+use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::{Crash, Scenario};
 use interregnum_testkit::prelude::*;
 use std::collections::{BTreeMap, HashMap};
@@ -385,4 +386,18 @@ fn a_test_that_passes_without_the_requested_bug_names_its_own() {
     let warnings = String::from_utf8(output.stderr).unwrap();
     let expected = "has no planted bug `fsat`, and ignores INTERREGNUM_BUG; it has `fast`";
     assert!(output.status.success() && warnings.contains(expected), "{warnings}");
+}
+
+#[test]
+fn a_healed_majority_that_cannot_serve_passes_only_with_a_required_count() {
+    let too_few = || {
+        let all = idle(3).needs_all_nodes().eventually("true", Span::secs(1), |_| true);
+        all.invariant("safe", (), |(), _| true)
+    };
+    let mut scenario = Scenario::new("node");
+    (scenario.cluster.nodes, scenario.calm.healed) = (3, Some(vec![0, 1]));
+    let outcome = register(too_few()).prepare(&scenario).unwrap().run(0);
+    assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Inconclusive);
+    scenario.expect.at_least.insert("safe".to_owned(), 1);
+    assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Passed);
 }

@@ -236,14 +236,20 @@ fn is_by_chance(reason: &str) -> bool {
 }
 
 /// Returns true if the nodes in `calm.healed` could not serve, although the system claims liveness in this run.
+///
+/// A scenario may show on purpose that a system stands still with a majority. It then requires counts in `at_least`.
 fn heals_too_few(scenario: &Scenario, outcome: &Outcome) -> bool {
+    let Some(listed) = &scenario.calm.healed else { return false };
     let is_claimed = |property: &PropertyOutcome| {
         property.kind == PropertyKind::Liveness && property.verdict != Finding::NotJudged
     };
     // The calm phase then heals only shared disks.
     let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
     let nodes = outcome.nodes_drawn().unwrap_or(scenario.cluster.nodes);
-    scenario.calm.healed.is_some()
+    let is_majority = listed.iter().filter(|node| **node < nodes).count() > usize::from(nodes / 2);
+    let is_intended =
+        is_majority && scenario.has_fixed_members() && !scenario.expect.at_least.is_empty();
+    !is_intended
         && healed.is_some_and(|healed| healed.iter().all(|node| *node >= nodes))
         && outcome.properties.iter().any(is_claimed)
 }

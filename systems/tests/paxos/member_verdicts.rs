@@ -77,6 +77,8 @@ fn a_calm_phase_that_heals_too_few_members_is_inconclusive() {
         cluster(nodes, &json!({ "spares": nodes - 3 }), &fields)
     };
     assert_judged(&healing(3, &[0]), Verdict::Inconclusive, "heals too few");
+    let counting = with(&healing(3, &[0]), "expect.at_least.served", json!(1));
+    assert_judged(&counting, Verdict::Inconclusive, "heals too few");
     assert_judged(&healing(5, &[0, 3, 4]), Verdict::Inconclusive, "heals too few");
     assert_judged(&healing(5, &[0, 1]), Verdict::Passed, "");
     assert_judged(&with(&healing(5, &[0, 1]), "calm.hub", json!(0)), Verdict::Passed, "");
