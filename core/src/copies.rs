@@ -17,7 +17,8 @@ use crate::{DiskImage, DiskPlace, SlotContent, StableHash};
 /// The result of reading both copies at a start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub enum FoundCopies<R> {
-    /// No record was ever committed.
+    /// No record was ever committed. An uncommitted first copy may be unreadable now, and readable at a later start. That
+    /// is as harmless as a late request, unless the record refers to other data: then overwrite it before that data.
     Nothing,
     /// Both places hold the same record.
     Twice(R),
@@ -28,7 +29,7 @@ pub enum FoundCopies<R> {
         /// The copy to write first, 0 or 1.
         worse: u8,
     },
-    /// Both copies are bad, so the last committed record is unknown.
+    /// Both copies were written and neither is good, so the last committed record is unknown.
     Lost,
 }
 
@@ -52,15 +53,15 @@ pub fn read<R, T: PartialEq>(
         }
     };
     match (read_copy(0), read_copy(1)) {
-        (None, None) => FoundCopies::Lost,
         (Some(Some(first)), Some(Some(second))) if first == second => FoundCopies::Twice(first),
         (Some(Some(first)), Some(Some(second))) if is_newer(&second, &first) => {
             FoundCopies::Once { record: second, worse: 0 }
         }
         (Some(Some(first)), _) => FoundCopies::Once { record: first, worse: 1 },
         (_, Some(Some(second))) => FoundCopies::Once { record: second, worse: 0 },
-        // The first copy is always written first. If it is damaged and the second is empty, no record was committed.
-        (Some(None) | None, Some(None) | None) => FoundCopies::Nothing,
+        // The first copy is always written first, so only an empty second one shows that no record was committed.
+        (_, Some(None)) => FoundCopies::Nothing,
+        (_, None) => FoundCopies::Lost,
     }
 }
 
@@ -163,6 +164,7 @@ mod tests {
         );
         assert_eq!(read_copies([old(0), new(1)]), FoundCopies::Once { record: 4, worse: 0 });
         assert_eq!(read_copies([SlotContent::Damaged, SlotContent::Unreadable]), FoundCopies::Lost);
+        assert_eq!(read_copies([SlotContent::Empty, SlotContent::Unreadable]), FoundCopies::Lost);
         // A misdirected record is not a copy of this one.
         assert_eq!(read_copies([intact(1, 9), SlotContent::Damaged]), FoundCopies::Lost);
     }

@@ -239,7 +239,6 @@ fn scenario(
         json!({ "min": "0s", "mean": span, "max": span })
     };
     let mut workload = json!({ "roles": roles.len().max(1), "users": 1 });
-    // Until its first change, a cluster behaves like one with fixed members, which has more checks.
     if roster.era > 0 {
         workload["members"] = json!({ "spares": roster.id_count() - cluster.founder_count() });
     }

@@ -87,6 +87,7 @@ pub struct Config<R> {
     /// The nodes that `settings.members` counts. They are the first ones, except in later eras.
     #[stable_hash(skip)]
     members: NodeSet,
+    pub(super) expects_stops: bool,
 }
 
 /// The reason why settings were rejected.
@@ -161,13 +162,19 @@ impl<R> Config<R> {
         // Nodes with different lease terms must not take part in one lease.
         let tag =
             to_cluster_id(Fingerprint::of(&(settings.cluster, settings.members, settings.lease)));
-        Self { rules, me, cluster, tag, settings, members }
+        Self { rules, me, cluster, tag, settings, members, expects_stops: true }
     }
 
     /// Returns the same configuration for another node. [`Eras`](super::Eras) treats a node that is no member as a spare.
     #[must_use]
     pub fn for_node(self, me: NodeId) -> Self {
         Self { me, ..self }
+    }
+
+    /// Promises [`Eras`](super::Eras) that the members will not change. A search can then use the reductions of `Paxos`.
+    #[must_use]
+    pub fn without_stops(self) -> Self {
+        Self { expects_stops: false, ..self }
     }
 
     /// Returns the configuration in an era. Each era is a cluster of its own, and era 0 is the present one.

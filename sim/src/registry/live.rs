@@ -10,7 +10,6 @@ use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::staging::stage;
 use crate::run::trace::Recorder;
-use crate::scenario::Members;
 use crate::scenario::join_mistakes;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use interregnum_core::encoded::{
@@ -149,7 +148,7 @@ pub(super) fn list_processes<S: System<Process: EncodableMachine>>(
     if let Some(reason) = system.only_simulated(setup) {
         return Err(reason);
     }
-    if system.membership().is_some() && setup.scenario.workload.contains_key(Members::FIELD) {
+    if system.membership().is_some() && !setup.scenario.has_fixed_members() {
         return Err("changes of members are only simulated".to_owned());
     }
     let mut targets = setup.scenario.faults.iter().flat_map(|fault| fault.targets());

@@ -3,7 +3,7 @@
 //! Users repeat calls that get no answer, and watchers do, too. So a lost answer would otherwise go unnoticed.
 
 use crate::forgetting::KEPT_CALLS;
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::SI9;
 use interregnum_core::leadership::{Call, LastKnownChange, Message, RoleId, STORE};
 use interregnum_core::{CallId, Layers, ProcessId};
@@ -116,7 +116,7 @@ impl CallCheck {
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for CallCheck {
+impl CheckRule<Process> for CallCheck {
     const PROPERTIES: &[Property] = &[SI9];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Called,
@@ -128,12 +128,7 @@ impl<L: TableLog> CheckRule<Process<L>> for CallCheck {
         EventKind::Halted,
     ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        _: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call: &Layers::Upper(call) } => {
                 self.on_input(process, judge).on_call(id, call);

@@ -7,7 +7,7 @@
 use interregnum_core::leadership::{
     Call, LastKnownChange, LeaderChange, News, Priority, Reply, RoleId, STORE,
 };
-use interregnum_core::{CallId, Layers, NodeId, NodePart, ProcessId, Span};
+use interregnum_core::{CallId, Layers, Machine, NodeId, NodePart, ProcessId, Span};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::Client;
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
 
 use crate::LeadershipSettings;
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 
 /// The probability that the next call of a leader's user renews its period.
 const RENEWALS: Ratio = Ratio::ppm(50_000);
@@ -188,11 +188,7 @@ impl UsersAndWatchers {
     }
 
     /// Asks for the change that follows the last one known.
-    fn ask_for_next_change(
-        &mut self,
-        caller: Client,
-        clients: &mut ClientContext<'_, Process<impl TableLog>>,
-    ) {
+    fn ask_for_next_change(&mut self, caller: Client, clients: &mut ClientContext<'_, Process>) {
         let timeout = self.answer_timeout;
         let Some(watcher) = self.watcher(caller) else { return };
         let call = Call::Watch { role: watcher.role, after: watcher.last_known };
@@ -216,11 +212,7 @@ impl UsersAndWatchers {
 
     /// Sends the next request of a user. A user whose process leads acts in the role, and sometimes leaves or moves it.
     /// Any other user asks to lead.
-    fn send_request(
-        &mut self,
-        caller: Client,
-        clients: &mut ClientContext<'_, Process<impl TableLog>>,
-    ) {
+    fn send_request(&mut self, caller: Client, clients: &mut ClientContext<'_, Process>) {
         let Some(user) = self.users.get_mut(caller.0 as usize) else { return };
         // After a timeout, the user does not know whether its process still leads: the process or the store may have
         // restarted.
@@ -265,11 +257,7 @@ impl UsersAndWatchers {
     }
 
     /// Chooses a role for a user at random, and a priority if the workload has several.
-    fn choose_role(
-        &mut self,
-        caller: Client,
-        clients: &mut ClientContext<'_, Process<impl TableLog>>,
-    ) {
+    fn choose_role(&mut self, caller: Client, clients: &mut ClientContext<'_, Process>) {
         let roles: Vec<_> = (0..self.settings.roles).map(RoleId).collect();
         if let (Some(user), Some(role)) =
             (self.users.get_mut(caller.0 as usize), clients.rng().choose(&roles))
@@ -288,24 +276,24 @@ impl UsersAndWatchers {
     }
 }
 
-impl<L: TableLog> Workload<Process<L>> for UsersAndWatchers {
+impl Workload<Process> for UsersAndWatchers {
     fn clients(&self) -> u32 {
         u32::try_from(self.users.len() + self.watchers.len()).unwrap_or(u32::MAX)
     }
 
-    fn begin(&mut self, clients: &mut ClientContext<'_, Process<L>>) {
-        for caller in (0..Workload::<Process<L>>::clients(self)).map(Client) {
+    fn begin(&mut self, clients: &mut ClientContext<'_, Process>) {
+        for caller in (0..self.clients()).map(Client) {
             self.choose_role(caller, clients);
             let pause = clients.rng().between(Span::ZERO, self.settings.pause.0.times(2));
             clients.set_alarm(caller, pause);
         }
     }
 
-    fn on_calm(&mut self, clients: &mut ClientContext<'_, Process<L>>) {
+    fn on_calm(&mut self, clients: &mut ClientContext<'_, Process>) {
         self.unserved_since = Some(clients.now());
     }
 
-    fn on_wake(&mut self, caller: Client, clients: &mut ClientContext<'_, Process<L>>) {
+    fn on_wake(&mut self, caller: Client, clients: &mut ClientContext<'_, Process>) {
         match self.watcher(caller) {
             Some(_) => self.ask_for_next_change(caller, clients),
             None => self.send_request(caller, clients),
@@ -316,8 +304,8 @@ impl<L: TableLog> Workload<Process<L>> for UsersAndWatchers {
         &mut self,
         caller: Client,
         id: CallId,
-        reply: &Layers<L::Reply, Reply>,
-        clients: &mut ClientContext<'_, Process<L>>,
+        reply: &<Process as Machine>::Reply,
+        clients: &mut ClientContext<'_, Process>,
     ) {
         let Layers::Upper(reply) = reply else { return };
         if let Reply::News(news) = reply {

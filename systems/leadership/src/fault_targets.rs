@@ -1,12 +1,11 @@
 //! Finds the processes that a fault's target means at the moment when the fault begins.
 
 use crate::clients::Users;
-use crate::planted_bugs::Planted;
-use crate::process::{Process, TableLog};
-use interregnum_core::Layers;
-use interregnum_core::ProcessId;
+use crate::process::Process;
 use interregnum_core::leadership::{LeadershipProcess, RoleId, SERVICE};
 use interregnum_core::leadership::{Message, Notice, Record};
+use interregnum_core::{Layers, Machine, ProcessId};
+use interregnum_paxos::eras;
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::event::Event;
 use interregnum_sim::scenario::Scenario;
@@ -22,10 +21,10 @@ pub(super) const TARGET_WORDS: &[&str] = &["holder", "holder-service", "log-lead
 pub(super) const PROCESS_WORDS: &[&str] = &["holder", "holder-service"];
 
 /// Returns the processes that a target word means now.
-pub(super) fn resolve<L: TableLog>(
+pub(super) fn resolve(
     word: &str,
     argument: Option<&Value>,
-    view: View<'_, Process<L>>,
+    view: View<'_, Process>,
 ) -> Vec<ProcessId> {
     let role = argument.and_then(role_of);
     let is_leader = |process: &ProcessId| {
@@ -41,7 +40,7 @@ pub(super) fn resolve<L: TableLog>(
     match word {
         "holder" => holders.collect(),
         "holder-service" => holders.map(|holder| ProcessId { part: SERVICE, ..holder }).collect(),
-        "log-leader" => L::leader(view).into_iter().collect(),
+        "log-leader" => view.with_layer(eras::leader).into_iter().collect(),
         _ => Vec::new(),
     }
 }
@@ -69,30 +68,24 @@ fn role_of(argument: &Value) -> Option<RoleId> {
     u32::try_from(fields.get("role")?.as_u64()?).ok().map(RoleId)
 }
 
-pub(super) fn message_class<T>(
-    message: &Layers<T, Message<Planted>>,
-    of_log: fn(&T) -> &'static str,
-) -> &'static str {
+pub(super) const fn message_class(message: &<Process as Machine>::Message) -> &'static str {
     match message {
-        Layers::Lower(message) => of_log(message),
+        Layers::Lower(message) => eras::message_class(message),
         Layers::Upper(Message::Propose { .. }) => "propose",
         Layers::Upper(Message::Act { .. }) => "act",
         Layers::Upper(Message::Acted { .. }) => "acted",
     }
 }
 
-pub(super) fn record_kind<T>(
-    record: &Layers<T, Record>,
-    of_log: fn(&T) -> &'static str,
-) -> &'static str {
+pub(super) const fn record_kind(record: &<Process as Machine>::Record) -> &'static str {
     match record {
-        Layers::Lower(record) => of_log(record),
+        Layers::Lower(record) => eras::record_kind(record),
         Layers::Upper(Record::Start(_)) => "starts",
         Layers::Upper(Record::Seen { .. }) => "epoch",
     }
 }
 
-pub(super) const fn seam(event: &Event<'_, Process<impl TableLog>>) -> Option<&'static str> {
+pub(super) const fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
     match event {
         Event::Noticed { notice: Layers::Upper(Notice::Elected { .. }), .. } => Some("told"),
         Event::Sent { message: Layers::Upper(Message::Act { .. }), .. } => Some("acts"),

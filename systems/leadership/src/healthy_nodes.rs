@@ -1,12 +1,13 @@
 //! Finds the nodes that nothing disturbs, so that their clients must be served while faults last.
 
+use crate::members::Members;
 use crate::process::Process;
 use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::View;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::scenario::Ratio;
+use interregnum_sim::scenario::{Ratio, Scenario};
 
 /// The kinds of faults whose effect stays the same while they last. They stop processes, cut links or make clocks run
 /// wrong.
@@ -15,7 +16,7 @@ const CONSTANT_FAULTS: [&str; 5] = ["crash", "power_loss", "pause", "partition",
 /// The highest `network.loss` at which healthy nodes must recover within their bounds.
 const MAX_HEALTHY_LOSS: Ratio = Ratio::ppm(20_000);
 
-/// The events that change which nodes are healthy.
+/// The events that may change which nodes are healthy.
 pub(super) const CHANGES: EventKinds = EventKinds::of(&[
     EventKind::FaultBegan,
     EventKind::FaultEnded,
@@ -25,14 +26,16 @@ pub(super) const CHANGES: EventKinds = EventKinds::of(&[
     EventKind::Paused,
     EventKind::Resumed,
     EventKind::Calm,
+    EventKind::Written,
 ]);
 
 /// The healthy nodes, and the time since which they are healthy.
 ///
-/// A node is healthy if its service runs and can exchange messages with a majority. One link between two healthy nodes
+/// A member is healthy if its service runs and can exchange messages with a majority. One link between two healthy nodes
 /// may be cut, because the others pass on what cannot be sent over it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HealthyNodes {
+    pub(super) members: Members,
     /// The ids of faults that last and whose effect is not constant, such as message loss.
     varying_faults: Vec<u32>,
     /// True if the network loses more than [`MAX_HEALTHY_LOSS`] until the calm phase.
@@ -46,14 +49,15 @@ pub(super) struct HealthyNodes {
 }
 
 impl HealthyNodes {
-    /// `network_loss` is the `network.loss` of the scenario.
-    pub(super) fn new(network_loss: Ratio) -> Self {
-        Self { is_network_lossy: network_loss > MAX_HEALTHY_LOSS, ..Self::default() }
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        let is_network_lossy = scenario.network.loss > MAX_HEALTHY_LOSS;
+        Self { members: Members::new(scenario.founders()), is_network_lossy, ..Self::default() }
     }
 
-    /// Handles one of the [`CHANGES`].
-    pub(super) fn on_change(&mut self, event: &Event<'_, Process>, now: TrueTime) {
+    /// Handles one of the [`CHANGES`]. Returns false if it has changed nothing.
+    pub(super) fn follow(&mut self, event: &Event<'_, Process>, now: TrueTime) -> bool {
         match event {
+            Event::Written { .. } if !self.members.follow(event) => return false,
             Event::FaultBegan { index, kind, .. } if !CONSTANT_FAULTS.contains(kind) => {
                 self.varying_faults.push(*index);
             }
@@ -69,6 +73,7 @@ impl HealthyNodes {
         if self.healed.is_none() {
             self.unchanged_since = now;
         }
+        true
     }
 
     /// Returns true if the network loses few messages, and no fault with varying effects is active.
@@ -95,20 +100,20 @@ impl HealthyNodes {
     pub(super) fn nodes(&mut self, view: View<'_, Process>) -> NodeSet {
         let healed = self.healed;
         *self.nodes.get_or_insert_with(|| {
-            let nodes = find_healthy(view);
+            let nodes = find_healthy(self.members.nodes, view);
             healed.map_or(nodes, |healed| nodes.intersection(healed))
         })
     }
 }
 
-/// Returns the nodes whose services run, and which are connected to a majority. Returns no nodes if more than one link
+/// Returns the members whose services run, and which are connected to a majority. Returns no nodes if more than one link
 /// between them is cut, or cut in one direction.
-pub(super) fn find_healthy(view: View<'_, Process>) -> NodeSet {
+pub(super) fn find_healthy(members: NodeSet, view: View<'_, Process>) -> NodeSet {
     let runs = |node: &NodeId| {
         let service = ProcessId { node: *node, part: SERVICE };
         view.is_up(service) && !view.is_stopped(service)
     };
-    let running: Vec<_> = view.nodes().iter().filter(runs).collect();
+    let running: Vec<_> = members.iter().filter(runs).collect();
     let hears = |to: NodeId, from: NodeId| from == to || view.is_connected(from, to);
     let reached_from = |first: NodeId| {
         let mut reached: NodeSet = [first].into_iter().collect();
@@ -122,7 +127,7 @@ pub(super) fn find_healthy(view: View<'_, Process>) -> NodeSet {
         }
         reached
     };
-    let majority = view.nodes().len() / 2 + 1;
+    let majority = members.len() / 2 + 1;
     let groups = running.iter().map(|node| reached_from(*node));
     let Some(group) = groups.into_iter().find(|group| group.len() >= majority) else {
         return NodeSet::EMPTY;

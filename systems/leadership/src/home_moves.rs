@@ -3,14 +3,11 @@
 //! The evidence is what services send, write and are told.
 
 use crate::forgetting::role_entry;
-use crate::planted_bugs::Planted;
 use crate::process::Process;
 use crate::properties::V4;
-use interregnum_core::consensus::LogEntry;
-use interregnum_core::leadership::{
-    Change, Command, Epoch, Message, Notice, Record, RoleId, Roles, SERVICE, STORE, SessionId,
-};
-use interregnum_core::{Layers, Life, NodeId, Ppm, ProcessId, Span, paxos};
+use crate::proposals::proposed_change;
+use interregnum_core::leadership::{Change, Epoch, Notice, RoleId, SERVICE, STORE, SessionId};
+use interregnum_core::{Layers, Life, NodeId, Ppm, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
@@ -40,9 +37,6 @@ struct ProposedMoves {
     /// True if the leader was asked to give the role up. This shows that the log has agreed on one of the moves.
     was_agreed: bool,
 }
-
-/// A record on a node's disk: of the log, or of the service.
-type NodeRecord = Layers<paxos::Record<Roles<Planted>>, Record>;
 
 impl HomeMoveCheck {
     fn moves_in(&mut self, role: RoleId, epoch: Epoch) -> &mut ProposedMoves {
@@ -144,17 +138,6 @@ fn required_session_age(service: ProcessId, view: View<'_, Process>) -> Span {
     })
 }
 
-/// Returns the change in a record, if it is an entry of the log.
-const fn change_in(record: &NodeRecord) -> Option<&Change> {
-    match record {
-        Layers::Lower(paxos::Record::Accepted {
-            entry: LogEntry::Order(Command { change, .. }),
-            ..
-        }) => Some(change),
-        _ => None,
-    }
-}
-
 impl CheckRule<Process> for HomeMoveCheck {
     const PROPERTIES: &[Property] = &[V4];
     const EVENTS: EventKinds = EventKinds::of(&[
@@ -168,16 +151,10 @@ impl CheckRule<Process> for HomeMoveCheck {
     ]);
 
     fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+        if let Some((process, change)) = event.process().zip(proposed_change(event)) {
+            self.on_change(process, &change, view, judge);
+        }
         match *event {
-            Event::Sent {
-                from, message: Layers::Upper(Message::Propose { command, .. }), ..
-            } => self.on_change(from, &command.change, view, judge),
-            // The leader of the log writes its own proposals without sending them.
-            Event::Written { process, record, .. } => {
-                if let Some(change) = change_in(record) {
-                    self.on_change(process, change, view, judge);
-                }
-            }
             Event::Notified { from, notice: Layers::Upper(notice), .. } => match notice {
                 Notice::Elected { role, epoch, .. } => {
                     role_entry(&mut self.epoch_nodes, (*role, *epoch), |epoch| epoch.0, from.node);

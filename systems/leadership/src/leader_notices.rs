@@ -3,9 +3,10 @@
 //! Each of these rules matters only if something else goes wrong as well: two clocks run at opposite errors, a notice is
 //! lost, or a client hangs. So this check judges each notice, and does not wait for two leaders or a lost role.
 
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::{SI10, SI11, SI12, SI13};
 use crate::proposals::proposed_change;
+use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Notice, RoleId, SERVICE, SessionId,
 };
@@ -42,12 +43,7 @@ const KEPT_RENEWALS: usize = 256;
 
 impl LeaderNoticeCheck {
     /// Records when a renewal was first sent or written.
-    fn on_change(
-        &mut self,
-        change: &Change,
-        view: View<'_, Process<impl TableLog>>,
-        judge: &mut Judge,
-    ) {
+    fn on_change(&mut self, change: &Change, view: View<'_, Process>, judge: &mut Judge) {
         let Change::Renew { node, session, seq } = *change else { return };
         let latest = self.renewals.entry(node).or_insert((session, LiteMap::new()));
         if session > latest.0 {
@@ -67,7 +63,7 @@ impl LeaderNoticeCheck {
     }
 
     /// Returns true if a leader on this node has been silent for so long that a renewal must not extend its time.
-    fn has_silent_leader(&self, node: NodeId, view: View<'_, Process<impl TableLog>>) -> bool {
+    fn has_silent_leader(&self, node: NodeId, view: View<'_, Process>) -> bool {
         let Some(config) = view.config(ProcessId { node, part: SERVICE }) else { return false };
         let clock = view.local_time(node);
         let mut silent = self.heard_at.iter().filter(|(client, heard_at)| {
@@ -80,7 +76,7 @@ impl LeaderNoticeCheck {
     }
 
     /// Records if the session of this node has expired according to its service.
-    fn record_expired(&mut self, node: NodeId, view: View<'_, Process<impl TableLog>>) {
+    fn record_expired(&mut self, node: NodeId, view: View<'_, Process>) {
         let service = ProcessId { node, part: SERVICE };
         let Some(LeadershipProcess::Service(service)) = view.machine(service) else { return };
         if let Some(session) = service.log().app().session(node).filter(|session| !session.is_open)
@@ -107,7 +103,7 @@ impl LeaderNoticeCheck {
         from: ProcessId,
         to: ProcessId,
         notice: &Notice,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         match *notice {
@@ -131,7 +127,7 @@ impl LeaderNoticeCheck {
         &mut self,
         (service, client): (ProcessId, ProcessId),
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         let (now, clock) = (view.now(), view.local_time(service.node));
@@ -175,7 +171,7 @@ impl LeaderNoticeCheck {
         &mut self,
         client: ProcessId,
         (role, deadline): (RoleId, Deadline),
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         let service = ProcessId { part: SERVICE, ..client };
@@ -219,7 +215,7 @@ impl LeaderNoticeCheck {
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for LeaderNoticeCheck {
+impl CheckRule<Process> for LeaderNoticeCheck {
     const PROPERTIES: &[Property] = &[SI10, SI11, SI12, SI13];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Sent,
@@ -231,12 +227,7 @@ impl<L: TableLog> CheckRule<Process<L>> for LeaderNoticeCheck {
         EventKind::Halted,
     ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let change = proposed_change(event).inspect(|change| self.on_change(change, view, judge));
         match *event {
             Event::Sent { from, .. } => {

@@ -8,15 +8,18 @@
 
 use crate::forgetting::role_entry;
 use crate::leader_terms::{EndReason, LeaderTerms};
-use crate::process::{Process, TableLog, is_library, is_no_member, process_name};
+use crate::members::Members;
+use crate::process::{Process, is_library, process_name};
 use crate::properties::{SI1, SI2, SI3, V2};
 use crate::proposals::{is_latest_renewal, proposed_change};
 use crate::role_liveness::RoleLiveness;
+use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
 };
 use interregnum_core::{
-    Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, ProcessId, Span, StableHash,
+    Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, NodeSet, ProcessId, Span,
+    StableHash,
 };
 use interregnum_sim::check::{
     CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
@@ -64,14 +67,15 @@ pub(super) struct LeaderCheck {
     terms: LeaderTerms,
     /// The time at which overdue terms were last ended.
     terms_checked_at: TrueTime,
+    members: Members,
     liveness: RoleLiveness,
     election_count: u64,
 }
 
 impl LeaderCheck {
     /// `bound` is that of V2, and `calm_length` the longest duration of the calm phase.
-    pub(super) fn new(bound: Span, calm_length: Span) -> Self {
-        Self { liveness: RoleLiveness::new(bound, calm_length), ..Self::default() }
+    pub(super) fn new(members: Members, bound: Span, calm_length: Span) -> Self {
+        Self { members, liveness: RoleLiveness::new(bound, calm_length), ..Self::default() }
     }
 
     /// Returns another client that may lead the role now.
@@ -79,7 +83,7 @@ impl LeaderCheck {
         &self,
         role: RoleId,
         client: ProcessId,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
     ) -> Option<(ProcessId, KnownLeader)> {
         let leaders = self
             .leaders
@@ -90,7 +94,7 @@ impl LeaderCheck {
     }
 
     /// Returns true if the role has a leader that wants it. A leader that does not want the role only blocks it.
-    fn has_willing_leader(&self, role: RoleId, view: View<'_, Process<impl TableLog>>) -> bool {
+    fn has_willing_leader(&self, role: RoleId, view: View<'_, Process>) -> bool {
         let mut leaders = self.leaders.iter().filter(|((led_role, _), _)| *led_role == role);
         leaders.any(|(role_client, leader)| {
             let (_, client) = role_client;
@@ -105,7 +109,7 @@ impl LeaderCheck {
         (role, epoch): (RoleId, Epoch),
         client: ProcessId,
         action: &str,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         // The property is exercised only if the role has had more than one leader.
@@ -132,12 +136,7 @@ impl LeaderCheck {
     }
 
     /// Checks SI1 when a change is proposed. The table cannot tell if the leaders that it removes may still lead.
-    fn check_proposal(
-        &mut self,
-        change: Change,
-        view: View<'_, Process<impl TableLog>>,
-        judge: &mut Judge,
-    ) {
+    fn check_proposal(&mut self, change: Change, view: View<'_, Process>, judge: &mut Judge) {
         let removes = |role: RoleId, client: ProcessId, leader: &KnownLeader| match change {
             Change::Leave { role: freed, epoch } => (freed, epoch) == (role, leader.epoch),
             Change::Expire { node, session, seq } => {
@@ -185,7 +184,7 @@ impl LeaderCheck {
         client: ProcessId,
         life: Life,
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         let now = view.now();
@@ -231,12 +230,7 @@ impl LeaderCheck {
 
     /// Records which client the log has elected, according to the service on the client's node. The elected client may
     /// be cut off and never lead.
-    fn record_elected(
-        &mut self,
-        client: ProcessId,
-        status: &Status,
-        view: View<'_, Process<impl TableLog>>,
-    ) {
+    fn record_elected(&mut self, client: ProcessId, status: &Status, view: View<'_, Process>) {
         let service = ProcessId { part: SERVICE, ..client };
         let Some(LeadershipProcess::Service(service)) = view.machine(service) else { return };
         for &id in status.roles.keys() {
@@ -253,7 +247,7 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         for (&role, wish) in &status.roles {
@@ -268,10 +262,9 @@ impl LeaderCheck {
             if is_wanted {
                 self.terms.record_wanted(role);
             }
-            let is_promised = self.liveness.is_promised_a_leader(client);
-            if !is_wanted || is_promised && is_no_member(client.node, view) {
+            if !is_wanted || !self.members.nodes.contains(client.node) {
                 self.liveness.on_withdrawn(role, client);
-            } else if is_promised {
+            } else if self.liveness.is_promised_a_leader(client) {
                 let has_willing_leader = self.has_willing_leader(role, view);
                 self.liveness.on_wanted((role, client), has_willing_leader, judge);
             }
@@ -286,7 +279,7 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         wish: &Wish,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         self.last_left_epochs.insert((role, client), wish.left);
@@ -297,7 +290,7 @@ impl LeaderCheck {
         let was_asked_to_leave = self.yield_epochs.get(&(role, client)) == Some(&wish.left);
         let reason = match wish.wants {
             Some(_) if was_asked_to_leave => EndReason::Moved,
-            _ if is_cut_off(client.node, view) => EndReason::LeftWhileCutOff,
+            _ if is_cut_off(client.node, self.members.nodes, view) => EndReason::LeftWhileCutOff,
             _ => EndReason::Left,
         };
         let reason = self.end_term((role, client), reason, view).clause();
@@ -313,7 +306,7 @@ impl LeaderCheck {
         &mut self,
         client: ProcessId,
         (role, epoch): (RoleId, Epoch),
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         if self.resumed.contains(&client) {
@@ -340,7 +333,7 @@ impl LeaderCheck {
         &mut self,
         (role, client): (RoleId, ProcessId),
         reason: EndReason,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
     ) -> EndReason {
         let Some(leader) = self.leaders.get(&(role, client)) else { return reason };
         let passed_at = view.passed_at(leader.deadline, client.node);
@@ -359,7 +352,7 @@ impl LeaderCheck {
 
     /// Ends the terms of leaders after their deadline. Such leaders report nothing themselves: the process hangs, or no
     /// renewal has reached it.
-    fn end_overdue_terms(&mut self, view: View<'_, Process<impl TableLog>>) {
+    fn end_overdue_terms(&mut self, view: View<'_, Process>) {
         self.terms_checked_at = view.now();
         let is_overdue = |client: ProcessId, leader: &KnownLeader| {
             leader.deadline.is_passed(view.local_time(client.node))
@@ -373,7 +366,7 @@ impl LeaderCheck {
     }
 
     /// Forgets the state of a process that has ended.
-    fn on_ended(&mut self, process: ProcessId, view: View<'_, Process<impl TableLog>>) {
+    fn on_ended(&mut self, process: ProcessId, view: View<'_, Process>) {
         if process.part == SERVICE {
             self.service_ended_at.insert(process.node, view.now());
         }
@@ -390,9 +383,9 @@ impl LeaderCheck {
     }
 }
 
-impl<L: TableLog> CopyableRule<Process<L>> for LeaderCheck {
+impl CopyableRule<Process> for LeaderCheck {
     /// Leaves out V2, because a search has no calm phase.
-    fn fold(&self, view: View<'_, Process<L>>, into: &mut FingerprintHasher) {
+    fn fold(&self, view: View<'_, Process>, into: &mut FingerprintHasher) {
         for ((role, client), leader) in &self.leaders {
             into.set_reference_time(view.local_time(client.node));
             (*role, *client, leader.epoch, leader.deadline).fold(into);
@@ -402,7 +395,7 @@ impl<L: TableLog> CopyableRule<Process<L>> for LeaderCheck {
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for LeaderCheck {
+impl CheckRule<Process> for LeaderCheck {
     const PROPERTIES: &[Property] = &[SI1, SI2, SI3, V2];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Noticed,
@@ -420,12 +413,8 @@ impl<L: TableLog> CheckRule<Process<L>> for LeaderCheck {
         vec![(V2, self.liveness.bound)]
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+        self.members.follow(event);
         if let Some(change @ (Change::Leave { .. } | Change::Expire { .. })) =
             proposed_change(event)
         {
@@ -477,7 +466,7 @@ impl<L: TableLog> CheckRule<Process<L>> for LeaderCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, Process<L>>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, Process>, judge: &mut Judge) {
         self.end_overdue_terms(view);
         self.liveness.finish(judge);
     }
@@ -496,8 +485,7 @@ impl<L: TableLog> CheckRule<Process<L>> for LeaderCheck {
 }
 
 /// Returns true if the node cannot reach a majority.
-fn is_cut_off(node: NodeId, view: View<'_, Process<impl TableLog>>) -> bool {
-    let nodes = view.nodes();
+fn is_cut_off(node: NodeId, nodes: NodeSet, view: View<'_, Process>) -> bool {
     let reaches = |other: &NodeId| {
         *other == node || view.is_connected(node, *other) && view.is_connected(*other, node)
     };

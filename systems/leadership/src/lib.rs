@@ -19,9 +19,9 @@
 //! | `proposals` | the changes that services propose, as evidence |
 //! | `role_liveness` | checks that a role gets a leader after faults: V2 |
 //! | `watchers` | checks the answers to watchers of a role: SI7 |
-//! | `role_table` | checks that the log decides who leads, and that healthy nodes take part: SI8, V15, V16, V17, V22 |
-//! | `unused_roles` | checks that roles without clients are deleted: V23 |
-//! | `ended_waits` | counts the waits that have put a liveness property to the test |
+//! | `role_table` | checks that the log decides who leads, and that healthy nodes take part: SI8, V15, V16, V17, V22, V23 |
+//! | `waits` | the waits of a liveness property, and those that have put it to the test |
+//! | `members` | the members, as the disks show them |
 //! | `forgetting` | limits the memory of checks in long runs |
 //! | `expected_roles` | the table of roles that follows from the agreed changes |
 //! | `healthy_nodes` | the nodes whose clients must be served while faults last |
@@ -38,7 +38,6 @@
 //! | `leader_terms` | the terms of all leaders, for reports |
 //! | `fault_targets` | the targets of faults: roles, messages, records and seams |
 //! | `planted_bugs` | the planted bugs |
-//! | `changing` | the system for scenarios in which the members change |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
 //! The checks of Paxos judge the log below the service.
@@ -47,9 +46,7 @@
 //! have lost. All other faults may affect any number of nodes at once.
 
 mod calls;
-mod changing;
 mod clients;
-mod ended_waits;
 mod expected_roles;
 mod explore;
 mod fault_targets;
@@ -59,6 +56,7 @@ mod home_moves;
 mod leader_notices;
 mod leader_terms;
 mod leaders;
+mod members;
 mod periods;
 mod planted_bugs;
 mod priorities;
@@ -73,7 +71,7 @@ mod service_restarts;
 mod settings;
 mod store_disks;
 mod stores;
-mod unused_roles;
+mod waits;
 mod watchers;
 
 pub use clients::Users;
@@ -81,12 +79,12 @@ pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::LeadershipSettings;
 
 use healthy_nodes::HealthyNodes;
-use interregnum_core::leadership::{
-    self, Config, Fact, MIN_RENEWALS, Reply, Roles, SERVICE, STORE, Terms,
-};
+use interregnum_core::leadership::{self, ChangingLog, Config, Fact, Reply, SERVICE, STORE};
 use interregnum_core::paxos;
-use interregnum_core::{DiskPlace, Layers, Machine, NodeId, NodePart, ProcessId, Span};
-use interregnum_paxos::stack;
+use interregnum_core::{
+    DiskPlace, Layered, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span,
+};
+use interregnum_paxos::{eras, stack};
 use interregnum_sim::check::planted_bugs::DeviationCounter;
 use interregnum_sim::check::{
     BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, View,
@@ -96,13 +94,12 @@ use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{
-    Chunk, EndOfClaims, RandomSettings, Setup, SufficientSets, System, Tolerance, Workload,
-    concat_names,
+    ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SufficientSets, System,
+    Tolerance, Workload, concat_names,
 };
-use process::{PART_NAMES, Process, TableLog};
+use members::Members;
+use process::{PART_NAMES, Process};
 use serde_json::Value;
-use service_restarts::ServiceRestarts;
-use unused_roles::UnusedRoles;
 
 /// The leader-election system, with or without a planted bug.
 #[derive(Clone, Copy, Debug, Default)]
@@ -111,8 +108,7 @@ pub struct LeadershipSystem;
 /// Returns the system with its planted bugs, for the registry.
 #[must_use]
 pub fn register() -> Box<dyn AnySystem> {
-    let fixed = Registration::of(LeadershipSystem).searchable().hosted().done();
-    Registration::of(changing::ChangingLeadership).hosted().with_fixed_members(fixed).done()
+    Registration::of(LeadershipSystem).searchable().hosted().done()
 }
 
 /// The faults that any number of nodes may have at once. Wall-clock jumps are missing because the system reads no wall
@@ -135,17 +131,16 @@ const TOLERATED_FAULTS: &[ChaosKind] = &[
 ];
 
 /// The message classes of the log and of the service.
-const MESSAGE_CLASSES: [&str; stack::MESSAGE_CLASSES.len() + 3] =
-    concat_names(stack::MESSAGE_CLASSES, &["propose", "act", "acted"]);
+const MESSAGE_CLASSES: [&str; stack::MESSAGE_CLASSES.len() + 6] = concat_names(
+    stack::MESSAGE_CLASSES,
+    &["propose", "act", "acted", "announce", "in-era", "handover"],
+);
 
 /// The record kinds of the log and of the service.
-const RECORD_KINDS: [&str; stack::RECORD_KINDS.len() + 2] =
-    concat_names(stack::RECORD_KINDS, &["starts", "epoch"]);
+const RECORD_KINDS: [&str; stack::RECORD_KINDS.len() + 3] =
+    concat_names(stack::RECORD_KINDS, &["starts", "epoch", "era"]);
 
-const NOTICE_PROPERTIES: &[Property] =
-    <leader_notices::LeaderNoticeCheck as CheckRule<Process>>::PROPERTIES;
-
-type RoleTable = Roles<Planted>;
+const NOTICE_PROPERTIES: &[Property] = leader_notices::LeaderNoticeCheck::PROPERTIES;
 
 impl System for LeadershipSystem {
     type Process = Process;
@@ -162,14 +157,16 @@ impl System for LeadershipSystem {
 
     fn properties(&self) -> Vec<Property> {
         use self::properties::{F1, F5, SI4, SI5, SI7, SI9, SI14, V4, V14, V18};
-        use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7};
+        use interregnum_paxos::properties::{
+            A1, A2, A3, A4, A5, A6, A7, A10, A11, L1, L2, L3, V1, V7, V24,
+        };
         [
-            <leaders::LeaderCheck as CheckRule<Process>>::PROPERTIES,
+            leaders::LeaderCheck::PROPERTIES,
             &[SI4, SI5, F1, SI7, V4, V14],
             role_table::RoleTableCheck::PROPERTIES,
             &[SI9, SI14, F5, V18],
             NOTICE_PROPERTIES,
-            &[A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7],
+            &[A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7, A10, A11, V24],
         ]
         .concat()
     }
@@ -185,7 +182,8 @@ impl System for LeadershipSystem {
             let config = setup.settings.config(rules.clone(), config_node, setup.scenario)?;
             let has_log = id.part == SERVICE && is_member;
             let records = if has_log {
-                leadership::initial_records(&config, id.node).collect()
+                let of_log = eras::initial_records(&config.log);
+                leadership::with_first_start::<_, _, ChangingLog<Planted>>(of_log).collect()
             } else {
                 Vec::new()
             };
@@ -218,16 +216,30 @@ impl System for LeadershipSystem {
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
         let leader_bound = setup.settings.leader_bound(setup.load, setup.scenario);
-        let mut checks = role_checks(setup, leader_bound, self.calm_bound(setup));
+        let (calm_bound, members) =
+            (self.calm_bound(setup), Members::new(setup.scenario.founders()));
+        let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
+        let mut checks = vec![
+            leaders::LeaderCheck::new(members, leader_bound, calm_length).into_copyable_check(),
+            release::ReleaseCheck::default().into_copyable_check(),
+            stores::StoreCheck::default().into_copyable_check(),
+        ];
+        if setup.load.users > 0 {
+            let clients_served = ClientsServed::new(&properties::V2, calm_bound);
+            checks.push(Box::new(clients_served.counting(Self::is_answer)));
+        }
+        if setup.load.watchers > 0 {
+            checks.push(watchers::WatcherCheck::default().into_copyable_check());
+        }
         // These checks measure real time, which a search does not have.
         if setup.scenario.explore.is_none() {
             checks.extend(real_time_checks(setup, leader_bound));
         }
-        checks.extend(stack::checks::<_, RoleTable, paxos::CorrectRules>(
-            &setup.settings.log,
-            setup.scenario,
-        ));
-        checks.extend(deviation_counter(setup));
+        checks.push(eras::layer_check(&setup.settings.log, setup.scenario));
+        if setup.mutant.is_some() {
+            let counter = |config: &Config<Planted>| Some(config.rules.counter());
+            checks.push(Box::new(DeviationCounter::new(counter)));
+        }
         checks
     }
 
@@ -247,19 +259,19 @@ impl System for LeadershipSystem {
     /// A node that cannot reach the leader of the log sends its requests to the others, which pass them on. So one node
     /// that reaches the others is enough to elect leaders.
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, Process>) -> SufficientSets {
-        stack::healable_nodes::<_, RoleTable, paxos::CorrectRules>(
-            setup.scenario.cluster.nodes,
-            view,
-        )
+        view.with_layer(|view| eras::healable_nodes(setup.scenario.founders(), view))
     }
 
-    /// To act, a client may have to reach the store on any other node. No node passes on its requests.
     fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Process>) -> SufficientSets {
-        SufficientSets { hub: false, ..self.core(setup, view) }
+        self.core_of(setup.scenario.founders(), view)
+    }
+
+    fn membership(&self) -> Option<&dyn Membership<Process>> {
+        Some(self)
     }
 
     fn chunk(&self, _: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
-        stack::chunk::<Process, RoleTable, paxos::CorrectRules>(place).unwrap_or(Chunk::Identity)
+        Process::place(place).map_or(Chunk::Identity, eras::chunk)
     }
 
     /// A request shows when its user repeats it, and with the next status of its client.
@@ -271,7 +283,7 @@ impl System for LeadershipSystem {
     }
 
     fn is_answer(reply: &<Process as Machine>::Reply) -> bool {
-        is_answer(reply)
+        matches!(reply, Layers::Upper(Reply::Elected { .. } | Reply::Acted { accepted: true, .. }))
     }
 
     fn resolve(
@@ -304,11 +316,11 @@ impl System for LeadershipSystem {
     }
 
     fn message_class(message: &<Process as Machine>::Message) -> &'static str {
-        fault_targets::message_class(message, stack::message_class)
+        fault_targets::message_class(message)
     }
 
     fn record_kind(record: &<Process as Machine>::Record) -> &'static str {
-        fault_targets::record_kind(record, stack::record_kind)
+        fault_targets::record_kind(record)
     }
 
     fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
@@ -320,7 +332,7 @@ impl System for LeadershipSystem {
     }
 
     fn ends_claims(event: &Event<'_, Process>) -> Option<EndOfClaims> {
-        stack::end_of_claims::<_, RoleTable, paxos::CorrectRules>(event)
+        eras::end_of_claims(event)
     }
 
     fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
@@ -365,37 +377,19 @@ impl System for LeadershipSystem {
     }
 }
 
-/// Returns the checks of roles that apply to runs and searches, whatever the log.
-fn role_checks<L: TableLog>(
-    setup: &Setup<'_, LeadershipSystem>,
-    leader_bound: Span,
-    calm_bound: Span,
-) -> Vec<Box<dyn Check<Process<L>>>> {
-    let calm_length = setup.scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
-    let mut checks = vec![
-        leaders::LeaderCheck::new(leader_bound, calm_length).into_copyable_check(),
-        release::ReleaseCheck::default().into_copyable_check(),
-        stores::StoreCheck::default().into_copyable_check(),
-    ];
-    if setup.load.users > 0 {
-        let clients_served = ClientsServed::new(&properties::V2, calm_bound);
-        checks.push(Box::new(clients_served.counting(is_answer)));
+impl Membership<Process> for LeadershipSystem {
+    fn change_call(&self, request: ChangeRequest) -> Option<<Process as Machine>::Call> {
+        Some(Layers::Lower(eras::change_call(request)))
     }
-    if setup.load.watchers > 0 {
-        checks.push(watchers::WatcherCheck::default().into_copyable_check());
+
+    fn members(&self, view: View<'_, Process>) -> Option<(u64, NodeSet)> {
+        view.with_layer(eras::complete_era)
     }
-    checks
-}
 
-fn deviation_counter<L: TableLog>(
-    setup: &Setup<'_, LeadershipSystem>,
-) -> Option<Box<dyn Check<Process<L>>>> {
-    let counter = |config: &Config<Planted>| Some(config.rules.counter());
-    setup.mutant.map(|_| Box::new(DeviationCounter::new(counter)) as _)
-}
-
-const fn is_answer<T>(reply: &Layers<T, Reply>) -> bool {
-    matches!(reply, Layers::Upper(Reply::Elected { .. } | Reply::Acted { accepted: true, .. }))
+    /// To act, a client may have to reach the store on any other node. No node passes on its requests.
+    fn core_of(&self, members: NodeSet, view: View<'_, Process>) -> SufficientSets {
+        SufficientSets { hub: false, ..view.with_layer(|view| eras::healable_nodes(members, view)) }
+    }
 }
 
 /// Returns the checks that a search omits.
@@ -405,7 +399,7 @@ fn real_time_checks(
 ) -> Vec<Box<dyn Check<Process>>> {
     let has_homes = setup.settings.homes.is_some() || !setup.scenario.node_settings.is_empty();
     let longest_sync = setup.scenario.disks.sync.longest();
-    let healthy = HealthyNodes::new(setup.scenario.network.loss);
+    let healthy = HealthyNodes::new(setup.scenario);
     let mut checks: Vec<Box<dyn Check<Process>>> = vec![
         replies::ReplyCheck::default().into_check(),
         calls::CallCheck::default().into_check(),
@@ -426,7 +420,8 @@ fn real_time_checks(
         checks.push(leader_notices::LeaderNoticeCheck::default().into_check());
     }
     if may_judge(role_table::RoleTableCheck::PROPERTIES) {
-        checks.push(role_table_check(setup, leader_bound).into_check());
+        let check = role_table::RoleTableCheck::new(setup.settings, setup.load, setup.scenario);
+        checks.push(check.into_check());
     }
     // A moved role goes to a client of the new node, whatever its priority.
     let may_roles_move = has_homes || setup.load.moves > Ratio::ppm(0);
@@ -436,33 +431,4 @@ fn real_time_checks(
         checks.push(check.into_check());
     }
     checks
-}
-
-/// Returns the check of the table of roles.
-fn role_table_check(
-    setup: &Setup<'_, LeadershipSystem>,
-    leader_bound: Span,
-) -> role_table::RoleTableCheck {
-    // The bounds follow from the settings that all nodes share. If nodes have other settings, only SI8 is judged.
-    let has_bounds = setup.scenario.node_settings.is_empty();
-    let recovery_bound = if has_bounds { leader_bound } else { Span::secs(1_000_000) };
-    let request_bound = setup.settings.request_bound(setup.load, setup.scenario);
-    let awaits_requests = has_bounds && setup.load.users > 0;
-    let healthy = HealthyNodes::new(setup.scenario.network.loss);
-    let Terms { session, beat, .. } = setup.settings.session_terms(setup.scenario);
-    let unused_bound =
-        settings::clock_error(setup.scenario).longest_real_time(session) + request_bound;
-    // A service that starts needs a few beats until its first renewal.
-    let quiet_time = session + beat.times(MIN_RENEWALS);
-    let restarts =
-        ServiceRestarts::new(session, if has_bounds { quiet_time } else { recovery_bound });
-    role_table::RoleTableCheck::new(
-        healthy,
-        restarts,
-        UnusedRoles::new(unused_bound),
-        setup.settings.library,
-        recovery_bound,
-        request_bound,
-        awaits_requests,
-    )
 }

@@ -2,7 +2,7 @@
 //!
 //! The evidence is what users ask for, and when the client answers that it leads.
 
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::SI14;
 use interregnum_core::leadership::{Call, Message, Notice, RoleId, Status, Wish};
 use interregnum_core::{CallId, Deadline, Layers, LocalTime, ProcessId, Span};
@@ -74,7 +74,7 @@ impl PeriodCheck {
         &mut self,
         client: ProcessId,
         status: &Status,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) {
         let now = view.local_time(client.node);
@@ -105,7 +105,7 @@ fn fail(client: ProcessId, summary: String, judge: &mut Judge) {
     judge.fail(Failure::new(&SI14, summary).because(judge.now(), client.node, why));
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for PeriodCheck {
+impl CheckRule<Process> for PeriodCheck {
     const PROPERTIES: &[Property] = &[SI14];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Called,
@@ -117,12 +117,7 @@ impl<L: TableLog> CheckRule<Process<L>> for PeriodCheck {
         EventKind::Halted,
     ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call: &Layers::Upper(call) } => {
                 self.resumed.remove(&process);

@@ -4,10 +4,11 @@
 //! election needs time to reach the client. So the check counts only requests that have not changed for a while, and
 //! judges only if no fault has been in effect for long enough.
 
+use crate::members::Members;
 use crate::process::Process;
 use crate::properties::V14;
 use interregnum_core::leadership::{Epoch, Notice, Priority, RoleId, SERVICE, Status};
-use interregnum_core::{Layers, NodeSet, ProcessId, Span};
+use interregnum_core::{Layers, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
@@ -46,8 +47,7 @@ pub(super) struct PriorityCheck {
     faults: BTreeSet<u32>,
     /// The time at which the last fault ended or the last process crashed.
     quiet_since: TrueTime,
-    /// The nodes of the cluster.
-    nodes: NodeSet,
+    members: Members,
     /// True if the calm phase, which follows the faults, leaves some of them in effect for good.
     stays_faulty: bool,
     requests: LiteMap<(RoleId, ProcessId), LeadRequest>,
@@ -66,7 +66,7 @@ impl PriorityCheck {
             prolongs_calm: is_network_lossy && has_long_calm,
             faults: BTreeSet::new(),
             quiet_since: TrueTime::ZERO,
-            nodes: NodeSet::first(scenario.cluster.nodes),
+            members: Members::new(scenario.founders()),
             stays_faulty: false,
             requests: LiteMap::new(),
             last_epochs: LiteMap::new(),
@@ -134,10 +134,9 @@ impl PriorityCheck {
         };
         let own_priority =
             if now.since(since) > self.request_bound { current_priority } else { highest_in_log };
-        let others = self
-            .requests
-            .iter()
-            .filter(|((wanted_role, other), _)| *wanted_role == role && *other != client);
+        let others = self.requests.iter().filter(|((wanted_role, other), _)| {
+            *wanted_role == role && *other != client && self.members.nodes.contains(other.node)
+        });
         let waiting = others.filter_map(|((_, other), request)| {
             let has_settled = now.since(request.since) > self.request_bound.times(2);
             Some((request.priority.filter(|_| has_settled)?, *other, request.since))
@@ -168,6 +167,7 @@ impl CheckRule<Process> for PriorityCheck {
     const PROPERTIES: &[Property] = &[V14];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Notified,
+        EventKind::Written,
         EventKind::Crashed,
         EventKind::Halted,
         EventKind::FaultBegan,
@@ -200,11 +200,12 @@ impl CheckRule<Process> for PriorityCheck {
                 self.quiet_since = now;
             }
             Event::Calm { core } => {
-                self.stays_faulty = core != self.nodes || !self.faults.is_empty();
+                self.stays_faulty = !self.members.nodes.is_subset(core) || !self.faults.is_empty();
                 if std::mem::take(&mut self.is_network_lossy) {
                     self.quiet_since = now;
                 }
             }
+            _ if self.members.follow(event) => self.quiet_since = now,
             _ => {}
         }
     }

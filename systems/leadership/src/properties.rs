@@ -133,7 +133,7 @@ pub const V15: Property = Property::liveness(
     "V15",
     "requests of clients on healthy nodes reach the log, and watchers there get news",
     "once no node and no link has changed for the bound of V2, each request of a client is in the table within 12 beats \
-     and their exchanges, and each watcher is told of a newer change within the same time. This holds on all nodes that \
+     and their exchanges, and each watcher is told of a newer change within the same time. This holds on all members that \
      run, if a majority runs, at most one link between them is cut, and the network loses at most 2 % of the messages. \
      If the log's window is smaller than the number of possible requests, the time for these is added. \
      If the network loses any messages, so is the log's bound for a leader",
@@ -188,7 +188,9 @@ pub const V2: Property = Property::liveness(
     "every role that a client wants gets a leader after faults",
     "once a majority is healed, each role that one of its clients wants gets a leader that wants the role. The bound \
      is the sum of three times: the log's bound for a leader or for catching up, three sessions at the slowest clock, \
-     and 12 beats with their exchanges. Each request to lead is answered",
+     and 12 beats with their exchanges. A change of members adds its own bound. Each request to lead is answered. \
+     Before that nothing is promised: a service waits a whole session anew after each start, so a dead leader keeps its \
+     role while every service restarts more often than that",
 );
 
 /// F5: stores remember what they accept.

@@ -3,7 +3,7 @@
 //! Other clients depend on this. Only the client itself can report that it does not want the role, and only its service
 //! can report that the client has ended.
 
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::SI4;
 use interregnum_core::leadership::{Epoch, Notice, RoleId, SERVICE, Status};
 use interregnum_core::{Layers, Life, ProcessId, StableHash};
@@ -79,7 +79,7 @@ fn fail(client: ProcessId, summary: String, judge: &mut Judge) {
     judge.fail(Failure::new(&SI4, summary.clone()).because(judge.now(), client.node, summary));
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for ReleaseCheck {
+impl CheckRule<Process> for ReleaseCheck {
     const PROPERTIES: &[Property] = &[SI4];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Notified,
@@ -89,12 +89,7 @@ impl<L: TableLog> CheckRule<Process<L>> for ReleaseCheck {
         EventKind::Halted,
     ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::ToldExit { process, exited, life } if process.part == SERVICE => {
                 let client = ProcessId { part: exited, ..process };

@@ -2,7 +2,7 @@
 //!
 //! The evidence is what the client processes have heard: elections from their service, and results from stores.
 
-use crate::process::{Process, TableLog, is_library};
+use crate::process::{Process, is_library};
 use crate::properties::SI5;
 use interregnum_core::leadership::{Call, Epoch, Message, Notice, Reply, RoleId};
 use interregnum_core::{CallId, Deadline, Layers, ProcessId};
@@ -26,12 +26,7 @@ pub(super) struct ReplyCheck {
 }
 
 impl ReplyCheck {
-    fn on_notice(
-        &mut self,
-        client: ProcessId,
-        notice: &Notice,
-        view: View<'_, Process<impl TableLog>>,
-    ) {
+    fn on_notice(&mut self, client: ProcessId, notice: &Notice, view: View<'_, Process>) {
         if let Notice::Elected { life, role, epoch, until } = *notice
             && view.start_count(client) == life.0
         {
@@ -47,7 +42,7 @@ impl ReplyCheck {
         client: ProcessId,
         id: CallId,
         reply: Reply,
-        view: View<'_, Process<impl TableLog>>,
+        view: View<'_, Process>,
         judge: &mut Judge,
     ) -> Option<String> {
         let open_call = self.open_calls.remove(id);
@@ -79,7 +74,7 @@ impl ReplyCheck {
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for ReplyCheck {
+impl CheckRule<Process> for ReplyCheck {
     const PROPERTIES: &[Property] = &[SI5];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Called,
@@ -92,12 +87,7 @@ impl<L: TableLog> CheckRule<Process<L>> for ReplyCheck {
         EventKind::Halted,
     ]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Called { process, id, call } => {
                 self.resumed.remove(&process);

@@ -4,42 +4,58 @@
 //! The evidence is what processes write to the log, and what users and clients ask for. [`ExpectedRoles`] gives the
 //! state that follows from the agreed changes.
 
-use crate::ended_waits::EndedWaits;
+use crate::clients::Users;
 use crate::expected_roles::{Ended, ExpectedRole, ExpectedRoles};
 use crate::healthy_nodes::{CHANGES, HealthyNodes};
 use crate::planted_bugs::Planted;
 use crate::process::Process;
 use crate::properties::{SI8, V15, V16, V17, V22, V23};
+use crate::proposals::change_in;
 use crate::service_restarts::ServiceRestarts;
-use crate::unused_roles::UnusedRoles;
-use interregnum_core::consensus::{Consensus, LogEntry, LogSlot};
+use crate::settings::{LeadershipSettings, clock_error};
+use crate::waits::Waits;
+use interregnum_core::consensus::{Consensus, LogSlot};
 use interregnum_core::leadership::{
-    Call, Change, Epoch, LastKnownChange, News, Notice, RoleId, Roles, SERVICE, STORE, Status,
-    Timer, Wish, WishNumber,
+    Call, Change, Epoch, LastKnownChange, MIN_RENEWALS, News, Notice, RoleId, Roles, SERVICE,
+    STORE, Status, Terms, Wish, WishNumber,
 };
+use interregnum_core::paxos::eras::{self, Stoppable};
 use interregnum_core::paxos::{self, Ballot};
 use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
+use interregnum_sim::check::{CheckRule, EventName, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of the first client process of a node.
 const FIRST_CLIENT: NodePart = NodePart(STORE.0 + 1);
 
+/// A role waits for its home through any number of elections elsewhere.
+const ANY_EPOCH: Epoch = Epoch(0);
+
+/// The order of the records of one slot. An earlier era may have entries after its stop, which are never applied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    era: u64,
+    is_chosen: bool,
+    ballot: Ballot,
+}
+
 /// The check of SI8, V15, V16, V17, V22 and V23.
 #[derive(Debug)]
 pub(super) struct RoleTableCheck {
-    /// The entry of each later slot that was accepted in the highest ballot. Once a slot is applied, this is the chosen
-    /// entry. `None` stands for an entry without a change.
-    entries: BTreeMap<LogSlot, (Option<Ballot>, Option<Change>)>,
+    /// The entry of each later slot that has the highest rank. Once a slot is applied, this is the chosen entry. `None`
+    /// stands for an entry without a change.
+    entries: BTreeMap<LogSlot, (Rank, Option<Change>)>,
+    /// The latest input with which a service may have applied entries, until its table is judged.
+    unjudged_step: Option<(NodeId, EventName)>,
     /// The last slot that any node has applied, as far as the check has seen.
     applied: LogSlot,
     expected: ExpectedRoles,
     healthy: HealthyNodes,
     service_restarts: ServiceRestarts,
-    unused_roles: UnusedRoles,
     /// True if each node has one program, which contains the service. The table names it by the number of the first client.
     has_library: bool,
     /// The longest time until every healthy node has a session after a change.
@@ -56,52 +72,52 @@ pub(super) struct RoleTableCheck {
     wanted_for_period: BTreeSet<(RoleId, ProcessId)>,
     /// The watchers of each client for which the table has a newer change, and since when.
     open_watches: LiteMap<(RoleId, ProcessId, LastKnownChange), TrueTime>,
-    /// The roles that are led elsewhere although a client of their home waits for them, and since when.
-    away_from_home: LiteMap<RoleId, TrueTime>,
-    /// The epoch and the leader of each role that is to be given up for a move, and since when.
-    open_moves: LiteMap<RoleId, (Epoch, ProcessId, TrueTime)>,
     /// The nodes whose session was renewed in the calm phase, which follows the faults.
     renewed_nodes: NodeSet,
     /// The clients on healthy nodes none of whose requests was found in the table in the calm phase. `None` before it.
     unheard_clients: Option<BTreeSet<ProcessId>>,
-    request_waits: EndedWaits,
-    home_waits: EndedWaits,
-    move_waits: EndedWaits,
+    request_waits: Waits,
+    home_waits: Waits,
+    move_waits: Waits,
+    deletion_waits: Waits,
 }
 
 impl RoleTableCheck {
-    /// `recovery_bound` is the bound of V2, and `request_bound` the longest time until a request is in the log.
-    pub(super) fn new(
-        healthy: HealthyNodes,
-        service_restarts: ServiceRestarts,
-        unused_roles: UnusedRoles,
-        has_library: bool,
-        recovery_bound: Span,
-        request_bound: Span,
-        awaits_requests: bool,
-    ) -> Self {
+    pub(super) fn new(settings: &LeadershipSettings, load: &Users, scenario: &Scenario) -> Self {
+        // The bounds follow from the settings that all nodes share. If nodes have other settings, only SI8 is judged.
+        let has_bounds = scenario.node_settings.is_empty();
+        let if_shared = |bound| if has_bounds { bound } else { Span::secs(1_000_000) };
+        let request_bound = settings.request_bound(load, scenario);
+        let Terms { session, beat, rate } = settings.session_terms(scenario);
+        let settling_time =
+            rate.longest_real_time(settings.homes.map_or(Span::ZERO, |time| time.0));
+        // A service that starts needs a few beats until its first renewal.
+        let quiet_time = if_shared(session + beat.times(MIN_RENEWALS));
         Self {
             entries: BTreeMap::new(),
+            unjudged_step: None,
             applied: LogSlot::ZERO,
             expected: ExpectedRoles::default(),
-            healthy,
-            service_restarts,
-            unused_roles,
-            has_library,
-            recovery_bound,
+            healthy: HealthyNodes::new(scenario),
+            service_restarts: ServiceRestarts::new(session, quiet_time),
+            has_library: settings.library,
+            recovery_bound: if_shared(settings.leader_bound(load, scenario)),
             request_bound,
-            awaits_requests,
+            awaits_requests: has_bounds && load.users > 0,
             open_requests: LiteMap::new(),
             left_at: LiteMap::new(),
             wanted_for_period: BTreeSet::new(),
             open_watches: LiteMap::new(),
-            away_from_home: LiteMap::new(),
-            open_moves: LiteMap::new(),
             renewed_nodes: NodeSet::EMPTY,
             unheard_clients: None,
-            request_waits: EndedWaits::new(&V15),
-            home_waits: EndedWaits::new(&V17),
-            move_waits: EndedWaits::new(&V22),
+            request_waits: Waits::new(&V15, request_bound),
+            // One request plans the move, and one gives up the role.
+            home_waits: Waits::new(&V17, settling_time + request_bound.times(2)),
+            move_waits: Waits::new(&V22, request_bound),
+            deletion_waits: Waits::new(
+                &V23,
+                clock_error(scenario).longest_real_time(session) + request_bound,
+            ),
         }
     }
 
@@ -117,68 +133,56 @@ impl RoleTableCheck {
         view.is_up(process) && !view.is_stopped(process)
     }
 
-    /// Returns the time from which faults are no excuse on this node, if nothing changes. Returns `None` if the node is
-    /// not healthy.
-    fn judged_from(&mut self, node: NodeId, view: View<'_, Process>) -> Option<TrueTime> {
-        let recovers_at = self.healthy.recovers_at(self.recovery_bound)?;
-        self.healthy.nodes(view).contains(node).then_some(recovers_at)
-    }
-
-    /// Judges the table of a node, if the node has applied new entries.
-    fn judge_table(&mut self, node: NodeId, view: View<'_, Process>, judge: &mut Judge) {
-        if self.compare_table(node, view, judge) {
-            self.check_homes(view, judge);
-            self.check_moves(view, judge);
-            let recovers_at = self.healthy.recovers_at(self.recovery_bound);
-            self.unused_roles.check(&self.expected.roles, recovers_at, node, judge);
-        }
+    const fn role_waits(&self) -> [&Waits; 3] {
+        [&self.home_waits, &self.move_waits, &self.deletion_waits]
     }
 
     /// Records an entry that a node accepts, or has heard to be chosen.
-    fn on_record(&mut self, record: &paxos::Record<Roles<Planted>>) {
-        // Every ballot is below that of a chosen entry.
-        let (slot, ballot, entry) = match record {
-            paxos::Record::Accepted { slot, ballot, entry } => (*slot, Some(*ballot), entry),
-            paxos::Record::Chosen { slot, entry } => (*slot, None, entry),
+    fn on_record(&mut self, node: NodeId, record: &paxos::Record<Stoppable<Roles<Planted>>>) {
+        let (slot, is_chosen, ballot, entry) = match record {
+            paxos::Record::Accepted { slot, ballot, entry } => (*slot, false, *ballot, entry),
+            paxos::Record::Chosen { slot, entry } => (*slot, true, Ballot::NONE, entry),
             _ => return,
         };
-        let change = match entry {
-            LogEntry::Order(command) => Some(command.change),
-            _ => None,
-        };
-        if slot <= self.applied {
-            return;
-        }
-        let latest = self.entries.entry(slot).or_insert((ballot, change));
-        if latest.0.is_some_and(|latest| ballot.is_none_or(|ballot| ballot > latest)) {
-            *latest = (ballot, change);
+        let rank = Rank { era: self.healthy.members.era_of(node), is_chosen, ballot };
+        if slot > self.applied && self.entries.get(&slot).is_none_or(|known| known.0 < rank) {
+            self.entries.insert(slot, (rank, change_in(entry)));
         }
     }
 
-    /// Compares the table of a node with the expected one, if the node has applied new entries. Returns true if it has,
-    /// and if both agree.
-    fn compare_table(&mut self, node: NodeId, view: View<'_, Process>, judge: &mut Judge) -> bool {
-        let process = ProcessId { node, part: SERVICE };
-        let Some(log) = view.machine(process).and_then(Layered::layer) else { return false };
+    /// Judges the table after the latest step of a service, if that has applied new entries.
+    fn judge_table(&mut self, view: View<'_, Process>, judge: &mut Judge) {
+        let Some((node, step)) = self.unjudged_step else { return };
+        // The machine cannot be read in the middle of its step.
+        let Some(log) = view.machine(ProcessId::main(node)).and_then(Layered::layer) else {
+            return;
+        };
+        self.unjudged_step = None;
         if log.applied() <= self.applied {
-            return false;
+            return;
         }
         while self.applied < log.applied() {
             self.applied = self.applied.next();
-            let Some((_, change)) = self.entries.remove(&self.applied) else { continue };
-            if let Some(change) = change {
-                self.apply(&change, view, judge);
+            if let Some((_, Some(change))) = self.entries.remove(&self.applied) {
+                self.apply(&change, step, view, judge);
             }
         }
         judge.exercised(&SI8);
-        let expected_roles = &self.expected.roles;
-        if let Some((id, _)) = log.app().roles().find(|(id, _)| !expected_roles.contains_key(id)) {
-            let summary = format!("{id} on {node} after {}: the role was deleted", self.applied);
-            fail_table(node, summary, judge);
-            return false;
+        let Some((id, difference)) = self.difference_to(log.app()) else {
+            return self.judge_waits(step, view, judge);
+        };
+        let failure =
+            Failure::new(&SI8, format!("{id} on {node} after {}: {difference}", self.applied));
+        judge.fail(failure.because_of(step, "the node applies the agreed changes"));
+    }
+
+    /// Returns the first role in which a node's table differs from the expected one.
+    fn difference_to(&self, table: &Roles<Planted>) -> Option<(RoleId, String)> {
+        if let Some((id, _)) = table.roles().find(|(id, _)| !self.expected.roles.contains_key(id)) {
+            return Some((id, "the role was deleted".to_owned()));
         }
-        for (id, expected) in &self.expected.roles {
-            let difference = match log.app().role(*id) {
+        self.expected.roles.iter().find_map(|(id, expected)| {
+            let difference = match table.role(*id) {
                 None => Some("the role is unknown".to_owned()),
                 Some(role) => expected.difference_to(role).or_else(|| {
                     let rules = Planted::of(None);
@@ -195,17 +199,18 @@ impl RoleTableCheck {
                     })
                 }),
             };
-            if let Some(difference) = difference {
-                let summary = format!("{id} on {node} after {}: {difference}", self.applied);
-                fail_table(node, summary, judge);
-                return false;
-            }
-        }
-        true
+            Some((*id, difference?))
+        })
     }
 
     /// Applies an agreed change to the expected table, and judges the end of sessions and terms on healthy nodes.
-    fn apply(&mut self, change: &Change, view: View<'_, Process>, judge: &mut Judge) {
+    fn apply(
+        &mut self,
+        change: &Change,
+        step: EventName,
+        view: View<'_, Process>,
+        judge: &mut Judge,
+    ) {
         let now = view.now();
         let has_recovered = self.healthy.recovered_at(self.recovery_bound, now).is_some();
         if let Change::Renew { node, .. } = change {
@@ -218,7 +223,7 @@ impl RoleTableCheck {
             }
         }
         if let Change::Move { role, goes_home: false, .. } = change {
-            self.away_from_home.remove(role);
+            self.home_waits.open.remove(&(*role, ANY_EPOCH));
         }
         let Some(ended) = self.expected.apply(change) else { return };
         let healthy = self.healthy.nodes(view);
@@ -245,8 +250,7 @@ impl RoleTableCheck {
         } else {
             format!("{summary}, although only the service of {node} has restarted")
         };
-        let why = "the change is agreed";
-        judge.fail(Failure::new(&V16, summary).because(now, node, why));
+        judge.fail(Failure::new(&V16, summary).because_of(step, format!("applies {change:?}")));
     }
 
     /// Compares the requests of a client with the table. A request that has differed for too long is lost.
@@ -259,7 +263,8 @@ impl RoleTableCheck {
     ) {
         let now = view.now();
         let healthy = self.healthy.nodes(view);
-        let judged_from = self.judged_from(client.node, view);
+        let judged_from =
+            self.healthy.recovers_at(self.recovery_bound).filter(|_| healthy.contains(client.node));
         if self.healthy.healed.is_some() && self.unheard_clients.is_none() {
             let is_client = |process: &ProcessId| {
                 process.part > STORE || self.has_library && process.part == SERVICE
@@ -349,84 +354,76 @@ impl RoleTableCheck {
         }
     }
 
+    fn judge_waits(&mut self, step: EventName, view: View<'_, Process>, judge: &mut Judge) {
+        self.check_homes(step, view, judge);
+        self.check_moves(step, view, judge);
+        self.check_unused_roles(step, judge);
+    }
+
     /// Finds agreed moves whose role has not been given up for too long.
-    fn check_moves(&mut self, view: View<'_, Process>, judge: &mut Judge) {
-        let now = view.now();
-        self.move_waits.on_judged(judge);
-        for (&id, role) in &self.expected.roles {
-            if let Some(leader) = role.leader.filter(|_| role.planned_move.is_some()) {
-                self.open_moves.entry(id).or_insert((role.epoch, leader, now));
-            }
-        }
-        for (id, (epoch, leader, since)) in self.open_moves.clone() {
-            let judged_from =
-                self.judged_from(leader.node, view).filter(|_| self.runs(leader, view));
-            let deadline = judged_from.map(|at| since.max(at).after(self.request_bound));
-            let role = self.expected.roles.get(&id);
-            if role.is_none_or(|role| (role.epoch, role.leader) != (epoch, Some(leader))) {
-                self.open_moves.remove(&id);
-                deadline.into_iter().for_each(|deadline| self.move_waits.on_event(deadline));
-            } else if deadline.is_some_and(|deadline| now > deadline) {
-                judge.exercised(&V22);
-                let summary = format!(
-                    "{leader} has not given up {id} for {}, although the role is to move; the bound is {}",
-                    now.since(since),
-                    self.request_bound
-                );
-                let why = "the move is agreed";
-                return judge.fail(Failure::new(&V22, summary).because(since, leader.node, why));
-            }
+    fn check_moves(&mut self, step: EventName, view: View<'_, Process>, judge: &mut Judge) {
+        let (healthy, roles) = (self.healthy.nodes(view), &self.expected.roles);
+        let recovers_at = self.healthy.recovers_at(self.recovery_bound);
+        let moving = roles.iter().filter_map(|(id, role)| {
+            let leader = role.planned_move.and(role.leader)?;
+            let is_healthy = healthy.contains(leader.node) && self.runs(leader, view);
+            Some(((*id, role.epoch), recovers_at.filter(|_| is_healthy)))
+        });
+        if let Some((id, wait)) = self.move_waits.follow(moving.collect(), |_| true, step, judge)
+            && let Some(leader) = roles[&id].leader
+        {
+            let (took, bound) = (view.now().since(wait.since), self.move_waits.bound);
+            let summary = format!(
+                "{leader} has not given up {id} for {took}, although the role is to move; the bound is {bound}"
+            );
+            let why = format!("the move is agreed: the node applies the entry Move for {id}");
+            judge.fail(Failure::new(&V22, summary).because_of(wait.step, why));
         }
     }
 
     /// Finds roles that have not returned to their home node for too long, although a client there waits for them.
-    fn check_homes(&mut self, view: View<'_, Process>, judge: &mut Judge) {
-        let now = view.now();
+    fn check_homes(&mut self, step: EventName, view: View<'_, Process>, judge: &mut Judge) {
+        let config = view.config(ProcessId::main(NodeId(0)));
+        let Some(config) = config.filter(|config| config.homes.is_some()) else { return };
+        let (healthy, roles) = (self.healthy.nodes(view), &self.expected.roles);
         let recovers_at = self.healthy.recovers_at(self.recovery_bound);
-        let healthy = recovers_at.map_or(NodeSet::EMPTY, |_| self.healthy.nodes(view));
-        self.home_waits.on_judged(judge);
-        for (id, role) in &self.expected.roles {
-            let any_node = ProcessId { node: NodeId(0), part: SERVICE };
-            let Some(home) = view.config(any_node).map(|config| config.home_of(*id)) else {
-                return;
-            };
-            let config = view.config(ProcessId { node: home, part: SERVICE });
-            let Some((settling_time, rate)) =
-                config.and_then(|config| Some((config.homes?, config.terms.rate)))
-            else {
-                continue;
-            };
-            // The time of the slowest clock, and a request each to plan the move and to give up the role.
-            let bound = rate.longest_real_time(settling_time) + self.request_bound.times(2);
-            judge.counts(&V17).bound = Some(bound);
-            let judged_from = recovers_at.filter(|_| healthy.contains(home));
-            let deadline = |since: TrueTime| judged_from.map(|at| since.max(at).after(bound));
-            let is_away = role.leader.is_some_and(|leader| leader.node != home);
-            if !is_away || !role.is_wanted_on(home) || role.was_moved_by_user {
-                let has_returned = role.leader.is_some() && !is_away;
-                let deadline = self.away_from_home.remove(id).and_then(deadline);
-                if let Some(deadline) = deadline.filter(|_| has_returned) {
-                    self.home_waits.on_event(deadline);
-                }
-                continue;
-            }
-            let since = *self.away_from_home.entry(*id).or_insert(now);
-            if deadline(since).is_some_and(|deadline| now > deadline) {
-                judge.exercised(&V17);
-                let summary = format!(
-                    "{id} has not returned to {home} for {}, although a client there waits for it; the bound is {bound}",
-                    now.since(since)
-                );
-                let why = "the role is led elsewhere";
-                return judge.fail(Failure::new(&V17, summary).because(since, home, why));
-            }
+        let away = roles.iter().filter_map(|(id, role)| {
+            let home = config.home_of(*id);
+            (role.leader?.node != home && role.is_wanted_on(home) && !role.was_moved_by_user)
+                .then(|| ((*id, ANY_EPOCH), recovers_at.filter(|_| healthy.contains(home))))
+        });
+        let is_home = |id| {
+            roles
+                .get(&id)
+                .and_then(|role| role.leader)
+                .is_some_and(|leader| leader.node == config.home_of(id))
+        };
+        if let Some((id, wait)) = self.home_waits.follow(away.collect(), is_home, step, judge) {
+            let (home, took) = (config.home_of(id), view.now().since(wait.since));
+            let summary = format!(
+                "{id} has not returned to {home} for {took}, although a client there waits for it; the bound is {}",
+                self.home_waits.bound
+            );
+            judge.fail(
+                Failure::new(&V17, summary).because_of(wait.step, "the role is led elsewhere"),
+            );
         }
     }
-}
 
-fn fail_table(node: NodeId, summary: String, judge: &mut Judge) {
-    let why = "the node has applied the agreed changes";
-    judge.fail(Failure::new(&SI8, summary).because(judge.now(), node, why));
+    /// Finds roles that the table keeps for too long, although no client uses them.
+    fn check_unused_roles(&mut self, step: EventName, judge: &mut Judge) {
+        let (recovers_at, roles) =
+            (self.healthy.recovers_at(self.recovery_bound), &self.expected.roles);
+        let unused = roles.iter().filter(|(_, role)| role.is_unused());
+        let unused = unused.map(|(id, role)| ((*id, role.epoch), recovers_at)).collect();
+        let is_deleted = |id| !roles.contains_key(&id);
+        if let Some((id, wait)) = self.deletion_waits.follow(unused, is_deleted, step, judge) {
+            let took = judge.now().since(wait.since);
+            let summary = format!("no client has used {id} for {took}, and it still exists");
+            let why = "no client leads or wants the role";
+            judge.fail(Failure::new(&V23, summary).because_of(wait.step, why));
+        }
+    }
 }
 
 /// Returns true if the table agrees with a client's request. What an earlier life of the client asked for does not
@@ -451,39 +448,35 @@ type Request = (WishNumber, Option<Epoch>);
 impl CheckRule<Process> for RoleTableCheck {
     const PROPERTIES: &[Property] = &[SI8, V15, V16, V17, V22, V23];
     const EVENTS: EventKinds = CHANGES.union(EventKinds::of(&[
-        EventKind::Written,
+        EventKind::Delivered,
+        EventKind::DiskDone,
         EventKind::Notified,
         EventKind::Called,
     ]));
 
-    fn further_events(&self) -> EventKinds {
-        EventKinds::of(if self.has_library { &[EventKind::Fired] } else { &[] })
-    }
-
+    /// The bounds of roles include the recovery before them, so that the calm phase can last until they are judged.
     fn bounds(&self) -> Vec<(Property, Span)> {
-        vec![
-            (V15, self.request_bound),
-            (V16, self.recovery_bound),
-            (V22, self.request_bound),
-            (V23, self.unused_roles.bound),
-        ]
+        let of_roles =
+            self.role_waits().map(|waits| (*waits.property, self.recovery_bound + waits.bound));
+        [(V15, self.request_bound), (V16, self.recovery_bound)]
+            .into_iter()
+            .chain(of_roles)
+            .collect()
     }
 
     fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
-        // A program that contains the service sends its status in the middle of a step, when its table cannot be read.
-        // So the table is read before each input that may cause a status.
-        if let Event::Called { process, .. }
-        | Event::Fired { process, timer: Layers::Upper(Timer::Beat) } = *event
-            && self.has_library
-        {
-            self.judge_table(process.node, view, judge);
-        }
+        self.judge_table(view, judge);
         match *event {
-            Event::Written { record: Layers::Lower(record), .. } => self.on_record(record),
+            Event::Delivered { to: process, message: Layers::Lower(_), .. }
+            | Event::DiskDone { process, ticket: Layers::Lower(_), .. } => {
+                self.unjudged_step = Some((process.node, EventName::of(event, view.now())));
+            }
+            Event::Written {
+                process, record: Layers::Lower(eras::Record::Log(record)), ..
+            } => {
+                self.on_record(process.node, record);
+            }
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
-                if !self.has_library {
-                    self.judge_table(from.node, view, judge);
-                }
                 self.on_status(self.client_of(from), status, view, judge);
             }
             Event::Called { process, call: Layers::Upper(Call::Leave { role }), .. } => {
@@ -498,21 +491,21 @@ impl CheckRule<Process> for RoleTableCheck {
                     self.left_at.insert((*role, self.client_of(process)), view.now());
                 }
             }
-            Event::Written { .. }
-            | Event::Notified { .. }
-            | Event::Called { .. }
-            | Event::Fired { .. } => {}
+            _ if !CHANGES.contains(event.kind()) || !self.healthy.follow(event, view.now()) => {}
             _ => {
+                if let Event::Written { .. } = event {
+                    // The members have changed.
+                    self.unheard_clients = None;
+                }
                 for waits in [
                     &mut self.request_waits,
                     &mut self.home_waits,
                     &mut self.move_waits,
-                    &mut self.unused_roles.waits,
+                    &mut self.deletion_waits,
                 ] {
                     waits.on_change(judge);
                 }
-                self.healthy.on_change(event, view.now());
-                self.service_restarts.on_change(event, self.healthy.is_steady(), view);
+                self.service_restarts.on_change(event, &self.healthy, view);
                 if let Event::Crashed { process, .. } | Event::Halted { process, .. } = *event {
                     let process = self.client_of(process);
                     self.open_requests.retain(|(_, client), _| *client != process);
@@ -522,10 +515,18 @@ impl CheckRule<Process> for RoleTableCheck {
         }
     }
 
-    /// Returns true if the table is known to hold a request of each client on a healthy node.
+    fn finish(&mut self, view: View<'_, Process>, judge: &mut Judge) {
+        let overdue = self.role_waits().into_iter().find(|waits| waits.is_overdue);
+        if let Some((_, wait)) = overdue.and_then(|waits| waits.open.first()) {
+            self.judge_waits(wait.step, view, judge);
+        }
+    }
+
+    /// Returns true if the table is known to hold a request of each client on a healthy node, and no role is overdue.
     fn settled(&self) -> bool {
         !self.awaits_requests
             || self.healthy.healed.is_some_and(NodeSet::is_empty)
             || self.unheard_clients.as_ref().is_some_and(BTreeSet::is_empty)
+                && !self.role_waits().iter().any(|waits| waits.is_overdue)
     }
 }

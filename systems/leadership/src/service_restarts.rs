@@ -1,6 +1,6 @@
 //! Finds services that restart while nothing else is disturbed. The sessions of their nodes must continue.
 
-use crate::healthy_nodes::find_healthy;
+use crate::healthy_nodes::{HealthyNodes, find_healthy};
 use crate::process::Process;
 use interregnum_core::leadership::SERVICE;
 use interregnum_core::{NodeId, Span};
@@ -28,12 +28,11 @@ impl ServiceRestarts {
         Self { session, quiet_time, last_change_at: TrueTime::ZERO, stopped: None }
     }
 
-    /// Handles the begin or end of a fault, and the stop or start of a process. `is_steady` is true if no fault with
-    /// varying effects is active.
+    /// Handles the begin or end of a fault, and the stop or start of a process.
     pub(super) fn on_change(
         &mut self,
         event: &Event<'_, Process>,
-        is_steady: bool,
+        healthy: &HealthyNodes,
         view: View<'_, Process>,
     ) {
         let now = view.now();
@@ -43,8 +42,9 @@ impl ServiceRestarts {
                 return;
             }
             Event::Crashed { process, .. } if process.part == SERVICE => {
-                let has_all_others = find_healthy(view).len() + 1 == view.nodes().len();
-                let was_undisturbed = is_steady
+                let members = healthy.members.nodes;
+                let has_all_others = find_healthy(members, view).len() + 1 == members.len();
+                let was_undisturbed = healthy.is_steady()
                     && has_all_others
                     && now.since(self.last_change_at) >= self.quiet_time;
                 self.stopped = was_undisturbed.then_some((process.node, now));

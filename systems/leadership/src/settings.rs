@@ -1,10 +1,10 @@
 //! The settings of a scenario, the configurations made from them, and the bounds that follow.
 
-use crate::Users;
+use crate::clients::Users;
 use crate::planted_bugs::Planted;
 use interregnum_core::leadership::{Config, ProcessLayout, SERVICE, STORE, Terms};
 use interregnum_core::{NodeId, Ppm, Span, paxos};
-use interregnum_paxos::{PaxosSettings, stack};
+use interregnum_paxos::{PaxosSettings, eras, stack};
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
@@ -164,6 +164,7 @@ impl LeadershipSettings {
         log_bounds.leader.max(log_bounds.catch_up.within)
             + clock_error(scenario).longest_real_time(self.session_terms(scenario).session.times(3))
             + self.attempts_bound(load, scenario)
+            + eras::change_bound(&self.log, scenario)
     }
 
     /// Returns the longest time until a client's request is in the log, if the only faults are lost messages. The log

@@ -183,8 +183,8 @@ impl CheckRule<Process> for StoreDiskCheck {
             }
             Event::Durable { .. } | Event::Erased { .. } => self.on_disk_change(event, judge),
             Event::Sent { .. } | Event::Delivered { .. } => {}
+            _ if !self.healthy.follow(event, view.now()) => {}
             _ => {
-                self.healthy.on_change(event, view.now());
                 self.met_deadlines.clear();
                 if let Event::Crashed { process, .. }
                 | Event::Halted { process, .. }

@@ -1,6 +1,6 @@
 //! Checks F1: stores refuse the late actions of a former leader.
 
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::F1;
 use interregnum_core::leadership::{Epoch, Message, RoleId};
 use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
@@ -18,22 +18,17 @@ pub(super) struct StoreCheck {
     refused_count: u64,
 }
 
-impl<L: TableLog> CopyableRule<Process<L>> for StoreCheck {
-    fn fold(&self, _: View<'_, Process<L>>, into: &mut FingerprintHasher) {
+impl CopyableRule<Process> for StoreCheck {
+    fn fold(&self, _: View<'_, Process>, into: &mut FingerprintHasher) {
         self.highest_accepted.iter().for_each(|(role, (epoch, ..))| (*role, *epoch).fold(into));
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for StoreCheck {
+impl CheckRule<Process> for StoreCheck {
     const PROPERTIES: &[Property] = &[F1];
     const EVENTS: EventKinds = EventKinds::of(&[EventKind::Sent]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        view: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let Event::Sent {
             from,
             to,

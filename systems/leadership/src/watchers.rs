@@ -1,7 +1,7 @@
 //! Checks SI7: a watcher of a role misses no change of its leader.
 
 use crate::forgetting::role_entry;
-use crate::process::{Process, TableLog};
+use crate::process::Process;
 use crate::properties::SI7;
 use interregnum_core::leadership::{
     Call, Epoch, LastKnownChange, LeaderChange, News, Reply, RoleId,
@@ -73,8 +73,8 @@ fn leader_name(leader: Option<ProcessId>) -> String {
     leader.map_or_else(|| "no leader".to_owned(), |leader| leader.to_string())
 }
 
-impl<L: TableLog> CopyableRule<Process<L>> for WatcherCheck {
-    fn fold(&self, _: View<'_, Process<L>>, into: &mut FingerprintHasher) {
+impl CopyableRule<Process> for WatcherCheck {
+    fn fold(&self, _: View<'_, Process>, into: &mut FingerprintHasher) {
         self.open_calls.fold(into);
         for (change, answer) in &self.first_answers {
             (*change, answer.epoch, answer.leader).fold(into);
@@ -82,16 +82,11 @@ impl<L: TableLog> CopyableRule<Process<L>> for WatcherCheck {
     }
 }
 
-impl<L: TableLog> CheckRule<Process<L>> for WatcherCheck {
+impl CheckRule<Process> for WatcherCheck {
     const PROPERTIES: &[Property] = &[SI7];
     const EVENTS: EventKinds = EventKinds::of(&[EventKind::Asked, EventKind::Answered]);
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Process<L>>,
-        _: View<'_, Process<L>>,
-        judge: &mut Judge,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         match *event {
             Event::Asked { id, to, call: &Layers::Upper(Call::Watch { role, after }), .. } => {
                 self.open_calls.insert(id, (to, role, after));

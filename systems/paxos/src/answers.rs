@@ -109,6 +109,11 @@ impl<A: App> Default for AnswerJudge<A> {
 }
 
 impl<A: App> AnswerJudge<A> {
+    pub(super) fn without_counts(&self) -> Self {
+        let Self { answered_upto, answered_by, .. } = *self;
+        Self { calls: self.calls.clone(), answered_upto, answered_by, ..Self::default() }
+    }
+
     /// Records a call of a client.
     pub fn on_called(&mut self, now: TrueTime, caller: Client, id: CallId, call: &Call<A>) {
         let (client, request, query) = match call {

@@ -33,6 +33,8 @@ pub struct CatchUpBounds {
 pub(super) struct CatchUpJudge {
     pub(super) counts: PropertyCounts,
     bounds: CatchUpBounds,
+    /// False for a single member, which sends no messages that could show its progress.
+    pub(super) has_peers: bool,
     /// The last slot that each node has shown to have applied.
     applied: Vec<LogSlot>,
     /// The first slot of the log on each disk.
@@ -54,6 +56,7 @@ impl CatchUpJudge {
         Self {
             counts: PropertyCounts::new(&V7),
             bounds,
+            has_peers: members > 1,
             applied: vec![LogSlot::ZERO; members],
             log_starts: vec![LogSlot::FIRST; members],
             log_starts_recorded: vec![0; members],
@@ -64,15 +67,20 @@ impl CatchUpJudge {
         }
     }
 
+    /// Ends the wait of the previous era, whose nodes now catch up by the handover.
+    pub(super) fn succeed(&mut self, previous: &mut Self, delay: Span) {
+        previous.lagging = NodeSet::EMPTY;
+        self.bounds.within = self.bounds.within + delay;
+    }
+
     /// Begins the calm phase, in which the nodes of `healed` are healed. Every slot up to `chosen` is chosen.
     pub(super) fn on_calm(&mut self, now: TrueTime, healed: NodeSet, chosen: LogSlot) {
         self.calm_since = Some(now);
         self.target_slot = chosen;
         self.counts.bound = Some(self.bounds.within);
         let members = self.applied.len();
-        // A single node sends no messages that could show its progress.
-        let has_peers = members > 1;
-        self.lagging = healed.iter().filter(|node| has_peers && node.index() < members).collect();
+        self.lagging =
+            healed.iter().filter(|node| self.has_peers && node.index() < members).collect();
         // If all nodes have caught up already, the property was not put to the test.
         let caught_up: NodeSet =
             self.lagging.iter().filter(|node| self.has_caught_up(*node)).collect();

@@ -16,7 +16,6 @@ use interregnum_core::{FingerprintHasher, Machine, NodeId, StableHash};
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use std::fmt;
 use std::marker::PhantomData;
 
 /// Compares durable records with earlier reports, in the Paxos layer `L` of machines `M`.
@@ -38,12 +37,6 @@ impl<M: Machine, L: PaxosLayer<M>> MissingFactsCheck<M, L> {
     /// Returns the check for a cluster of `members` nodes.
     pub(super) fn new(members: u8) -> Self {
         Self { reported_facts: ReportedFacts::new(members), layer: PhantomData }
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> fmt::Debug for MissingFactsCheck<M, L> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.reported_facts.fmt(f)
     }
 }
 

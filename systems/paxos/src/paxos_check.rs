@@ -5,14 +5,20 @@
 
 use super::damage::{DiskReliability, has_lost_memory};
 use super::evidence::{DISK_KINDS, KINDS, PaxosEvent, PaxosLayer, area_of, decode};
+use super::leases::{lease_check, lease_parameters};
+use super::missing_facts::MissingFactsCheck;
 use super::progress::LivenessBounds;
 use super::property_judge::PropertyJudge;
+use super::settings::PaxosSettings;
 use super::uncounted_acceptances::UncountedAcceptances;
-use interregnum_core::paxos::{Body, Record, record};
+use super::workload::KvLoad;
+use interregnum_core::paxos::{Ballot, Body, Config, Record, record};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash, Volume};
+use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKinds};
+use interregnum_sim::scenario::Scenario;
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -27,6 +33,43 @@ pub const COUNTERS: &[&str] = &[
     "snapshots_taken",
     "snapshots_installed",
 ];
+
+/// All checks of one log with fixed members: the whole of Paxos, or one of its eras.
+#[derive(Clone)]
+pub(super) struct LogChecks<M: Machine, L: PaxosLayer<M>> {
+    pub(super) paxos: PaxosCheck<M, L>,
+    pub(super) facts: MissingFactsCheck<M, L>,
+    pub(super) leases: Option<LeaseCheck<M, Ballot>>,
+}
+
+impl<R, M: Machine<Config = Config<R>>, L: PaxosLayer<M>> LogChecks<M, L> {
+    /// A layer of another system has no `load`.
+    pub(super) fn new(
+        settings: &PaxosSettings,
+        load: Option<&KvLoad>,
+        scenario: &Scenario,
+    ) -> Self {
+        let node_count = scenario.cluster.nodes;
+        let (bounds, may_overload) = match load {
+            Some(load) => (settings.bounds(load, scenario), settings.may_overload(load, scenario)),
+            None => (settings.bounds_without_clients(scenario), false),
+        };
+        let mut paxos = PaxosCheck::new(node_count, bounds, DiskReliability::of(scenario));
+        paxos.property_judge.set_may_overload(may_overload);
+        let leases = settings.lease().map(|lease| {
+            lease_check::<M, L>(node_count, &lease)
+                .with_parameters_of(|config| config.settings().lease.as_ref().map(lease_parameters))
+        });
+        Self { paxos, facts: MissingFactsCheck::new(node_count), leases }
+    }
+
+    /// `PaxosCheck` comes first.
+    pub(super) fn into_checks(self) -> Vec<Box<dyn Check<M>>> {
+        let mut checks: Vec<Box<dyn Check<M>>> = vec![Box::new(self.paxos), Box::new(self.facts)];
+        checks.extend(self.leases.map(|leases| Box::new(leases) as _));
+        checks
+    }
+}
 
 /// Judges the Paxos layer `L` of machines `M`.
 pub struct PaxosCheck<M: Machine, L: PaxosLayer<M>> {

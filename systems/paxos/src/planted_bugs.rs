@@ -252,6 +252,8 @@ interregnum_sim::planted_bugs! {
     "M23" = "announces-no-addresses", caught by "V24":
         "the announcement of an era lacks the addresses of its nodes",
         or by [("V1", "too few members can enter the era")];
+    "M25" = "unreadable-era-copy-stays", caught by "A11":
+        "a node that cannot read the only copy of its first era record leaves it on the disk";
 
     exempt
     "M24" = "id-used-again": "a simulated node keeps its id, and `Era::admits` refuses a stop that gives it to another";

@@ -76,7 +76,7 @@ enum ClientProgress {
 pub(super) struct RecoveryJudge {
     pub(super) counts: PropertyCounts,
     bounds: LivenessBounds,
-    quorum: u32,
+    pub(super) quorum: u32,
     /// True if a correct leader may refuse a client each time.
     #[stable_hash(skip)]
     pub(super) may_overload: bool,
@@ -119,6 +119,12 @@ impl RecoveryJudge {
             clients: Vec::new(),
             all_answered_at: None,
         }
+    }
+
+    /// Ends the wait of the previous era, which cannot recover any more.
+    pub(super) fn succeed(&mut self, previous: &mut Self, delay: Span) {
+        previous.calm_since = None;
+        self.bounds.leader = self.bounds.leader + delay;
     }
 
     /// Begins the calm phase, in which the nodes of `healed` are healed. If they are too few for a majority, disks

@@ -168,8 +168,8 @@ pub const A11: Property = Property {
     name: "a node enters an era once, and for good",
     formula: "a node writes an era's record only when a new log of that era is durable on an erased volume, and only while \
               it writes no other copy. It confirms an era and takes part in it only when both copies are durable, and \
-              only with the disk that was admitted. It never erases the volume of its present era, writes the record of an \
-              earlier one, or overwrites the only copy that it could read at its start",
+              only with the disk that was admitted. It never erases a volume that a copy names, writes the record of an \
+              earlier era, or overwrites the only copy that it could read at its start",
     kind: PropertyKind::Invariant,
 };
 

@@ -23,7 +23,7 @@ use super::states::StateJudge;
 use interregnum_core::consensus::{App, LogEntry, LogSlot, Operation, Replica};
 use interregnum_core::paxos::record::EntryArea;
 use interregnum_core::paxos::{Ballot, Batch, Promise, Reply, ReportedEntry, Snapshot};
-use interregnum_core::{CallId, NodeId, NodeSet, StableHash};
+use interregnum_core::{CallId, NodeId, NodeSet, Span, StableHash};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::check::{Failure, Report};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -95,6 +95,15 @@ impl<A: App> PropertyJudge<A> {
         self.retention = RetentionJudge::new(node_count, members);
         self.acceptors.drop_below(base.applied.next());
         self.reference = ReferenceReplay::new(base.applied, base.replica);
+        self.recovery.quorum = members.len() / 2 + 1;
+        self.catch_up.has_peers = members.len() > 1;
+    }
+
+    /// Takes over the clients and the calm phase from the judge of the previous era. `delay` extends the bounds of liveness.
+    pub(super) fn succeed(&mut self, previous: &mut Self, delay: Span) {
+        self.answers = previous.answers.without_counts();
+        self.recovery.succeed(&mut previous.recovery, delay);
+        self.catch_up.succeed(&mut previous.catch_up, delay);
     }
 
     /// Returns the last slot of the chosen prefix, and the state after it.
@@ -212,7 +221,7 @@ impl<A: App> PropertyJudge<A> {
         self.ledger.slots_kept()
     }
 
-    fn on_calm(&mut self, now: TrueTime, healed: NodeSet) {
+    pub(super) fn on_calm(&mut self, now: TrueTime, healed: NodeSet) {
         self.recovery.on_calm(now, healed);
         self.catch_up.on_calm(now, healed, self.reference.chosen_upto());
     }

@@ -7,6 +7,7 @@
 
 use interregnum_core::consensus::{App, Operation, RequestId};
 use interregnum_core::kv::{Kv, KvCommand, KvOutput, KvQuery};
+use interregnum_core::paxos::eras::{Command, Stoppable};
 use interregnum_core::paxos::{Call, ReadMode, Reply};
 use interregnum_core::{Machine, StableHash};
 use interregnum_sim::check::linear::Sequential;
@@ -70,7 +71,9 @@ impl Sequential for SequentialMap {
 }
 
 /// The map, or an application around it.
-pub trait MapApp: App {
+pub trait MapApp: App<Query = KvQuery> {
+    /// Returns the application's command for one of the map.
+    fn command(command: KvCommand) -> Self::Command;
     /// Returns the call as one of the map, if it is one.
     fn map_call(call: &Call<Self>) -> Option<Call<Kv>>;
     /// Returns the reply as one of the map.
@@ -78,12 +81,47 @@ pub trait MapApp: App {
 }
 
 impl MapApp for Kv {
+    fn command(command: KvCommand) -> KvCommand {
+        command
+    }
+
     fn map_call(call: &Call<Self>) -> Option<Call<Kv>> {
         Some(call.clone())
     }
 
     fn map_reply(reply: &Reply<Self>) -> Reply<Kv> {
         reply.clone()
+    }
+}
+
+impl MapApp for Stoppable<Kv> {
+    fn command(command: KvCommand) -> Self::Command {
+        Command::App(command)
+    }
+
+    fn map_call(call: &Call<Self>) -> Option<Call<Kv>> {
+        Some(match *call {
+            Call::Submit { client, request, command: Command::App(command) } => {
+                Call::Submit { client, request, command }
+            }
+            Call::Submit { .. } => return None,
+            Call::Read { client, request, query, mode } => {
+                Call::Read { client, request, query, mode }
+            }
+        })
+    }
+
+    /// Only a command after a stop has no output. A8 and A10 report that, and the client tries again.
+    fn map_reply(reply: &Reply<Self>) -> Reply<Kv> {
+        match *reply {
+            Reply::Applied { slot, output: Some(output) } => Reply::Applied { slot, output },
+            Reply::Read { as_of, output: Some(output) } => Reply::Read { as_of, output },
+            Reply::Applied { .. } | Reply::Read { .. } => Reply::Unknown { hint: None },
+            Reply::NotLeader { hint } => Reply::NotLeader { hint },
+            Reply::Unknown { hint } => Reply::Unknown { hint },
+            Reply::Overloaded => Reply::Overloaded,
+            Reply::Forgotten => Reply::Forgotten,
+        }
     }
 }
 

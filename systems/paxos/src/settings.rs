@@ -7,7 +7,7 @@ use super::workload::KvLoad;
 use interregnum_core::paxos::{Config, ConfigError, Lease, Rules, Settings as CoreSettings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{ChaosKind, Duration, Scenario};
+use interregnum_sim::scenario::{ChaosKind, Duration, Members, Scenario};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -125,7 +125,9 @@ impl PaxosSettings {
             mirror: self.mirror,
         };
         let is_spare = (settings.members..scenario.cluster.nodes).contains(&me.0);
+        let has_stops = scenario.workload.get(Members::FIELD).is_some_and(|it| *it != json!({}));
         match Config::new(rules, if is_spare { NodeId(0) } else { me }, settings) {
+            Ok(config) if mistakes.is_empty() && !has_stops => return Ok(config.without_stops()),
             Ok(config) if mistakes.is_empty() => return Ok(config.for_node(me)),
             Ok(_) => {}
             // `mistakes` covers nearly everything that the protocol refuses, in the scenario's own terms.
@@ -265,6 +267,11 @@ impl PaxosSettings {
             && (clients > MAX_CLIENTS_PER_PLACE * places
                 || scenario.disks.sync.mean.0 > load.pause.0
                 || attempt.times(ENOUGH_ATTEMPTS) > load.patience(scenario))
+    }
+
+    pub(super) fn bounds_without_clients(&self, scenario: &Scenario) -> LivenessBounds {
+        let no_clients = KvLoad { clients: 0, ..KvLoad::default() };
+        LivenessBounds { patience: Span::ZERO, ..self.bounds(&no_clients, scenario) }
     }
 
     /// Returns the time bounds for recovery after the faults. The documentation of the modules `progress` and

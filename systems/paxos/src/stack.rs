@@ -3,17 +3,14 @@
 //!
 //! In the signatures, `U` is the machine that contains Paxos, and `A` is the application that Paxos replicates.
 
-use super::damage::{self, DiskReliability};
+use super::damage;
 use super::evidence::PaxosAlone;
-use super::leases::{lease_check, lease_parameters};
-use super::missing_facts::MissingFactsCheck;
-use super::paxos_check::PaxosCheck;
+use super::paxos_check::LogChecks;
 use super::progress::LivenessBounds;
 use super::settings::PaxosSettings;
-use super::workload::KvLoad;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Fact, Message, Paxos, Record, Rules};
-use interregnum_core::{DiskPlace, Layered, NodeSet, ProcessId, Span};
+use interregnum_core::{DiskPlace, Layered, NodeSet, ProcessId};
 use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
 use interregnum_sim::cluster::event::Event;
 use interregnum_sim::scenario::{Mistake, Scenario};
@@ -29,7 +26,7 @@ where
     R: Rules,
 {
     let mut checks =
-        layer_checks::<A, R>(settings, scenario, bounds(settings, scenario), false).into_iter();
+        LogChecks::<_, PaxosAlone<A>>::new(settings, None, scenario).into_checks().into_iter();
     let for_layer = |check| LayerCheck::new(check).without(&["A8", "A9"]);
     // The first check is `PaxosCheck`, which reports changes of the leader.
     let paxos_check = checks.next().map(|check| for_layer(check).with_leader_lane("log"));
@@ -52,30 +49,7 @@ pub fn with_log_path(mut mistake: Mistake) -> Mistake {
 /// Returns the time bounds for a leader, and for lagging nodes to catch up, after the faults.
 #[must_use]
 pub fn bounds(settings: &PaxosSettings, scenario: &Scenario) -> LivenessBounds {
-    let no_clients = KvLoad { clients: 0, ..KvLoad::default() };
-    LivenessBounds { patience: Span::ZERO, ..settings.bounds(&no_clients, scenario) }
-}
-
-/// Returns the checks that need no client. `PaxosCheck` comes first.
-pub(super) fn layer_checks<A: App, R: Rules>(
-    settings: &PaxosSettings,
-    scenario: &Scenario,
-    bounds: LivenessBounds,
-    may_overload: bool,
-) -> Vec<Box<dyn Check<Paxos<A, R>>>> {
-    let members = scenario.cluster.nodes;
-    let mut paxos_check =
-        PaxosCheck::<_, PaxosAlone<A>>::new(members, bounds, DiskReliability::of(scenario));
-    paxos_check.property_judge.set_may_overload(may_overload);
-    let mut checks: Vec<Box<dyn Check<Paxos<A, R>>>> =
-        vec![Box::new(paxos_check), Box::new(MissingFactsCheck::<_, PaxosAlone<A>>::new(members))];
-    if let Some(lease) = settings.lease() {
-        let leases = lease_check::<Paxos<A, R>, PaxosAlone<A>>(members, &lease);
-        let leases = leases
-            .with_parameters_of(|config| config.settings().lease.as_ref().map(lease_parameters));
-        checks.push(Box::new(leases));
-    }
-    checks
+    settings.bounds_without_clients(scenario)
 }
 
 /// Returns the sets of nodes that can have a leader once they are healed.

@@ -2,7 +2,7 @@
 
 use interregnum_core::Span;
 use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{Duration, Members, Ratio, Scenario};
+use interregnum_sim::scenario::{Duration, Ratio, Scenario};
 use interregnum_sim::system::ClientSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -71,7 +71,7 @@ impl KvLoad {
     /// the faults. Spares, removed nodes and fewer than half of the members are not healed and may know no leader.
     pub(super) fn patience(&self, scenario: &Scenario) -> Span {
         let others = scenario.cluster.nodes.saturating_sub(1);
-        let is_fixed = !scenario.workload.contains_key(Members::FIELD);
+        let is_fixed = scenario.has_fixed_members();
         self.client_settings(scenario).longest_wait(if is_fixed { others / 2 } else { others })
     }
 }

@@ -108,6 +108,9 @@ impl<A: App, R: Rules> Eras<A, R> {
         });
         let is_lost = found == FoundCopies::Lost;
         let mut steps = vec![Step::SyncRecord];
+        // A later start may be able to read the copy. By then, the volume that it names may hold another era.
+        let has_bad_copy = found == FoundCopies::Nothing
+            && !matches!(image.content(ERA_RECORD[0]), SlotContent::Empty);
         let mut record = match found {
             FoundCopies::Twice(record) => record,
             FoundCopies::Once { record, worse } => {
@@ -123,11 +126,15 @@ impl<A: App, R: Rules> Eras<A, R> {
             }
             // No era has admitted this disk, so the node never votes.
             FoundCopies::Nothing | FoundCopies::Lost => {
+                cx.probe("paxos/quarantined");
                 let mut half = || u64::from(cx.pick(NonZeroU32::MAX));
                 let disk = DiskNumber(half() << 32 | half());
                 EraRecord { disk, era: Arc::new(Era::first(NodeSet::EMPTY)), volume: 0 }
             }
         };
+        if has_bad_copy && !cx.has_bug("unreadable-era-copy-stays") {
+            steps.push(Step::WriteCopy(0));
+        }
         if record.era.number > 0 && cx.has_bug("restarts-with-founders") {
             Arc::make_mut(&mut record.era).members = config.members();
         }
@@ -139,7 +146,10 @@ impl<A: App, R: Rules> Eras<A, R> {
         if !machine.steps.is_empty() && cx.has_bug("era-record-not-synced") {
             machine.steps.remove(0);
         }
-        cx.arm(Timer::Round, config.settings().heartbeat);
+        // A log that starts at once arms the timer itself. Stored runs depend on the random number that this takes.
+        if config.expects_stops || !machine.steps.is_empty() {
+            cx.arm(Timer::Round, config.settings().heartbeat);
+        }
         machine.take_step(config, cx);
         machine
     }

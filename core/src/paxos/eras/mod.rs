@@ -25,7 +25,7 @@ use super::{Call, Config, Fact, Paxos, Reply, Rules, Snapshot, Timer};
 use crate::consensus::{App, Consensus, LogSlot, ProposeError};
 use crate::{
     Context, DiskImage, DiskOutcome, Explorable, FingerprintHasher, Input, LocalTime, Machine,
-    Never, NodeId, NodeSet, ProcessId, StableHash,
+    Never, NodeId, NodeSet, PendingMessage, PossibleEvents, ProcessId, StableHash,
 };
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -36,7 +36,7 @@ use era_log::EraLog;
 type EraImage<A> = DiskImage<super::Record<Stoppable<A>>>;
 
 /// A message between two nodes.
-#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+#[derive(Clone, PartialEq, Eq, StableHash)]
 #[non_exhaustive]
 pub enum Message<A: App> {
     /// A message of an era's log.
@@ -52,6 +52,19 @@ pub enum Message<A: App> {
     InEra(u64),
     /// An era, and its state after some slot.
     Handover(Arc<Era>, Arc<Snapshot<Stoppable<A>>>),
+}
+
+/// Traces name no era until the members have changed.
+impl<A: App> fmt::Debug for Message<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Log { era: 0, message } => message.fmt(f),
+            Self::Log { era, message } => write!(f, "Log {{ era: {era}, message: {message:?} }}"),
+            Self::Announce(era) => write!(f, "Announce({era:?})"),
+            Self::InEra(era) => write!(f, "InEra({era})"),
+            Self::Handover(era, state) => write!(f, "Handover({era:?}, {state:?})"),
+        }
+    }
 }
 
 /// The purpose of a sync.
@@ -110,6 +123,12 @@ impl<A: App, R: Rules> Machine for Eras<A, R> {
     fn step(&mut self, config: &Config<R>, input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
             Input::Message { from, message } => self.on_message(config, from, message, cx),
+            Input::Disk {
+                ticket: Ticket::Log { era, ticket },
+                outcome: DiskOutcome::Failed(error),
+            } if era == self.record.era.number => {
+                self.step_log(Input::Disk { ticket, outcome: DiskOutcome::Failed(error) }, cx);
+            }
             Input::Disk { outcome: DiskOutcome::Failed(_), .. } => return cx.halt("a sync failed"),
             Input::Disk { ticket: Ticket::Step, .. } => self.on_step_durable(config, cx),
             Input::Disk { ticket: Ticket::Log { era, ticket }, .. } => {
@@ -187,7 +206,9 @@ impl<A: App, R: Rules> Eras<A, R> {
                 self.hand_over_to(from, cx);
             }
             Message::Log { era, message } if era == own => {
-                self.seen.insert(from.node);
+                if era > 0 || config.expects_stops {
+                    self.seen.insert(from.node);
+                }
                 self.step_log(Input::Message { from, message }, cx);
             }
             Message::InEra(era) if era == own => drop(self.seen.insert(from.node)),
@@ -322,13 +343,39 @@ impl<A: App, R: Rules> StableHash for Eras<A, R> {
     }
 }
 
-/// The reductions of `Paxos` do not apply: a message that is moot in its era still brings back a handover.
-impl<A: App, R: Rules> Explorable for Eras<A, R> {}
+/// The reductions of `Paxos` apply only without stops: a message that is moot in its era still brings back a handover.
+impl<A: App, R: Rules> Explorable for Eras<A, R> {
+    fn is_moot(&self, config: &Config<R>, pending: &PendingMessage<'_, Self>) -> bool {
+        let of_log = self.log().zip(pending_in_log(pending));
+        !config.expects_stops && of_log.is_some_and(|(log, pending)| log.is_moot(config, &pending))
+    }
+
+    fn is_urgent(&self, config: &Config<R>, pending: &PendingMessage<'_, Self>) -> bool {
+        let of_log = self.log().zip(pending_in_log(pending));
+        !config.expects_stops
+            && of_log.is_some_and(|(log, pending)| log.is_urgent(config, &pending))
+    }
+
+    fn completes_at_once(&self, config: &Config<R>, ticket: &Ticket, own: PossibleEvents) -> bool {
+        let (Ticket::Log { ticket, .. }, Some(log)) = (ticket, self.log()) else { return false };
+        !config.expects_stops && log.completes_at_once(config, ticket, own)
+    }
+}
+
+fn pending_in_log<'a, A: App, R: Rules>(
+    pending: &PendingMessage<'a, Eras<A, R>>,
+) -> Option<PendingMessage<'a, Paxos<Stoppable<A>, R>>> {
+    let PendingMessage { from, message, sender, senders, receivers } = *pending;
+    let Message::Log { message, .. } = message else { return None };
+    Some(PendingMessage { from, message, sender: sender.and_then(Eras::log), senders, receivers })
+}
 
 impl<A: App, R: Rules> fmt::Display for Eras<A, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Era { number, members, .. } = *self.record.era;
-        write!(f, "era {number}; members {members}; ")?;
+        if number > 0 {
+            write!(f, "era {number}; members {members}; ")?;
+        }
         match self.log() {
             _ if self.is_lost => f.write_str("cannot read its era"),
             Some(log) => log.fmt(f),

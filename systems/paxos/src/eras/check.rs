@@ -1,26 +1,23 @@
 //! The check of all eras.
 //!
 //! Each era has the checks of a fixed Paxos, from the stop of its predecessor until the next era is complete. They see a
-//! node from the moment at which it has entered their era. Their liveness properties are left out, because any era may end
-//! after the faults.
+//! node from the moment at which it has entered their era. Only the newest era judges the order of answers, and
+//! liveness. If it begins in the calm phase, its bounds still count from the end of the faults.
 
 use super::entries::{NewLog, NodeDisk, VolumeUse};
 use super::{AnyEra, change_bound};
-use crate::damage::DiskReliability;
-use crate::evidence::{DISK_KINDS, KINDS, PaxosEvent};
-use crate::leases::{lease_check, lease_parameters};
+use crate::evidence::PaxosEvent;
 use crate::losses::DiskPart;
-use crate::paxos_check::{COUNTERS, PaxosCheck};
-use crate::properties::{A9, A10, A11, L1, V1, V7, V24};
-use crate::{PaxosSettings, stack};
+use crate::paxos_check::{COUNTERS, LogChecks};
+use crate::properties::{A10, A11, L1, V24};
+use crate::{KvLoad, PaxosSettings};
 use interregnum_core::consensus::{App, Consensus, LogSlot, Replica};
 use interregnum_core::paxos::eras::{self, Era, EraRecord, Message, Stoppable, Ticket};
 use interregnum_core::paxos::record::VOLUME;
-use interregnum_core::paxos::{Ballot, Eras, Fact, Record, Rules, Snapshot};
+use interregnum_core::paxos::{Eras, Fact, Record, Rules, Snapshot};
 use interregnum_core::{
-    DiskPlace, FingerprintHasher, LocalTime, NodeId, NodeSet, ProcessId, StableHash, Volume,
+    DiskPlace, FingerprintHasher, LocalTime, NodeId, NodeSet, ProcessId, Span, StableHash, Volume,
 };
-use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
@@ -30,20 +27,21 @@ use interregnum_sim::scenario::Scenario;
 #[derive(Clone)]
 struct EraChecks<A: App, R: Rules> {
     era: Era,
-    log: PaxosCheck<Eras<A, R>, AnyEra>,
-    leases: Option<LeaseCheck<Eras<A, R>, Ballot>>,
+    log: LogChecks<Eras<A, R>, AnyEra>,
     /// The members that have entered the era with the admitted disk.
     entered: NodeSet,
 }
 
 /// Judges machines [`Eras`].
 #[derive(Clone)]
-pub(super) struct ErasCheck<A: App, R: Rules> {
+pub(crate) struct ErasCheck<A: App, R: Rules> {
     /// The checks of each era, by its number. Those below `newest_complete` see nothing any more.
     eras: Vec<EraChecks<A, R>>,
     newest_complete: u64,
     /// Checks that have seen nothing, for the next era.
-    unused: EraChecks<A, R>,
+    unused: LogChecks<Eras<A, R>, AnyEra>,
+    /// The time by which a change may delay a recovery. Zero if the scenario has no spares and no changes.
+    change_bound: Span,
     disks: Vec<NodeDisk<A>>,
     /// The latest node that claimed the lease, with the end of its claim.
     lease_holder: Option<(NodeId, LocalTime, TrueTime)>,
@@ -59,7 +57,9 @@ pub(super) struct ErasCheck<A: App, R: Rules> {
 /// Leaves out leases and the calm phase, which a search does not have.
 impl<A: App, R: Rules> StableHash for ErasCheck<A, R> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        self.eras.iter().for_each(|checks| (&checks.era, &checks.log, checks.entered).fold(into));
+        for EraChecks { era, log, entered } in &self.eras {
+            (era, &log.paxos, &log.facts, entered).fold(into);
+        }
         (self.newest_complete, &self.disks).fold(into);
     }
 }
@@ -67,42 +67,54 @@ impl<A: App, R: Rules> StableHash for ErasCheck<A, R> {
 type Seen<'a, A, R> = (View<'a, Eras<A, R>>, &'a mut Report);
 
 impl<A: App, R: Rules> ErasCheck<A, R> {
-    pub(super) fn new(settings: &PaxosSettings, scenario: &Scenario) -> Self {
+    pub(crate) fn new(
+        settings: &PaxosSettings,
+        load: Option<&KvLoad>,
+        scenario: &Scenario,
+    ) -> Self {
         let (node_count, founders) = (scenario.cluster.nodes, scenario.founders());
-        let leases = settings.lease().map(|lease| {
-            lease_check::<Eras<A, R>, AnyEra>(node_count, &lease)
-                .with_parameters_of(|config| config.settings().lease.as_ref().map(lease_parameters))
-        });
-        let log = PaxosCheck::new(
-            node_count,
-            stack::bounds(settings, scenario),
-            DiskReliability::of(scenario),
-        );
-        let first = Era::first(founders);
-        let bound = Some(change_bound(settings, scenario));
+        let change_bound = change_bound(settings, scenario);
         let mut check = Self {
             eras: Vec::new(),
             newest_complete: 0,
-            unused: EraChecks { era: first.clone(), log, leases, entered: NodeSet::EMPTY },
+            unused: LogChecks::new(settings, load, scenario),
+            change_bound,
             disks: vec![NodeDisk::new(false); node_count.into()],
             lease_holder: None,
             calm: None,
             handover_counts: PropertyCounts::new(&A10),
             entry_counts: PropertyCounts::new(&A11),
-            spread_counts: PropertyCounts { bound, ..PropertyCounts::new(&V24) },
+            spread_counts: PropertyCounts {
+                bound: Some(change_bound),
+                ..PropertyCounts::new(&V24)
+            },
             is_searched: false,
         };
-        check.begin_era(first, Snapshot { applied: LogSlot::ZERO, replica: Replica::default() });
+        check.begin_era(
+            Era::first(founders),
+            Snapshot { applied: LogSlot::ZERO, replica: Replica::default() },
+        );
         check.eras[0].entered = founders;
         check
     }
 
     fn begin_era(&mut self, era: Era, base: Snapshot<Stoppable<A>>) {
-        let EraChecks { mut log, leases, entered, .. } = self.unused.clone();
-        let node_count = u8::try_from(self.disks.len()).unwrap_or(u8::MAX);
-        log.property_judge.begin_era(node_count, era.members, base);
-        let leases = leases.map(|leases| leases.with_member_count(era.members.len()));
-        self.eras.push(EraChecks { era, log, leases, entered });
+        let mut log = self.unused.clone();
+        log.leases = log.leases.map(|leases| leases.with_member_count(era.members.len()));
+        let judge = &mut log.paxos.property_judge;
+        judge.begin_era(u8::try_from(self.disks.len()).unwrap_or(u8::MAX), era.members, base);
+        if let Some(previous) = self.eras.last_mut() {
+            judge.succeed(&mut previous.log.paxos.property_judge, self.change_bound);
+        }
+        self.eras.push(EraChecks { era, log, entered: NodeSet::EMPTY });
+        self.await_recovery();
+    }
+
+    /// In the calm phase, requires that the healed members of the newest era recover.
+    fn await_recovery(&mut self) {
+        if let Some(((since, healed), newest)) = self.calm.zip(self.eras.last_mut()) {
+            newest.log.paxos.property_judge.on_calm(since, healed.intersection(newest.era.members));
+        }
     }
 
     /// Returns the checks of an era, if they are still judging and `node` has entered it as a member.
@@ -121,9 +133,12 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
         let (volume, era_count) =
             (Volume::Local(self.disks[node.index()].volume), self.eras.len() as u64);
         let Some(checks) = self.checks_of(era, node) else { return };
-        checks.log.observe_on(volume, event, view, report);
-        checks.leases.iter_mut().for_each(|leases| leases.observe(event, view, report));
-        let (applied, state) = checks.log.property_judge.chosen_state();
+        checks.log.paxos.observe_on(volume, event, view, report);
+        if checks.log.facts.interest().contains(event.kind()) {
+            checks.log.facts.observe(event, view, report);
+        }
+        checks.log.leases.iter_mut().for_each(|leases| leases.observe(event, view, report));
+        let (applied, state) = checks.log.paxos.property_judge.chosen_state();
         let Some(stop) = state.app.stop.as_ref().filter(|_| era + 1 == era_count) else { return };
         let verdict = match stop.era == era && checks.era.admits(stop) {
             true => Ok(()),
@@ -153,7 +168,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
                 Err(format!("knows of {era:?}, but the chosen stop gives {:?}", checks.era))
             }
             (Some(checks), Some(snapshot)) => {
-                let expected = checks.log.property_judge.state_after(snapshot.applied);
+                let expected = checks.log.paxos.property_judge.state_after(snapshot.applied);
                 if snapshot.applied < era.stop_slot
                     || expected.is_some_and(|state| *state != snapshot.replica)
                 {
@@ -244,13 +259,13 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
         if let Some(checks) = checks.filter(|_| is_admitted) {
             checks.entered.insert(node);
             let booted = Event::Booted { process, incarnation: view.start_count(process) };
-            checks.leases.iter_mut().for_each(|leases| leases.observe(&booted, view, report));
+            checks.log.leases.iter_mut().for_each(|leases| leases.observe(&booted, view, report));
             // The log starts from what the node has written, so later damage takes none of its memory.
-            checks.log.judge(&booted, now, report);
+            checks.log.paxos.judge(&booted, now, report);
             for (at, first) in log {
                 if let Record::Snapshot(snapshot) = &first {
                     let (applied, state) = (snapshot.applied, snapshot.replica.fingerprint());
-                    checks.log.property_judge.observe(
+                    checks.log.paxos.property_judge.observe(
                         now,
                         &PaxosEvent::StateTold { node, applied, state },
                         report,
@@ -258,12 +273,12 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
                 }
                 let durable =
                     Event::Durable { node, at, by: process, record: &eras::Record::Log(first) };
-                checks.log.observe(&durable, view, report);
+                checks.log.paxos.observe(&durable, view, report);
             }
             let damaged =
                 view.damaged_places(node).filter(|at| at.volume == Volume::Local(record.volume));
             for part in damaged.filter_map(|at| DiskPart::at(inward(at))) {
-                checks.log.property_judge.observe(
+                checks.log.paxos.property_judge.observe(
                     now,
                     &PaxosEvent::Damaged { node, part, torn: false },
                     report,
@@ -405,8 +420,8 @@ impl<A: App, R: Rules> Check<Eras<A, R>> for ErasCheck<A, R> {
     }
 
     fn interest(&self) -> EventKinds {
-        use EventKind::{Called, Crashed, Delivered, Halted, Paused};
-        KINDS.union(DISK_KINDS).union(EventKinds::of(&[Called, Crashed, Delivered, Halted, Paused]))
+        let own = EventKinds::of(&[EventKind::Written]).union(self.unused.paxos.interest());
+        self.unused.leases.as_ref().map_or(own, |leases| own.union(leases.interest()))
     }
 
     fn observe(
@@ -426,7 +441,12 @@ impl<A: App, R: Rules> Check<Eras<A, R>> for ErasCheck<A, R> {
             Event::Asked { .. } => {
                 let judging =
                     self.eras.iter_mut().filter(|checks| checks.era.number >= self.newest_complete);
-                judging.for_each(|checks| checks.log.observe(event, view, report));
+                judging.for_each(|checks| checks.log.paxos.observe(event, view, report));
+            }
+            Event::Answered { .. } => {
+                if let Some(newest) = self.eras.last_mut() {
+                    newest.log.paxos.observe(event, view, report);
+                }
             }
             Event::Called { process, .. }
             | Event::Replied { process, .. }
@@ -448,7 +468,10 @@ impl<A: App, R: Rules> Check<Eras<A, R>> for ErasCheck<A, R> {
                     _ => {}
                 }
             }
-            Event::Calm { core } => self.calm = Some((view.now(), core)),
+            Event::Calm { core } => {
+                self.calm = Some((view.now(), core));
+                self.await_recovery();
+            }
             _ => self.observe_disk(event, (view, report)),
         }
     }
@@ -457,50 +480,52 @@ impl<A: App, R: Rules> Check<Eras<A, R>> for ErasCheck<A, R> {
         if let Some(failure) = self.held_back().filter(|_| !self.is_searched) {
             report.fail(failure.clone());
         }
-        self.eras
-            .iter_mut()
-            .for_each(|checks| checks.log.property_judge.finish(view.now(), report));
-        let Some((since, healed)) = self.calm else { return };
-        let (newest, stragglers) = self.stragglers(healed);
-        self.spread_counts.exercised_if(newest > 0, view.now());
-        if !stragglers.is_empty() {
-            let waited = view.now().since(since);
-            let description =
-                format!("{stragglers} did not enter era {newest} in the {waited} after the faults");
-            report.fail(self.spread_counts.violation(description));
+        if let Some((since, healed)) = self.calm {
+            let (newest, stragglers) = self.stragglers(healed);
+            self.spread_counts.exercised_if(newest > 0, view.now());
+            if !stragglers.is_empty() {
+                let waited = view.now().since(since);
+                let description = format!(
+                    "{stragglers} did not enter era {newest} in the {waited} after the faults"
+                );
+                report.fail(self.spread_counts.violation(description));
+            }
+        }
+        for checks in &mut self.eras {
+            checks.log.paxos.property_judge.finish(view.now(), report);
         }
     }
 
     fn held_back(&self) -> Option<&Failure> {
         self.eras.iter().find_map(|checks| {
-            checks.log.held_back().or_else(|| checks.leases.as_ref()?.held_back())
+            checks.log.paxos.held_back().or_else(|| checks.log.leases.as_ref()?.held_back())
         })
     }
 
     fn settled(&self) -> bool {
-        self.calm.is_some_and(|(_, healed)| self.stragglers(healed).1.is_empty())
+        self.eras.last().is_some_and(|newest| newest.log.paxos.settled())
+            && self.calm.is_some_and(|(_, healed)| self.stragglers(healed).1.is_empty())
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
-        let of_era = |checks: &EraChecks<A, R>| {
-            let mut tallies = checks.log.tallies();
-            tallies.retain(|counts| ![A9.id, V1.id, V7.id].contains(&counts.property.id));
-            tallies
-                .into_iter()
-                .chain(checks.leases.as_ref().map(Check::tallies).unwrap_or_default())
+        let of_era = |EraChecks { log, .. }: &EraChecks<A, R>| {
+            [log.paxos.tallies(), log.leases.as_ref().map(Check::tallies).unwrap_or_default()]
+                .concat()
         };
-        let mut tallies = Vec::from_iter(of_era(&self.eras[0]));
+        let mut tallies = of_era(&self.eras[0]);
         for checks in &self.eras[1..] {
             tallies.iter_mut().zip(of_era(checks)).for_each(|(sum, counts)| sum.add(&counts));
         }
-        tallies.extend(
-            [&self.handover_counts, &self.entry_counts, &self.spread_counts].map(Clone::clone),
-        );
+        let of_changes = [&self.handover_counts, &self.entry_counts, &self.spread_counts];
+        let applies =
+            |counts: &&PropertyCounts| self.change_bound > Span::ZERO || counts.exercised > 0;
+        tallies.extend(of_changes.into_iter().filter(applies).cloned());
         tallies
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
-        let sum = |index: usize| self.eras.iter().map(|checks| checks.log.counts()[index].1).sum();
+        let sum =
+            |index: usize| self.eras.iter().map(|checks| checks.log.paxos.counts()[index].1).sum();
         COUNTERS.iter().enumerate().map(|(index, name)| (*name, sum(index))).collect()
     }
 }

@@ -111,6 +111,9 @@ impl<A: App> NodeDisk<A> {
                 self.era
             ));
         }
+        if let Some(era) = self.copies.iter().find(|era| **era > self.era) {
+            return Err(format!("erases the log of era {era}, which a copy of its record names"));
+        }
         self.volume_use(volume).into_iter().for_each(|used| *used = VolumeUse::Unused(Vec::new()));
         Ok(())
     }

@@ -2,20 +2,16 @@
 //!
 //! | module | contents |
 //! | --- | --- |
-//! | `system`, `clients` | the system for scenarios with `workload.members`, and the requests of its clients |
 //! | `check` | passes each event to the checks of its era, and judges what spans eras: A10, L1, V24 |
 //! | `entries` | judges the writes with which a node enters an era: A11 |
 
 mod check;
-mod clients;
 mod entries;
-mod system;
 
-pub(crate) use system::ChangingPaxos;
+pub(crate) use check::ErasCheck;
 
 use crate::evidence::PaxosLayer;
 use crate::{PaxosSettings, damage, fault_targets};
-use check::ErasCheck;
 use interregnum_core::consensus::{App, ClientId, RequestId};
 use interregnum_core::paxos::eras::{self, Command, ERA_RECORD, Era, Member, Stop, Stoppable};
 use interregnum_core::paxos::{self, Call, Config, Eras, Fact, Reply, Rules, record};
@@ -32,8 +28,8 @@ pub const MESSAGE_CLASSES: &[&str] = &["announce", "in-era", "handover"];
 pub const RECORD_KINDS: &[&str] = &["era"];
 
 /// The layer of the log in [`Eras`], whatever its era.
-#[derive(Debug)]
-struct AnyEra;
+#[derive(Clone, Debug)]
+pub(crate) struct AnyEra;
 
 impl<A: App, R: Rules> PaxosLayer<Eras<A, R>> for AnyEra {
     type App = Stoppable<A>;
@@ -71,7 +67,7 @@ pub fn change_call<A: App>(request: ChangeRequest) -> Call<Stoppable<A>> {
     stop_call(request.version, request.to)
 }
 
-fn stop_call<A: App>(era: u64, members: NodeSet) -> Call<Stoppable<A>> {
+pub(crate) fn stop_call<A: App>(era: u64, members: NodeSet) -> Call<Stoppable<A>> {
     let members = members.iter().map(|node| (node, Member::plain(node))).collect();
     let command = Command::Stop(Arc::new(Stop::new(era, members)));
     Call::Submit { client: ClientId(Client::OPERATOR.0), request: RequestId(era + 1), command }
@@ -110,7 +106,9 @@ pub fn healable_nodes<A: App, R: Rules>(
     damage::healable_nodes(members, chunk, view)
 }
 
-fn chunk(place: DiskPlace) -> Chunk {
+/// Returns the chunk that a place belongs to, on any volume of the log.
+#[must_use]
+pub fn chunk(place: DiskPlace) -> Chunk {
     match place.volume == ERA_RECORD[0].volume {
         true => Chunk::Spare { number: u8::from(place == ERA_RECORD[1]), of: 2 },
         false => damage::chunk(DiskPlace { volume: record::VOLUME, ..place }),
@@ -121,6 +119,9 @@ fn chunk(place: DiskPlace) -> Chunk {
 /// stop. A node that is still entering one era then gets the next one: each takes three rounds, three messages and four syncs.
 #[must_use]
 pub fn change_bound(settings: &PaxosSettings, scenario: &Scenario) -> Span {
+    if scenario.has_fixed_members() {
+        return Span::ZERO;
+    }
     // A clock may run at half its speed.
     let rounds = settings.heartbeat_range(scenario).max.times(2 * 3);
     let handover =
@@ -134,8 +135,8 @@ pub fn layer_check<U: Layered<Eras<A, R>>, A: App, R: Rules>(
     settings: &PaxosSettings,
     scenario: &Scenario,
 ) -> Box<dyn Check<U>> {
-    let check = LayerCheck::new(Box::new(ErasCheck::<A, R>::new(settings, scenario)));
-    Box::new(check.without(&["A8"]).with_leader_lane("log"))
+    let check = LayerCheck::new(Box::new(ErasCheck::<A, R>::new(settings, None, scenario)));
+    Box::new(check.without(&["A8", "A9"]).with_leader_lane("log"))
 }
 
 /// Returns the end of all guarantees if a disk stored or returned wrong data in a way that the log cannot detect.

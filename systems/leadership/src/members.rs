@@ -1,0 +1,40 @@
+//! The members of the cluster, as the era records on the disks show them.
+
+use crate::process::Process;
+use interregnum_core::paxos::eras::Record;
+use interregnum_core::{Layers, NodeId, NodeSet};
+use interregnum_sim::cluster::event::Event;
+use litemap::LiteMap;
+
+/// Spares and removed nodes have no session, so nothing is owed to their clients.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Members {
+    /// The members of the newest era that any node has begun to enter.
+    pub(super) nodes: NodeSet,
+    newest_era: u64,
+    eras: LiteMap<NodeId, u64>,
+}
+
+impl Members {
+    pub(super) fn new(founders: NodeSet) -> Self {
+        Self { nodes: founders, ..Self::default() }
+    }
+
+    /// Needs the events `Written`. Returns true if the members have changed.
+    pub(super) fn follow(&mut self, event: &Event<'_, Process>) -> bool {
+        let Event::Written { process, record: Layers::Lower(Record::Era(record)), .. } = event
+        else {
+            return false;
+        };
+        self.eras.insert(process.node, record.era.number);
+        let is_newer = record.era.number > self.newest_era;
+        if is_newer {
+            (self.newest_era, self.nodes) = (record.era.number, record.era.members);
+        }
+        is_newer
+    }
+
+    pub(super) fn era_of(&self, node: NodeId) -> u64 {
+        self.eras.get(&node).copied().unwrap_or(0)
+    }
+}
