@@ -54,7 +54,7 @@ pub use view::View;
 
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKinds};
-use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use std::ops::{Deref, DerefMut};
 
 /// A check of one or more properties of a system, as runs and searches use it. To write one, implement [`CheckRule`],
@@ -232,8 +232,8 @@ impl DerefMut for Failure {
 #[derive(Debug, Default)]
 pub struct Report {
     pub(crate) failure: Option<Failure>,
-    /// A failure that counts only if the faults have not changed for a long time ([`Report::fail_if_stable`]).
-    pub(crate) failure_if_stable: Option<Failure>,
+    /// A failure that counts only if the faults have not changed for a time, by default that of a recovery.
+    pub(crate) failure_if_stable: Option<(Failure, Option<Span>)>,
     pub(crate) highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
     /// The properties that are not judged in this run.
     pub(crate) excused: Vec<&'static str>,
@@ -276,7 +276,13 @@ impl Report {
     /// changed for longer than the system needs to recover. That needs a system with a `service` property.
     pub fn fail_if_stable(&mut self, failure: Failure) {
         self.has_findings = true;
-        self.failure_if_stable.get_or_insert(failure);
+        self.failure_if_stable.get_or_insert((failure, None));
+    }
+
+    /// Like [`Self::fail_if_stable`], for a rule that needs no clients, and so holds already after `quiet_time`.
+    pub fn fail_if_stable_for(&mut self, quiet_time: Span, failure: Failure) {
+        self.has_findings = true;
+        self.failure_if_stable.get_or_insert((failure, Some(quiet_time)));
     }
 
     /// Returns the first failure, if there is one.

@@ -230,8 +230,8 @@ impl<'r, M: Machine> Observers<'r, M> {
     fn handle_findings(&mut self, cluster: &Cluster<M>, now: TrueTime) {
         // A check can report a failure that is allowed while faults change. It counts only in a stable period.
         let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
-        if let Some(failure) = self.report.failure_if_stable.take()
-            && self.service.is_stable(view)
+        if let Some((failure, quiet_time)) = self.report.failure_if_stable.take()
+            && self.service.is_stable(view, quiet_time)
         {
             self.report.fail(failure);
         }

@@ -312,19 +312,19 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         *self.has_quorum.get_or_insert_with(|| can_serve(&required(), view))
     }
 
-    /// Returns true if a client that waits since `since` must have been served: enough nodes can serve, no fault has a
-    /// varying effect, and the system had more time than its bound. `since` must not be before the last change.
+    /// Returns true if a client that waits since `since` must have been served.
     fn must_serve(&mut self, view: View<'_, M>, since: TrueTime) -> bool {
-        self.is_judging
-            && self.counts.is_some()
-            && self.unstable_faults.is_empty()
-            && view.now() > since.after(self.bound())
-            && self.can_serve_now(view)
+        view.now() > since.after(self.bound()) && self.is_stable(view, None)
     }
 
-    /// Returns true if enough nodes can serve, and nothing has changed for longer than the system needs to recover.
-    pub(crate) fn is_stable(&mut self, view: View<'_, M>) -> bool {
-        self.must_serve(view, self.last_changed_at)
+    /// Returns true if enough nodes can serve, no fault has a varying effect, and nothing has changed for `quiet_time`. By
+    /// default, that is the bound of the property that requires service.
+    pub(crate) fn is_stable(&mut self, view: View<'_, M>, quiet_time: Option<Span>) -> bool {
+        let quiet_time = quiet_time.or(self.counts.as_ref().map(|_| self.bound()));
+        self.is_judging
+            && self.unstable_faults.is_empty()
+            && quiet_time.is_some_and(|time| view.now() > self.last_changed_at.after(time))
+            && self.can_serve_now(view)
     }
 
     /// Records the present stable period as a check of the property if the system had to serve in it.

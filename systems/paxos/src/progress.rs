@@ -32,15 +32,16 @@
 //!   the leader must be busy and not stuck: a command was chosen before the refusal, commands are still chosen in
 //!   the second half of the patience, and more than one client is served.
 //!
-//! A leader also has to stay. If no fault begins or ends for longer than all these bounds, no node may ask for
-//! promises in a ballot above all earlier ones.
+//! A leader also has to stay. If no fault begins or ends for longer than B1, no node may ask for promises in a ballot
+//! above all earlier ones, whatever the clients do. In the calm phase this holds if all members are healed: a failing
+//! disk may show only with the next command.
 
 use super::catch_up::CatchUpBounds;
 use super::properties::V1;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Call, Reply};
 use interregnum_core::{NodeId, NodeSet, Span, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
+use interregnum_sim::check::{Failure, PropertyCounts, Report};
 use interregnum_sim::cluster::clock::TrueTime;
 
 /// The time bounds for recovery after the faults.
@@ -76,7 +77,8 @@ enum ClientProgress {
 pub(super) struct RecoveryJudge {
     pub(super) counts: PropertyCounts,
     bounds: LivenessBounds,
-    pub(super) quorum: u32,
+    pub(super) member_count: u32,
+    are_all_healed: bool,
     /// True if a correct leader may refuse a client each time.
     #[stable_hash(skip)]
     pub(super) may_overload: bool,
@@ -105,7 +107,8 @@ impl RecoveryJudge {
         Self {
             counts: PropertyCounts::new(&V1),
             bounds,
-            quorum: u32::from(members) / 2 + 1,
+            member_count: members.into(),
+            are_all_healed: false,
             may_overload: false,
             is_excused: false,
             calm_since: None,
@@ -130,14 +133,14 @@ impl RecoveryJudge {
     /// Begins the calm phase, in which the nodes of `healed` are healed. If they are too few for a majority, disks
     /// failed beyond what is tolerated, and V1 demands nothing.
     pub(super) fn on_calm(&mut self, now: TrueTime, healed: NodeSet) {
-        if healed.len() < self.quorum {
+        if healed.len() <= self.member_count / 2 {
             self.is_excused = true;
             return;
         }
-        self.calm_since = Some(now);
+        (self.calm_since, self.are_all_healed) = (Some(now), healed.len() >= self.member_count);
         self.counts.bound = Some(self.bounds.leader + self.bounds.patience);
         self.clients = vec![ClientProgress::Waiting; self.bounds.clients as usize];
-        if self.quorum == 1 {
+        if self.member_count == 1 {
             // A single node is a majority without sending any message, so only steps 2 and 3 are judged.
             self.leader_heard_at = Some(now);
         }
@@ -146,25 +149,29 @@ impl RecoveryJudge {
         }
     }
 
-    /// Returns a failure if `proposer` asks for promises in a new ballot. The caller drops this failure unless the
-    /// faults have not changed for a long time.
+    /// Judges that `proposer` asks for promises, which in a new ballot is a takeover.
     pub(super) fn on_prepared(
         &mut self,
         now: TrueTime,
         proposer: NodeId,
         ballot: Ballot,
-    ) -> Option<Failure> {
+        report: &mut Report,
+    ) {
         if ballot <= self.highest_prepared {
-            return None;
+            return;
         }
         let previous_ballot = std::mem::replace(&mut self.highest_prepared, ballot);
         let summary = "a node takes over, although no fault has begun or ended for a long time";
-        let failure = Failure::new(&V1, summary);
-        Some(failure.because(
-            now,
-            proposer,
-            format!("asks for promises in {ballot}, after {previous_ballot}"),
-        ))
+        let deed = format!("asks for promises in {ballot}, after {previous_ballot}");
+        let failure = Failure::new(&V1, summary).because(now, proposer, deed);
+        match self.calm_since.filter(|_| self.are_all_healed && self.leader_heard_at.is_some()) {
+            Some(since) if now.since(since) > self.bounds.leader => {
+                self.counts.exercised(now);
+                self.counts.violated += 1;
+                report.fail(failure);
+            }
+            _ => report.fail_if_stable_for(self.bounds.leader, failure),
+        }
     }
 
     /// Judges an acceptance or a grant that `from` sent to the leader of `ballot`.
@@ -201,7 +208,7 @@ impl RecoveryJudge {
         let (_, nodes) = &mut self.followers[index];
         nodes.insert(from);
         nodes.insert(ballot.node);
-        if nodes.len() < self.quorum {
+        if nodes.len() <= self.member_count / 2 {
             return None;
         }
         self.leader_heard_at = Some(now);

@@ -95,7 +95,7 @@ impl<A: App> PropertyJudge<A> {
         self.retention = RetentionJudge::new(node_count, members);
         self.acceptors.drop_below(base.applied.next());
         self.reference = ReferenceReplay::new(base.applied, base.replica);
-        self.recovery.quorum = members.len() / 2 + 1;
+        self.recovery.member_count = members.len();
         self.catch_up.has_peers = members.len() > 1;
     }
 
@@ -168,9 +168,7 @@ impl<A: App> PropertyJudge<A> {
         match *event {
             PaxosEvent::Prepared { from, ballot } => {
                 self.judge_promise_copies(now, from, ballot, "sent a prepare");
-                if let Some(takeover) = self.recovery.on_prepared(now, from, ballot) {
-                    report.fail_if_stable(takeover);
-                }
+                self.recovery.on_prepared(now, from, ballot, report);
                 report.judge(|| self.acceptors.on_requested(now, from, "sent a prepare"));
                 report.judge(|| self.ballots.on_used(now, from, ballot));
             }

@@ -70,7 +70,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         generated.add_hung_disks(cluster, seed);
     }
     if cluster.random_changes > 0 {
-        generated.add_changes(cluster, plan_rng);
+        generated.add_changes(chaos, cluster, plan_rng);
     }
     let kinds = generated.faults.iter().filter_map(|fault| fault.chaos_kind());
     generated
@@ -111,10 +111,12 @@ impl RandomFaults {
     }
 
     /// Adds changes of members, and the faults that aim at them. In half of the runs these are the only faults, because
-    /// others keep most changes from reaching their critical moments.
-    fn add_changes(&mut self, cluster: &ClusterInfo<'_>, mut rng: SeededRng) {
-        let is_alone = rng.chance(Ratio::ppm(500_000));
-        let (changes, faults) = episodes::changes::random_changes(cluster, rng);
+    /// others keep most changes from reaching their critical moments. A run with rare changes would be idle without others.
+    fn add_changes(&mut self, chaos: &Chaos, cluster: &ClusterInfo<'_>, mut rng: SeededRng) {
+        let are_frequent =
+            cluster.chaos_length <= Span::secs(5).times(cluster.random_changes.into());
+        let is_alone = rng.chance(Ratio::ppm(500_000)) && are_frequent;
+        let (changes, faults) = episodes::changes::random_changes(chaos, cluster, rng);
         if is_alone && !faults.is_empty() {
             self.faults.clear();
             self.untolerated_kinds.clear();

@@ -58,7 +58,7 @@ impl<'s> FaultGenerator<'s> {
     }
 
     /// Returns a random fault, or `None` if no node may be hit.
-    fn random_fault(&mut self, begins_at: Span, length: Span) -> Option<Box<Fault>> {
+    pub(super) fn random_fault(&mut self, begins_at: Span, length: Span) -> Option<Box<Fault>> {
         let mut fault = Box::<Fault>::default();
         (fault.at, fault.lasts) = (Duration(begins_at), Some(Duration(length)));
         self.add_kind(&mut fault)?;

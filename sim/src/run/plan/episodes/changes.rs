@@ -6,11 +6,17 @@ use super::{add_background, random_longest_time};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, MemberChange, Members, Partition, Target};
+use crate::run::plan::fault_generator::FaultGenerator;
+use crate::run::plan::kind_options::is_left_to_episodes;
+use crate::scenario::{
+    Chaos, ChaosLimits, DiskErrors, DiskOperation, Fault, MemberChange, Members, Partition, Ratio,
+    Target,
+};
 use interregnum_core::Span;
 
 /// Returns the random changes of one run, and the faults that aim at them.
 pub(in crate::run::plan) fn random_changes(
+    chaos: &Chaos,
     cluster: &ClusterInfo<'_>,
     mut rng: SeededRng,
 ) -> (Vec<MemberChange>, FaultList) {
@@ -37,7 +43,29 @@ pub(in crate::run::plan) fn random_changes(
             None => {}
         }
     }
+    if script.percent(50) {
+        changes.iter().for_each(|change| add_failing_hardware(&mut script, chaos, change.at.0));
+    }
     (changes, script.faults)
+}
+
+/// Disks and clocks fail during a change, and the nodes that restart in it cannot read some of their records.
+fn add_failing_hardware(script: &mut Script<'_>, chaos: &Chaos, change_at: Span) {
+    let (cluster, chaos) =
+        (script.cluster, Chaos { limits: ChaosLimits::Tolerated, ..chaos.clone() });
+    script.now = change_at;
+    if script.percent(50) {
+        let (ratio, only) = (Ratio::ppm(100_000 * script.up_to(4)), Some(DiskOperation::Read));
+        let disk_error = Some(DiskErrors { target: Target::All, ratio, only, from: None });
+        script.add(Fault { disk_error, ..Fault::default() }, script.longest);
+    }
+    for &kind in cluster.kinds.iter().filter(|kind| !is_left_to_episodes(**kind)) {
+        if script.percent(20) {
+            let mut generator = FaultGenerator::new(kind, &chaos, cluster, script.rng.word());
+            let (at, length) = (change_at + script.brief(), script.any_time());
+            script.faults.extend(generator.random_fault(at, length));
+        }
+    }
 }
 
 /// Returns a change that begins now. Most add, remove or replace one node.
