@@ -39,6 +39,7 @@
 //! one is active, and none with two nodes.
 
 mod bounds;
+mod change;
 mod checks;
 mod choices;
 mod exercise_counts;
@@ -59,13 +60,13 @@ pub use step::SearchFailure;
 pub use workspace::ClusterWorkspace;
 
 use super::{Budgets, Model, StateKey, StepResult};
-use crate::check::{Check, Property};
+use crate::check::{Check, Property, View};
 use crate::cluster::NodeState;
-use crate::scenario::Mistake;
 use crate::scenario::search::{Reductions, SearchBounds, SearchStep};
+use crate::scenario::{Members, Mistake};
 use crate::system::{ExplorableSystem, Setup};
 use bounds::{BOUNDS, Budget};
-use interregnum_core::{Fingerprint, Machine, PossibleEvents, Span};
+use interregnum_core::{Fingerprint, Machine, NodeSet, PossibleEvents, Span};
 use step::catch_panic;
 
 /// The largest number of nodes with inaccurate clocks. Each combination of their rates is a choice.
@@ -88,6 +89,8 @@ pub struct ClusterModel<'s, S: ExplorableSystem> {
     configs: Vec<<S::Process as Machine>::Config>,
     /// The invariants that are checked.
     properties: Vec<&'static Property>,
+    /// The members after the scenario's change, if it has one that a search can make.
+    wanted_members: Option<NodeSet>,
 }
 
 impl<'s, S: ExplorableSystem> ClusterModel<'s, S> {
@@ -141,6 +144,7 @@ impl<'s, S: ExplorableSystem> ClusterModel<'s, S> {
         let computer_count = system.computers(&setup).map_or(node_count, usize::from);
         let configs = deployment.processes.into_iter().map(|process| process.config).collect();
         Ok(Self {
+            wanted_members: change::wanted_members(setup.scenario).unwrap_or_default(),
             system,
             setup,
             bounds,
@@ -170,6 +174,12 @@ impl<'s, S: ExplorableSystem> ClusterModel<'s, S> {
         let to_bound = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
         let calls = self.script.iter().map(Vec::len).max().unwrap_or(0);
         SearchBounds { clients: to_bound(self.script.len()), calls: to_bound(calls), ..self.bounds }
+    }
+
+    /// Returns true if the scenario's change of members is complete.
+    fn has_wanted_members(&self, view: View<'_, S::Process>) -> bool {
+        let members = || Some(self.system.membership()?.members(view)?.1);
+        self.wanted_members.is_some() && members() == self.wanted_members
     }
 
     /// Returns true if timers of this node can fire and clients can call it.
@@ -297,11 +307,15 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
     }
 
     fn properties(&self) -> Vec<&'static str> {
-        self.properties.iter().map(|property| property.id).collect()
+        let changes = self.wanted_members.map(|_| Members::COUNT);
+        self.properties.iter().map(|property| property.id).chain(changes).collect()
     }
 
     fn exercised(&self, workspace: &mut ClusterWorkspace<'static, S::Process>, times: &mut [u64]) {
         workspace.checks.exercised.add_to(times);
+        if let Some(changes) = times.get_mut(self.properties.len()) {
+            *changes += std::mem::take(&mut workspace.completed_changes);
+        }
     }
 
     fn held_back(&self, state: &ClusterState<S::Process>) -> Option<SearchFailure> {

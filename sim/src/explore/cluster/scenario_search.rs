@@ -1,6 +1,6 @@
 //! The result of searching a scenario, as plain data.
 
-use super::{ClusterModel, SearchFailure, replay};
+use super::{ClusterModel, SearchFailure, change, replay};
 use crate::check::Evidence;
 use crate::check::common::PANIC;
 use crate::cluster::HostBug;
@@ -11,7 +11,7 @@ use crate::run::outcome::Outcome;
 use crate::run::trace::Recorder;
 use crate::run::verdict::Verdict;
 use crate::scenario::search::{ExploreSettings, SearchBounds, SearchStep};
-use crate::scenario::{ExpectedResult, Mistake, Scenario, join_mistakes};
+use crate::scenario::{ExpectedResult, Members, Mistake, Scenario, join_mistakes};
 use crate::system::{DisksAsProcesses, ExplorableSystem, Setup};
 use interregnum_core::{Fingerprint, SharesDisks};
 use rayon::ThreadPool;
@@ -147,7 +147,8 @@ pub struct SearchReport {
     pub cut_by_depth: u64,
     /// The exclusions by each bound.
     pub cuts: Vec<ExclusionCount>,
-    /// The number of times that each invariant could have been false, in all steps together.
+    /// The number of times that each invariant could have been false, in all steps together. With a change of members,
+    /// `member_changes` counts the steps that completed it.
     pub exercised: Vec<ExerciseCount>,
     /// The bounds of the search. `clients` and `calls` are lower than in the scenario if the system has fewer.
     pub bounds: SearchBounds,
@@ -305,9 +306,11 @@ impl SearchReport {
         self.judge_coverage(scenario)
     }
 
-    /// Judges a search without failures: it must have exercised the invariants often enough.
+    /// Judges a search without failures: it must have exercised the invariants often enough, and changed the members.
     fn judge_coverage(&self, scenario: &Scenario) -> (Verdict, Option<String>) {
-        if self.exercised.iter().all(|exercised| exercised.times == 0) {
+        let (changes, invariants): (Vec<&ExerciseCount>, Vec<_>) =
+            self.exercised.iter().partition(|count| count.property == Members::COUNT);
+        if invariants.iter().all(|exercised| exercised.times == 0) {
             let why = "no invariant was exercised: none could have been false within these bounds";
             return (Verdict::Inconclusive, Some(why.to_owned()));
         }
@@ -315,7 +318,12 @@ impl SearchReport {
             let why = "the planted bug broke no property within these bounds, and a search does not count whether it acted";
             return (Verdict::Inconclusive, Some(why.to_owned()));
         }
-        let (mut verdict, mut reason) = (Verdict::Passed, None);
+        let is_incomplete = changes.iter().any(|count| count.times == 0);
+        let incomplete =
+            is_incomplete.then_some("no step within these bounds completed the change");
+        let unsearched = change::wanted_members(scenario).err().or(incomplete);
+        let mut reason = unsearched.map(|why| format!("workload.members: {why}"));
+        let mut verdict = if reason.is_some() { Verdict::Inconclusive } else { Verdict::Passed };
         let at_least = scenario.explore.as_ref().map(|explore| &explore.at_least);
         for (name, min_times) in at_least.into_iter().flatten() {
             let counted = self.exercised.iter().find(|exercised| exercised.property == name);

@@ -29,6 +29,8 @@ pub struct ClusterWorkspace<'r, M: Machine> {
     loaded_nodes: Vec<Option<Arc<NodeState<M>>>>,
     recent_nodes: RecentNodes<M>,
     pub(super) checks: Checks<M>,
+    /// The number of steps that completed the change of members.
+    pub(super) completed_changes: u64,
     pub(super) effects: StepEffects,
     /// The time that traces show. It does not influence the search.
     pub(super) now: TrueTime,
@@ -77,6 +79,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             loaded_nodes: (0..node_count).map(|_| None).collect(),
             recent_nodes: RecentNodes::new(node_count),
             checks,
+            completed_changes: 0,
             effects: StepEffects::default(),
             now: TrueTime::ZERO,
             observers,
@@ -173,6 +176,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             return StepResult::Same;
         };
         self.load_state(state);
+        let had_changed = model.has_wanted_members(View::new(&self.cluster, self.now));
         self.effects = StepEffects {
             combination_count: 1,
             remaining_combination: choice.dice.into(),
@@ -184,7 +188,11 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         let Some(disk_requests) = self.apply_choice(model, state, choice) else {
             return self.discard(StepResult::Same);
         };
-        self.finish_step(model, state, choice, disk_requests, exclusions)
+        let has_changed = model.has_wanted_members(View::new(&self.cluster, self.now));
+        let result = self.finish_step(model, state, choice, disk_requests, exclusions);
+        self.completed_changes +=
+            u64::from(has_changed && !had_changed && matches!(result, StepResult::To(_)));
+        result
     }
 
     /// Sets the cluster and the checks to `state`. Nodes that already have the right state are left alone.
