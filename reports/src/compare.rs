@@ -153,9 +153,15 @@ impl ComparisonResults {
     /// Returns the verdict: inconclusive if the comparison was interrupted or if there are doubts.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
+        self.verdict_with(&self.doubts())
+    }
+
+    /// Like [`Self::verdict`], with these doubts instead of [`Self::doubts`], which knows only the measurements.
+    #[must_use]
+    pub fn verdict_with(&self, doubts: &[String]) -> Verdict {
         if !self.is_passed() {
             Verdict::Failed
-        } else if self.interrupted || !self.doubts().is_empty() {
+        } else if self.interrupted || !doubts.is_empty() {
             Verdict::Inconclusive
         } else {
             Verdict::Passed
@@ -289,10 +295,16 @@ pub fn comparison_text(style: TerminalStyle, compared: &ComparisonResults) -> St
 /// Returns the comparison as JSON.
 #[must_use]
 pub fn comparison_json(compared: &ComparisonResults) -> Value {
+    comparison_json_with(compared, &compared.doubts())
+}
+
+/// Like [`comparison_json`], with these doubts.
+#[must_use]
+pub fn comparison_json_with(compared: &ComparisonResults, doubts: &[String]) -> Value {
     json!({
         "version": 1,
-        "verdict": compared.verdict().to_string(),
-        "doubts": compared.doubts(),
+        "verdict": compared.verdict_with(doubts).to_string(),
+        "doubts": doubts,
         "interrupted": compared.interrupted,
         "rows": compared.rows.iter().map(ComparisonRow::json).collect::<Vec<_>>(),
         "kinds": compared.kinds,
@@ -314,16 +326,21 @@ fn failure_json(failure: &FailureReport) -> Value {
 /// Returns the files of the comparison: the scenarios of failed runs, the results as JSON, and the page.
 #[must_use]
 pub fn comparison_files(compared: &ComparisonResults) -> Vec<ReportFile> {
+    comparison_files_with(compared, &compared.doubts())
+}
+
+/// Like [`comparison_files`], with these doubts.
+#[must_use]
+pub fn comparison_files_with(compared: &ComparisonResults, doubts: &[String]) -> Vec<ReportFile> {
+    let json = comparison_json_with(compared, doubts);
+    let page = crate::html::html_page("Comparison", &page_body(compared, doubts));
     let mut files: Vec<_> = compared.failures().into_iter().map(|failure| failure.file).collect();
-    files.push(ReportFile::new("compare.json", format!("{:#}\n", comparison_json(compared))));
-    files.push(ReportFile::new(
-        "index.html",
-        crate::html::html_page("Comparison", &page_body(compared)),
-    ));
+    files.push(ReportFile::new("compare.json", format!("{json:#}\n")));
+    files.push(ReportFile::new("index.html", page));
     files
 }
 
-fn page_body(compared: &ComparisonResults) -> Markup {
+fn page_body(compared: &ComparisonResults, doubts: &[String]) -> Markup {
     html! {
         main {
             h1 {
@@ -333,6 +350,7 @@ fn page_body(compared: &ComparisonResults) -> Markup {
                 }
             }
             p.soft { (with_code(&compared.describe_faults())) ". " (compared.legend()) }
+            @for doubt in doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
             (results_table(compared))
             (failures_list(&compared.failures()))
             @if compared.rows.iter().any(|row| !row.figures.is_empty()) {

@@ -1,6 +1,7 @@
 //! Contains the results of `fuzz` as data. They are stored in the journal of a campaign, and all reports are made from
 //! them. Their size depends on the number of scenarios and findings, not on the number of runs.
 
+use crate::doubts::describe_inconclusive;
 use crate::formatting::{format_count, format_number};
 use crate::json::{CommandResults, CommandVerdict, FORMAT_VERSION};
 use crate::{KeptRun, RunRecord, ScenarioInfo, ScenarioSummary};
@@ -444,17 +445,14 @@ pub(crate) struct CampaignDocument<'f> {
     results: &'f CampaignResults,
 }
 
-/// If most runs of a scenario were inconclusive, says so and gives the reason of the first one.
+/// Returns the reason if most runs of a scenario were inconclusive, or if they prove too little together.
 fn describe_undecided(summary: &ScenarioSummary) -> Option<String> {
-    let undecided = summary.inconclusive;
-    if undecided <= summary.runs / 2 {
-        return None;
-    }
-    let why = summary.first_inconclusive.as_ref().map_or(String::new(), |run| {
-        format!(", for example seed {:#x}, because {}", run.seed, run.reason)
-    });
-    let (path, runs) = (&summary.case.path, summary.runs);
-    Some(format!("{path}: {undecided} of {runs} runs were inconclusive{why}"))
+    let ScenarioSummary { inconclusive, runs, .. } = *summary;
+    let why = match inconclusive > runs / 2 {
+        true => describe_inconclusive(inconclusive, runs, summary.first_inconclusive.as_ref()),
+        false => summary.doubt()?,
+    };
+    Some(format!("{}: {why}", summary.case.path))
 }
 
 pub use crate::compat::fuzz::*;

@@ -20,6 +20,7 @@ pub mod compare;
 mod compat;
 pub mod diagnostic;
 pub mod documents;
+pub mod doubts;
 pub mod explanation;
 pub mod explore;
 pub mod export;

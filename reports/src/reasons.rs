@@ -55,7 +55,7 @@ fn describe_counts(summary: &ScenarioSummary) -> String {
         return format!("stopped early: {} were run", summary.describe_seeds());
     }
     if summary.failed == 0 {
-        return format!("none of {runs} could be judged");
+        return summary.doubt().unwrap_or_else(|| format!("none of {runs} could be judged"));
     }
     let findings: Vec<_> = summary.findings.iter().map(String::as_str).collect();
     let shown = if findings.is_empty() { "" } else { ", and showed " };

@@ -1,5 +1,6 @@
 //! Sums up all runs of one scenario in a limited amount of memory.
 
+use crate::doubts::{InconclusiveRun, PlannedChanges};
 use crate::explanation::Explanation;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
@@ -73,20 +74,14 @@ pub struct ScenarioSummary {
     /// The first inconclusive run of a campaign, which keeps no runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) first_inconclusive: Option<InconclusiveRun>,
+    /// The changes of members that the scenario asks for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    changes: Option<PlannedChanges>,
     /// The counts on which the verdict is based.
     tally: VerdictTally,
     /// True if the runs had real processes, so that their times are real.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     live: bool,
-}
-
-/// A run that could not be judged.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct InconclusiveRun {
-    #[serde(with = "as_hex")]
-    #[schemars(with = "String")]
-    pub(crate) seed: u64,
-    pub(crate) reason: String,
 }
 
 /// The number of runs with a certain caveat.
@@ -164,6 +159,7 @@ impl ScenarioSummary {
             explanations: Vec::new(),
             probes: BTreeSet::new(),
             first_inconclusive: None,
+            changes: PlannedChanges::of(scenario),
             tally: VerdictTally::new(scenario),
             live: false,
         }
@@ -192,13 +188,18 @@ impl ScenarioSummary {
         if self.live { "real time" } else { "virtual time" }
     }
 
-    /// Returns the verdict on all runs, or None without runs. If requested seeds were not run, the verdict is
-    /// inconclusive unless a run failed.
+    /// Returns the verdict on all runs, or None without runs. If requested seeds were not run or there is a doubt,
+    /// the verdict is inconclusive unless a run failed.
     #[must_use]
     pub fn verdict(&self) -> Option<Verdict> {
-        let is_decided = self.is_complete() || self.failed > 0;
+        let is_decided = self.is_complete() && self.doubt().is_none() || self.failed > 0;
         (self.runs > 0)
             .then(|| if is_decided { self.tally.verdict() } else { Verdict::Inconclusive })
+    }
+
+    /// Returns the reason if the runs together prove too little, although each may have passed.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        self.changes.filter(|_| !self.expects_failure())?.doubt(self.passed, &self.counts)
     }
 
     /// Returns true if the scenario failed only because no seed showed the failure that it expects.
@@ -409,18 +410,24 @@ impl ScenarioSummary {
         not_passed.chain(expected_failure)
     }
 
-    /// Returns the failing runs to record step by step: the first of each property, up to a limit.
+    /// Returns the failing runs to record step by step: the first of each property, and then those that exceeded a limit
+    /// of the scenario. There are at most three.
     pub fn runs_to_record(&mut self) -> Vec<&mut KeptRun> {
         let is_not_passed = self.verdict() != Some(Verdict::Passed);
+        let has_limits = !self.expects_failure();
         let not_passed = self.kept.iter_mut().filter(|_| is_not_passed).chain(&mut self.example);
-        let mut chosen: Vec<&mut KeptRun> = Vec::new();
-        for run in not_passed.filter(|run| run.outcome.observed != Observed::Held) {
-            if chosen.len() < MAX_RECORDED
-                && chosen.iter().all(|other| other.failure_name() != run.failure_name())
-            {
+        let (mut chosen, mut over_limit) = (Vec::<&mut KeptRun>::new(), Vec::new());
+        for run in not_passed {
+            if run.outcome.observed == Observed::Held {
+                over_limit.extend(
+                    (has_limits && run.judgement.verdict == Verdict::Failed).then_some(run),
+                );
+            } else if chosen.iter().all(|other| other.failure_name() != run.failure_name()) {
                 chosen.push(run);
             }
         }
+        chosen.append(&mut over_limit);
+        chosen.truncate(MAX_RECORDED);
         chosen
     }
 
@@ -450,7 +457,7 @@ impl ScenarioSummary {
 
     /// Describes the caveats, one sentence each.
     pub fn caveat_lines(&self) -> impl Iterator<Item = String> {
-        self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
+        let of_runs = self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
             let first = crate::formatting::format_time(*first_ns);
             if self.runs == 1 && *first_ns == 0 {
                 what.clone()
@@ -459,7 +466,8 @@ impl ScenarioSummary {
             } else {
                 format!("in {runs} of {} runs, from {first} at the earliest: {what}", self.runs)
             }
-        })
+        });
+        self.doubt().into_iter().chain(of_runs)
     }
 }
 

@@ -10,9 +10,10 @@ use crate::io::Io;
 use crate::output::report_folder::{FileEntry, add_files, main_page};
 use crate::signals::{catch_interrupts, is_interrupted};
 use interregnum_reports::compare::{
-    ComparisonResults, ComparisonRow, FailureReport, comparison_files, comparison_json,
+    ComparisonResults, ComparisonRow, FailureReport, comparison_files_with, comparison_json_with,
     comparison_text,
 };
+use interregnum_reports::doubts::InconclusiveRuns;
 use interregnum_reports::shell_quoted;
 use interregnum_reports::terminal::TerminalStyle;
 use interregnum_sim::campaign::Seeds;
@@ -36,9 +37,9 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Com
     if io.handles_signals() {
         catch_interrupts();
     }
-    let compared = run_comparison(program, args, &scenarios)?;
-    print_results(program, args, &compared, io);
-    Ok(Exit::of_verdict(Some(compared.verdict())))
+    let (compared, doubts) = run_comparison(program, args, &scenarios)?;
+    print_results(program, args, &compared, &doubts, io);
+    Ok(Exit::of_verdict(Some(compared.verdict_with(&doubts))))
 }
 
 /// A row of the comparison.
@@ -76,13 +77,13 @@ fn named_scenarios(
     Ok(over.values.iter().map(to_row).collect())
 }
 
-/// Runs all rows with all seeds, and returns the results. Each seed gives one list of faults, which all rows share. So
-/// the rows differ only in the system or in the compared setting.
+/// Runs all rows with all seeds, and returns the results and the doubts. Each seed gives one list of faults, which all
+/// rows share. So the rows differ only in the system or in the compared setting.
 fn run_comparison(
     program: &Program,
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
-) -> Result<ComparisonResults, String> {
+) -> Result<(ComparisonResults, Vec<String>), String> {
     let rows = named_scenarios(args, scenarios)?;
     if args.seeds.count == 0 {
         return Err("a comparison needs at least one seed".to_owned());
@@ -96,7 +97,8 @@ fn run_comparison(
     let unfit_message = |unfit| unfit_message(args.over.as_ref(), &rows, unfit);
     let comparison = Comparison::new(entries).map_err(unfit_message)?;
     let pool = start_threads(args.jobs)?;
-    let measured = pool.install(|| run_all(args.seeds, &comparison)).map_err(unfit_message)?;
+    let (measured, inconclusive) =
+        pool.install(|| run_all(args.seeds, &comparison)).map_err(unfit_message)?;
     let setting = args.over.as_ref().map(|over| over.field.clone());
     let evaluation = match &setting {
         Some(setting) => comparison.evaluate_setting(setting, &measured).map_err(unfit_message)?,
@@ -116,7 +118,7 @@ fn run_comparison(
             figures: figures.next().unwrap_or_default(),
         };
     let names = |kinds: &[ChaosKind]| kinds.iter().map(|kind| kind.name().to_owned()).collect();
-    Ok(ComparisonResults {
+    let compared = ComparisonResults {
         interrupted: is_interrupted(),
         rows: rows.iter().zip(measured).map(to_row).collect(),
         kinds: match rows[0].scenario.chaos {
@@ -127,7 +129,21 @@ fn run_comparison(
         setting,
         optimum: evaluation.optimum,
         outage: shortest_outage_in(&rows[0].scenario),
-    })
+    };
+    let doubts = find_doubts(&compared, &rows, &inconclusive);
+    Ok((compared, doubts))
+}
+
+fn find_doubts(
+    compared: &ComparisonResults,
+    rows: &[NamedScenario],
+    inconclusive: &[InconclusiveRuns],
+) -> Vec<String> {
+    let rows = rows.iter().zip(&compared.rows).zip(inconclusive);
+    let of_runs = rows.filter_map(|((named, row), runs)| {
+        Some(format!("{}: {}", row.name, runs.doubt(&named.scenario, &row.sum)?))
+    });
+    compared.doubts().into_iter().chain(of_runs).collect()
 }
 
 /// Explains why a row cannot be compared with the others.
@@ -154,20 +170,28 @@ fn unfit_message(
 }
 
 /// Runs all entries with all seeds, until an interrupt.
-fn run_all(seeds: Seeds, comparison: &Comparison<'_>) -> Result<Vec<Measurements>, UnfitSystem> {
+fn run_all(
+    seeds: Seeds,
+    comparison: &Comparison<'_>,
+) -> Result<(Vec<Measurements>, Vec<InconclusiveRuns>), UnfitSystem> {
+    let mut inconclusive = vec![InconclusiveRuns::default(); comparison.len()];
     let mut sums = vec![Measurements::default(); comparison.len()];
     let seeds_end = seeds.first.saturating_add(seeds.count);
     let mut next_seed = seeds.first;
     while next_seed < seeds_end && !is_interrupted() {
         let batch_end = next_seed.saturating_add(SEEDS_PER_BATCH).min(seeds_end);
         let batch = (next_seed..batch_end).into_par_iter();
-        let runs: Vec<_> = batch.map(|seed| comparison.run(seed)).collect::<Result<_, _>>()?;
-        for run in runs {
-            sums.iter_mut().zip(run).for_each(|(sum, measured)| sum.add(measured));
+        let runs: Vec<_> =
+            batch.map(|seed| comparison.run_and_judge(seed)).collect::<Result<_, _>>()?;
+        for (seed, run) in (next_seed..batch_end).zip(runs) {
+            for (row, (measured, judgement)) in run.into_iter().enumerate() {
+                sums[row].add(measured);
+                inconclusive[row].add(seed, &judgement);
+            }
         }
         next_seed = batch_end;
     }
-    Ok(sums)
+    Ok((sums, inconclusive))
 }
 
 /// Describes the failed runs, each with the command line that repeats it. `written` begins with their scenarios.
@@ -194,10 +218,16 @@ fn describe_failures(
 }
 
 /// Prints the comparison, and writes the report if `--out` is given.
-fn print_results(program: &Program, args: &CompareArgs, compared: &ComparisonResults, io: &mut Io) {
+fn print_results(
+    program: &Program,
+    args: &CompareArgs,
+    compared: &ComparisonResults,
+    doubts: &[String],
+    io: &mut Io,
+) {
     let mut written = Vec::new();
     if let Some(out) = &args.out {
-        match add_files(out, &comparison_files(compared), io) {
+        match add_files(out, &comparison_files_with(compared, doubts), io) {
             Ok(entries) => {
                 io.print_report_path(&main_page(out, &entries));
                 written = entries;
@@ -211,10 +241,10 @@ fn print_results(program: &Program, args: &CompareArgs, compared: &ComparisonRes
             io.print(&comparison_text(style, compared));
             io.print(&describe_failures(program, args, compared, &written, style));
         }
-        Format::Json => io.print(&format!("{:#}\n", comparison_json(compared))),
+        Format::Json => io.print(&format!("{:#}\n", comparison_json_with(compared, doubts))),
     }
     if compared.interrupted {
         io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
     }
-    compared.doubts().iter().for_each(|doubt| io.print_error(&format!("inconclusive: {doubt}")));
+    doubts.iter().for_each(|doubt| io.print_error(&format!("inconclusive: {doubt}")));
 }

@@ -13,6 +13,7 @@ use crate::check::HighlightKind;
 use crate::registry::{AnySystem, PreparedScenario, remove_impossible_faults};
 use crate::run::latency::Outage;
 use crate::run::outcome::{Observed, Outcome};
+use crate::run::verdict::{Judgement, judge};
 use crate::scenario::{
     ChaosKind, ChaosLimits, ChaosSettings, Expectation, Fault, Mistake, Scenario, Seed,
 };
@@ -112,6 +113,14 @@ impl<'r> Comparison<'r> {
     /// # Errors
     /// Fails if a system cannot run under these faults.
     pub fn run(&self, seed: u64) -> Result<Vec<Measurements>, UnfitSystem> {
+        Ok(self.run_and_judge(seed)?.into_iter().map(|(measured, _)| measured).collect())
+    }
+
+    /// Like [`Self::run`], with the verdict on each run.
+    ///
+    /// # Errors
+    /// Fails if a system cannot run under these faults.
+    pub fn run_and_judge(&self, seed: u64) -> Result<Vec<(Measurements, Judgement)>, UnfitSystem> {
         let first = &self.entries[0].scenario;
         // The first scenario, with the faults that this seed chooses in its list.
         let conditions = self.fault_source.explicit(seed).unwrap_or_else(|| first.clone());
@@ -120,7 +129,8 @@ impl<'r> Comparison<'r> {
             let mut scenario = with_conditions_of(&conditions, &entry.scenario, faults.clone());
             let left_out_faults = remove_impossible_faults(&mut scenario, entry.system);
             let outcome = prepare(entry, number, &scenario)?.run(seed);
-            let mut measured = Measurements::of(&outcome);
+            let (mut measured, judgement) =
+                (Measurements::of(&outcome), judge(&scenario, &outcome));
             for fault in left_out_faults {
                 *measured.spared.entry(fault.kind_name()).or_default() += 1;
             }
@@ -128,7 +138,7 @@ impl<'r> Comparison<'r> {
                 let scenario = Scenario { seed: Some(Seed(seed)), ..scenario };
                 measured.failures.push(FailedRun { scenario, outcome });
             }
-            Ok(measured)
+            Ok((measured, judgement))
         };
         self.entries.iter().enumerate().map(measure).collect()
     }

@@ -41,6 +41,9 @@ pub fn trace_failure(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Option<FailureTrace> {
+    if failed.observed == Observed::Held {
+        return None;
+    }
     let mut selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
     Some(FailureTrace {
         lines: selector.take_lines(),
@@ -65,8 +68,8 @@ pub(super) struct LineSelector {
     pub(super) fingerprints: Vec<u64>,
     /// The least number of lines up to the failure. Most early lines then need no text.
     expected_line_count: u64,
-    /// The time of the violation, if the run went on after it. Later lines are not kept.
-    until_ns: Option<u64>,
+    /// The time of the failure, if the run went on after it. Later lines are not kept.
+    pub(super) until_ns: Option<u64>,
     /// The number of lines up to the failure.
     pub(super) line_count: u64,
     /// The fingerprint up to the last line.
@@ -91,16 +94,18 @@ impl LineSelector {
         }
     }
 
-    /// Repeats the run. Returns `None` under the same conditions as [`trace_failure`].
+    /// Selects the lines from the beginning of an outage, and those before it exceeded `limit_ns`.
+    pub(super) fn of_outage(at_ns: u64, limit_ns: u64) -> Self {
+        Self { evidence_times: [at_ns].into(), until_ns: Some(at_ns + limit_ns), ..Self::default() }
+    }
+
+    /// Repeats the run. Returns `None` if its seed now gives another run, or if `monitor` cancels it.
     pub(super) fn select(
         mut self,
         prepared: &dyn PreparedScenario,
         failed: &Outcome,
         monitor: &dyn Monitor,
     ) -> Option<Self> {
-        if failed.observed == Observed::Held {
-            return None;
-        }
         repeat_run(prepared, failed.seed, &mut self, monitor).ok()?;
         self.fingerprint.is_none_or(|last| last == failed.fingerprint).then_some(self)
     }

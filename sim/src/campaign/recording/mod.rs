@@ -17,8 +17,9 @@ pub use failure_trace::{FailureTrace, trace_failure};
 
 use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};
-use crate::run::outcome::{Outcome, TraceLine, as_hex};
+use crate::run::outcome::{Observed, Outcome, TraceLine, as_hex};
 use crate::run::trace::Recorder;
+use crate::run::verdict::{Verdict, judge};
 use crate::scenario::Scenario;
 use failure_trace::LineSelector;
 use interregnum_core::Fingerprint;
@@ -78,12 +79,25 @@ pub fn record_failure(
     monitor: &dyn Monitor,
 ) -> Option<FailureRecording> {
     let prepared = system.prepare(scenario).ok()?;
-    let mut selector = LineSelector::new(failed, false).select(&*prepared, failed, monitor)?;
+    let (outage, has_held) = (failed.latency.unserved(), failed.observed == Observed::Held);
+    let selector = match scenario.expect.unserved.map(|limit| limit.0.as_nanos()) {
+        _ if has_held && !exceeds_limit(scenario, failed) => return None,
+        Some(limit_ns) if has_held && outage.lasted_ns > limit_ns => {
+            LineSelector::of_outage(outage.at_ns, limit_ns)
+        }
+        _ => LineSelector::new(failed, false),
+    };
+    let mut selector = selector.select(&*prepared, failed, monitor)?;
     let (lines, total) = (selector.take_lines(), selector.line_count);
     let search =
         neighbour::find_neighbour(system, scenario, &*prepared, failed, &selector, monitor);
     let (interrupted, neighbour) = (search.is_err(), search.ok().flatten());
     Some(FailureRecording { lines, total, neighbour, interrupted })
+}
+
+/// Returns true if the run failed although every property held.
+fn exceeds_limit(scenario: &Scenario, outcome: &Outcome) -> bool {
+    outcome.observed == Observed::Held && judge(scenario, outcome).verdict == Verdict::Failed
 }
 
 /// Records a failed run without a neighbour. Use it for runs in which nothing is random.

@@ -1,7 +1,7 @@
 //! Finds the neighbour of a failed run: the most similar run that holds.
 
 use super::failure_trace::LineSelector;
-use super::{NeighbourRun, repeat_run, upper_half};
+use super::{NeighbourRun, exceeds_limit, repeat_run, upper_half};
 use crate::campaign::audit::without_bug;
 use crate::campaign::run_once;
 use crate::registry::{AnySystem, PreparedScenario};
@@ -48,17 +48,18 @@ pub(super) fn find_neighbour(
 ) -> Result<Option<NeighbourRun>, SearchCancelled> {
     let mut event_count = 0;
     let count = (system.max_repeated_runs(failed) / 10) as usize;
-    for Candidate { difference, scenario, seed } in
-        candidates(scenario, prepared, failed).into_iter().take(count)
+    for Candidate { difference, scenario: changed, seed } in
+        candidates(scenario, prepared, failed, trace.until_ns).into_iter().take(count)
     {
         if event_count > MAX_EVENTS {
             break;
         }
-        let Ok(other) = system.prepare(&scenario) else { continue };
+        let Ok(other) = system.prepare(&changed) else { continue };
         let Ok(outcome) = run_once(&*other, seed, monitor) else { break };
         let outcome = outcome.ok_or(SearchCancelled)?;
         event_count += outcome.events;
-        if outcome.observed != Observed::Held {
+        let fails_alike = failed.observed == Observed::Held && exceeds_limit(scenario, &outcome);
+        if outcome.observed != Observed::Held || fails_alike {
             continue;
         }
         let mut comparison = TraceComparison::new(&trace.fingerprints, trace.line_count);
@@ -112,6 +113,7 @@ fn candidates(
     scenario: &Scenario,
     prepared: &dyn PreparedScenario,
     failed: &Outcome,
+    until_ns: Option<u64>,
 ) -> Vec<Candidate> {
     let mut candidates = Vec::new();
     if scenario.mutant.is_some() {
@@ -120,7 +122,8 @@ fn candidates(
         candidates.push(Candidate { difference, scenario, seed: failed.seed });
     }
     let Some(explicit) = prepared.explicit(failed.seed) else { return candidates };
-    let failed_at = failed.violation.as_ref().map_or(u64::MAX, |violation| violation.at_ns);
+    let failed_at =
+        failed.violation.as_ref().map_or(until_ns.unwrap_or(u64::MAX), |violation| violation.at_ns);
     let latest_first = explicit.faults.iter().enumerate().rev();
     let before_failure = latest_first.filter(|(_, fault)| fault.at.0.as_nanos() <= failed_at);
     for (index, fault) in before_failure.take(MAX_CANDIDATES) {
