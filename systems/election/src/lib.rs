@@ -229,12 +229,14 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         // These are not needed in searches, which would have to tell more states apart.
         if scenario.explore.is_none() {
             let decision = S::undisturbed_decision_bound(substrate_setup(setup));
-            checks.push(requests::RequestCheck::default().into_check());
+            checks.push(requests::RequestCheck::new(scenario).into_check());
             let reply_bound = setup.load.client_settings(scenario).answer;
             checks.push(refusals::RefusalCheck::new(resource, reply_bound).into_check());
             let (bound, can_renew) =
                 (steady_leader_bound(setup), settings.can_renew(scenario, decision));
-            checks.push(steady_leaders::SteadyLeaderCheck::new(bound, can_renew).into_check());
+            let check =
+                steady_leaders::SteadyLeaderCheck::new(leader_bound(setup), bound, can_renew);
+            checks.push(check.into_check());
         }
         checks.extend(S::checks(substrate_setup(setup)));
         if setup.mutant.is_some() {

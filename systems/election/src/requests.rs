@@ -9,6 +9,7 @@ use interregnum_core::{Deadline, DiskPlace, Layers, LocalTime, NodeId, NodeSet, 
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 
 /// A node's latest request for a period.
@@ -41,6 +42,8 @@ struct FirstRequest {
 /// The check of L7, F6 and a part of L6.
 #[derive(Debug, Default)]
 pub(super) struct RequestCheck {
+    /// True if the run goes on after a failure of L7 or F6, because the scenario expects its consequence.
+    holds_back: bool,
     requests: LiteMap<NodeId, LatestRequest>,
     terms: LiteMap<NodeId, LatestTerm>,
     /// The requests for periods that may still be decided.
@@ -53,6 +56,15 @@ pub(super) struct RequestCheck {
 }
 
 impl RequestCheck {
+    pub(super) fn new(scenario: &Scenario) -> Self {
+        let expects_consequence = matches!(scenario.expect.invariant.as_deref(), Some("L1" | "L6"));
+        Self { holds_back: scenario.mutant.is_some() && expects_consequence, ..Self::default() }
+    }
+
+    fn report(&self, failure: Failure, judge: &mut Judge) {
+        if self.holds_back { judge.hold_back(failure) } else { judge.fail(failure) }
+    }
+
     /// Compares the time until which a node reports that it leads with its first request in the attempt that was
     /// decided. The agreed decree says which attempt that is.
     fn judge_terms<D: DecreeService>(
@@ -156,7 +168,7 @@ impl RequestCheck {
             let summary =
                 format!("{node} uses a number of starts that is not durable in two copies");
             let why = format!("is in start {}; the copies hold {first} and {second}", start.0);
-            return judge.fail(Failure::new(&F6, summary).because(request.at, node, why));
+            return self.report(Failure::new(&F6, summary).because(request.at, node, why), judge);
         }
         let Some(previous) = self.requests.insert(node, request) else { return };
         judge.exercised(&F6);
@@ -171,7 +183,7 @@ impl RequestCheck {
         let failure = Failure::new(&F6, summary)
             .because(previous.at, node, describe(previous))
             .because(request.at, node, describe(request));
-        judge.fail(failure);
+        self.report(failure, judge);
     }
 
     /// Fails the run because `node` asks for a period while another node leads in an earlier one.
@@ -188,7 +200,7 @@ impl RequestCheck {
         let failure = Failure::new(&L7, summary)
             .because(term.at, leader, format!("leads in period {}", term.period))
             .because(request.at, node, format!("asks for period {}", request.period));
-        judge.fail(failure);
+        self.report(failure, judge);
     }
 }
 

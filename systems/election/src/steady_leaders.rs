@@ -1,7 +1,8 @@
-//! Checks V19 and V20: after the faults, the leader keeps its leadership, and every candidate learns of it.
+//! Checks V19 and V20: after the faults, the leader keeps its leadership, and every candidate learns of it. Also checks
+//! the part of V11 that does not depend on clients: a node leads in time.
 
 use super::planted_bugs::Planted;
-use super::properties::{V19, V20};
+use super::properties::{V11, V19, V20};
 use interregnum_core::election::{DecreeService, ElectionProcess, Fact};
 use interregnum_core::{Deadline, Layers, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
@@ -20,6 +21,8 @@ struct ReportedTerm {
 #[derive(Debug, Default)]
 pub(super) struct SteadyLeaderCheck {
     bound: Span,
+    /// The time after the faults within which a node must lead.
+    leader_bound: Span,
     /// True if a decision takes so little time that a leader can always renew its leadership.
     can_renew: bool,
     last_term: Option<ReportedTerm>,
@@ -39,8 +42,8 @@ pub(super) struct SteadyLeaderCheck {
 
 impl SteadyLeaderCheck {
     /// Creates the check. `bound` is the time after the faults within which both properties must have become true.
-    pub(super) fn new(bound: Span, can_renew: bool) -> Self {
-        Self { bound, can_renew, ..Self::default() }
+    pub(super) fn new(leader_bound: Span, bound: Span, can_renew: bool) -> Self {
+        Self { bound, leader_bound, can_renew, ..Self::default() }
     }
 
     /// Handles a node's report that it leads.
@@ -66,6 +69,17 @@ impl SteadyLeaderCheck {
             self.has_renewed = true;
             judge.took(&V19, view.now().since(calm_since));
             self.judge_renewal(calm_since, judge);
+        }
+    }
+
+    /// Fails the run if the first leader after the faults is overdue.
+    fn judge_vacancy(&mut self, judge: &mut Judge) {
+        let (now, bound) = (judge.now(), self.leader_bound);
+        if self.first_period.is_none()
+            && self.calm.take_if(|(_, since)| now.since(*since) > bound).is_some()
+        {
+            judge.exercised(&V11);
+            judge.fail(Failure::new(&V11, format!("no node led within {bound} after the faults")));
         }
     }
 
@@ -142,7 +156,7 @@ impl SteadyLeaderCheck {
 }
 
 impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCheck {
-    const PROPERTIES: &[Property] = &[V19, V20];
+    const PROPERTIES: &[Property] = &[V11, V19, V20];
     const EVENTS: EventKinds = EventKinds::of(&[
         EventKind::Fact,
         EventKind::Calm,
@@ -162,6 +176,7 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCh
         view: View<'_, ElectionProcess<D, Planted>>,
         judge: &mut Judge,
     ) {
+        self.judge_vacancy(judge);
         match *event {
             Event::Calm { core } => {
                 self.calm = Some((core, view.now())).filter(|_| !core.is_empty())

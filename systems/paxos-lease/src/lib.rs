@@ -7,6 +7,7 @@
 //! | `leases` | events translated for the lease check: L1, L2, L3 |
 //! | `ballots` | a check of the ballots in which nodes ask for the lease: L5 |
 //! | `messages` | a check that each message is true when it is sent: L8 |
+//! | `first_holder` | a check that a node gets the lease after the faults: a part of V10 |
 //! | `counts` | the counters of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -20,6 +21,7 @@ mod ballots;
 mod clients;
 mod counts;
 mod explore;
+mod first_holder;
 mod leases;
 mod messages;
 mod planted_bugs;
@@ -149,6 +151,10 @@ impl System for PaxosLeaseSystem {
             Box::new(clients_served),
             counts::LeaseCounts::default().into_copyable_check(),
         ];
+        if setup.scenario.explore.is_none() {
+            let bound = setup.settings.holder_bound(setup.scenario);
+            checks.push(first_holder::FirstHolderCheck { bound, waiting_since: None }.into_check());
+        }
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());
             checks.push(Box::new(DeviationCounter::new(counter)));

@@ -25,8 +25,8 @@ pub const V10: Property = Property::liveness(
     "V10",
     "after faults, a node gets the lease and acts",
     "after the faults, all earlier leases run out within (G + Q)/(1 - rho); after that, each attempt fails with a \
-     probability of at most 1/4 because of another one. Some node therefore acts on the lease for a client within (G + \
-     Q + 20 T)/(1 - rho) + 12d + 3 flush and the client's patience. G: lease grant, Q: silence after a restart, rho: \
+     probability of at most 1/4 because of another one. Some node therefore gets the lease within (G + \
+     Q + 20 T)/(1 - rho) + 12d + 3 flush, and then acts for a client within its patience. G: lease grant, Q: silence after a restart, rho: \
      clock rate error, d: longest message delay, flush: longest sync, T: longest time between two attempts, which is \
      at least 4d(8m - 7) for m nodes, and at least half of the usable lease, or five times the usable lease \
      if attempts usually overlap. If more than a quarter of the requests are releases, a release counts, too",

@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 /// The check of FS24.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeptStateCheck {
+    /// True if the run goes on after a failure, because the scenario expects its consequence.
+    holds_back: bool,
     /// The checkpoint in each disk slot: its rank and its step.
     checkpoints: BTreeMap<(NodeId, DiskSlot), (Rank, u64)>,
     /// The last two steps whose states are stable. They stay after a rollback, because a node that has not heard of the
@@ -24,6 +26,10 @@ pub(super) struct KeptStateCheck {
 }
 
 impl KeptStateCheck {
+    pub(super) fn new(holds_back: bool) -> Self {
+        Self { holds_back, ..Self::default() }
+    }
+
     fn record_stable(&mut self, state: JobState) {
         if state.step > self.newest_stable_step {
             self.previous_stable_step = self.newest_stable_step;
@@ -42,7 +48,8 @@ impl KeptStateCheck {
         let summary = format!(
             "{does} its checkpoint of {rank:?} after step {step}, although the job may have to return to it"
         );
-        judge.fail(node_failure(&FS24, judge.now(), node, summary));
+        let failure = node_failure(&FS24, judge.now(), node, summary);
+        if self.holds_back { judge.hold_back(failure) } else { judge.fail(failure) }
     }
 }
 

@@ -203,13 +203,16 @@ impl System for RecoverySystem {
         let (settings, scenario) = (setup.settings, setup.scenario);
         let nodes = scenario.cluster.nodes;
         let task = settings.task;
+        let expects_lost_steps =
+            setup.mutant.is_some() && scenario.expect.invariant.as_deref() == Some("FS12");
         let mut checks: Vec<Box<dyn Check<Process>>> = vec![
             lockstep::LockstepCheck::default().into_check(),
             rollback::RollbackCheck::new(settings.checkpoint_every, task).into_check(),
             reports::ReportCheck::new(nodes, task).into_check(),
             abandoned_work::AbandonedWorkCheck::new(settings.checkpoint_every).into_check(),
-            saved_states::SavedStateCheck::default().into_check(),
-            kept_states::KeptStateCheck::default().into_check(),
+            // If both hold a failure back, the first one is reported, and FS24 is the cause.
+            kept_states::KeptStateCheck::new(expects_lost_steps).into_check(),
+            saved_states::SavedStateCheck::new(expects_lost_steps).into_check(),
             results::ResultCheck::new(settings.rank_count(scenario), task).into_check(),
             idle_programs::IdleProgramCheck::new(nodes).into_check(),
             accusations::AccusationCheck::new(settings, scenario).into_check(),
@@ -219,7 +222,8 @@ impl System for RecoverySystem {
         ];
         let calm_bound = self.calm_bound(setup);
         if setup.load.clients > 0 {
-            checks.push(progress::ProgressCheck::new(task, calm_bound).into_check());
+            let task_bound = setup.settings.result_bound(setup.scenario);
+            checks.push(progress::ProgressCheck::new(task, task_bound, calm_bound).into_check());
         }
         checks.extend(stack::checks::<_, Epochs, CorrectRules>(
             &settings.log,

@@ -13,6 +13,8 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 #[derive(Clone, Debug, Default)]
 pub(super) struct ProgressCheck {
     bound: Span,
+    /// The shorter bound within which the job must complete a new task, however seldom clients ask. `None` once it has.
+    task_bound: Option<Span>,
     steps_per_task: u64,
     calm_since: Option<TrueTime>,
     /// True if no result is due any more: one has come, it is overdue, or too few nodes are healed for the job to go on.
@@ -22,8 +24,8 @@ pub(super) struct ProgressCheck {
 }
 
 impl ProgressCheck {
-    pub(super) fn new(steps_per_task: u64, bound: Span) -> Self {
-        Self { bound, steps_per_task, ..Self::default() }
+    pub(super) fn new(steps_per_task: u64, task_bound: Span, bound: Span) -> Self {
+        Self { bound, task_bound: Some(task_bound), steps_per_task, ..Self::default() }
     }
 
     /// Returns the time since the calm phase began, if clients still wait for a new result.
@@ -34,7 +36,8 @@ impl ProgressCheck {
     fn fail(&mut self, waited: Span, judge: &mut Judge) {
         judge.exercised(&FL1);
         self.is_settled = true;
-        let (bound, last_step) = (self.bound, self.last_step_before_calm);
+        let (bound, last_step) =
+            (self.task_bound.unwrap_or(self.bound), self.last_step_before_calm);
         let summary = format!(
             "for {waited} after the faults no client got a result from after step {last_step}; the bound is {bound}"
         );
@@ -53,7 +56,8 @@ impl CheckRule<Process> for ProgressCheck {
 
     fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         let now = view.now();
-        if let Some(waited) = self.waited(now).filter(|waited| *waited > self.bound) {
+        let bound = self.task_bound.unwrap_or(self.bound);
+        if let Some(waited) = self.waited(now).filter(|waited| *waited > bound) {
             return self.fail(waited, judge);
         }
         match event {
@@ -70,10 +74,16 @@ impl CheckRule<Process> for ProgressCheck {
                     self.is_settled = true;
                 }
             }
-            _ if self.calm_since.is_some() => {}
             event => {
-                if let Some((_, Message::Contribute { step, .. })) = sent_message(event) {
+                let Some((_, Message::Contribute { step, .. })) = sent_message(event) else {
+                    return;
+                };
+                if self.calm_since.is_none() {
                     self.last_step_before_calm = self.last_step_before_calm.max(*step);
+                } else if step / self.steps_per_task
+                    > self.last_step_before_calm / self.steps_per_task
+                {
+                    self.task_bound = None;
                 }
             }
         }

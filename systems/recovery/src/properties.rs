@@ -163,7 +163,8 @@ pub const FL1: Property = Property::liveness(
      the log, and for each rank a node that saved its part of the stable state. Up to three other nodes may stay \
      away or reach only some nodes. The bound is the sum of three times: the bound for a leader of the log and a \
      director, six epochs that each fail as late as possible, and the steps of a task and three checkpoint \
-     intervals. With `shrink`, four attempts to grow may fail too, which makes ten epochs and eleven intervals",
+     intervals. With `shrink`, four attempts to grow may fail too, which makes ten epochs and eleven intervals. The job \
+     completes the task within this bound; the client also gets the time that it needs to ask",
 );
 
 /// FL2: a job that has shrunk grows again.

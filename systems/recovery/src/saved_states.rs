@@ -18,6 +18,8 @@ use litemap::LiteMap;
 /// The check of FS13.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SavedStateCheck {
+    /// True if the run goes on after a failure, because the scenario expects its consequence.
+    holds_back: bool,
     rosters: RostersByEpoch,
     /// The latest epoch with a roster. Earlier ones are not judged, because later ones delete their checkpoints.
     latest_epoch: Epoch,
@@ -42,6 +44,10 @@ struct Checkpoint {
 }
 
 impl SavedStateCheck {
+    pub(super) fn new(holds_back: bool) -> Self {
+        Self { holds_back, ..Self::default() }
+    }
+
     /// Follows the checkpoints on all disks.
     fn record_disks(&mut self, event: &Event<'_, Process>) {
         match *event {
@@ -200,7 +206,8 @@ impl CheckRule<Process> for SavedStateCheck {
         if let Some((from, notice)) = sent_notice(event)
             && let Some(summary) = self.on_notice(from.node, notice, judge)
         {
-            judge.fail(node_failure(&FS13, view.now(), from.node, summary));
+            let failure = node_failure(&FS13, view.now(), from.node, summary);
+            if self.holds_back { judge.hold_back(failure) } else { judge.fail(failure) }
         }
     }
 }
