@@ -30,3 +30,4 @@ mod support;
 mod toy_system;
 mod transcripts;
 mod usage;
+mod verdicts;

@@ -8,6 +8,7 @@ mod fuzz;
 mod live;
 mod manual;
 mod new;
+mod outdated_history;
 mod replay;
 mod report;
 mod run;

@@ -1,6 +1,6 @@
 //! `interregnum run`: runs scenarios with one or many seeds.
 
-use super::start_threads;
+use super::{outdated_history, start_threads};
 use crate::Program;
 use crate::args::{ResultFormat, RunArgs, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
@@ -12,7 +12,10 @@ use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use interregnum_reports::explanation::Explanation;
 use interregnum_reports::json::CommandResults;
-use interregnum_reports::{RunRecord, ScenarioSummary, format_time, shell_quoted, terminal};
+use interregnum_reports::{
+    RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
+};
+use interregnum_sim::campaign::further_seeds::{find_expected_failure, needs_further_seed};
 use interregnum_sim::campaign::recording::record_failure;
 use interregnum_sim::campaign::{
     Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, parse_seed,
@@ -46,10 +49,10 @@ const BATCH_PER_THREAD: usize = 40;
 
 /// Runs every scenario with every seed.
 pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResult {
-    let scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
+    let mut scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
     let seeds = args.seeds.or(args.seed.map(Seeds::one));
     // If an option gives the seeds, the environment variable is not even read.
-    let default_seed = seeds.map_or_else(default_seed, |_| Ok(DEFAULT_SEED))?;
+    let default_seed = seeds.map_or_else(default_seed, |_| Ok(None))?;
     if scenarios.is_empty() {
         let message = input::no_scenarios_message(program, &args.paths);
         return Err(CommandError::new(Exit::Nothing, message));
@@ -65,7 +68,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResu
         scenarios.iter().for_each(|(path, _)| regressions.keep_existing(path));
     }
     let total = runs_per_scenario.saturating_mul(scenarios.len() as u64);
-    let session = RunSession {
+    let mut session = RunSession {
         program,
         args,
         seeds,
@@ -75,9 +78,11 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResu
         regressions,
         output: ResultOutput::begin(io, args.format, args.out.as_deref(), &program.version)?,
         summaries: Vec::new(),
+        renewed: Vec::new(),
         is_alone: scenarios.len() == 1,
         started: Instant::now(),
     };
+    session.renew_histories(&mut scenarios);
     Ok(session.run_all(&scenarios))
 }
 
@@ -91,14 +96,14 @@ fn judge_among(seeds: Seeds, scenario: &Scenario, outcome: &Outcome) -> Judgemen
     judgement
 }
 
-/// Returns the seed to use if neither an option nor the file gives one.
-fn default_seed() -> Result<u64, String> {
+/// Returns the seed that the environment gives.
+fn default_seed() -> Result<Option<u64>, String> {
     match std::env::var(SEED_VARIABLE) {
-        Err(std::env::VarError::NotPresent) => Ok(DEFAULT_SEED),
+        Err(std::env::VarError::NotPresent) => Ok(None),
         Err(error) => Err(format!("{SEED_VARIABLE}: {error}; unset it, or use --seed")),
         // Some CI systems can only empty a variable, not unset it.
-        Ok(text) if text.is_empty() => Ok(DEFAULT_SEED),
-        Ok(text) => parse_seed(&text).map_err(|expected| {
+        Ok(text) if text.is_empty() => Ok(None),
+        Ok(text) => parse_seed(&text).map(Some).map_err(|expected| {
             format!("{SEED_VARIABLE}={text}: {expected}; unset it, or use --seed")
         }),
     }
@@ -110,13 +115,15 @@ struct RunSession<'s> {
     args: &'s RunArgs,
     /// The seeds given by an option.
     seeds: Option<Seeds>,
-    /// The seed for files without one.
-    default_seed: u64,
+    /// The seed of the environment, for files without one.
+    default_seed: Option<u64>,
     pool: ThreadPool,
     progress: RunProgress,
     regressions: Option<RegressionStore>,
     output: ResultOutput<'s>,
     summaries: Vec<ScenarioSummary>,
+    /// The files whose histories were searched again. `replay` would follow their old ones.
+    renewed: Vec<PathBuf>,
     /// True if there is only one scenario.
     is_alone: bool,
     started: Instant,
@@ -136,7 +143,9 @@ impl RunSession<'_> {
             if batch_results.is_empty() {
                 batch_results = self.run_batch(&scenarios[number..]);
             }
-            match self.run_scenario(path, scenario, batch_results.pop_front()) {
+            let only_run =
+                batch_results.pop_front().map(|run| self.or_further_seed(path, scenario, run));
+            match self.run_scenario(path, scenario, only_run) {
                 Ok(end) => interrupted |= end.interrupted,
                 Err(error) => {
                     let replay = self.program.replay_command(path, scenario, error.seed, None);
@@ -167,8 +176,8 @@ impl RunSession<'_> {
 
     /// Returns the runs of a scenario. `earlier_runs` is the number of runs that other scenarios had before.
     fn campaign_of<'l>(&self, loaded: &'l LoadedScenario, earlier_runs: u64) -> Campaign<'l> {
-        let own_seed = loaded.scenario.seed.map_or(self.default_seed, |seed| seed.0);
-        let seeds = self.seeds.unwrap_or(Seeds::one(own_seed));
+        let own_seed = loaded.scenario.seed.map(|seed| seed.0).or(self.default_seed);
+        let seeds = self.seeds.unwrap_or(Seeds::one(own_seed.unwrap_or(DEFAULT_SEED)));
         let verify = match self.args.verify {
             true => RepeatedRuns::All,
             false if self.regressions.is_some() || seeds.count > 1 => {
@@ -203,6 +212,58 @@ impl RunSession<'_> {
         })
     }
 
+    /// Replaces a run that lacks the expected failure by that of a further seed, unless the user has chosen the seed.
+    fn or_further_seed(
+        &mut self,
+        path: &Path,
+        loaded: &LoadedScenario,
+        run: RunResult,
+    ) -> RunResult {
+        let is_chosen =
+            self.seeds.is_some() || loaded.scenario.seed.is_none() && self.default_seed.is_some();
+        let first = match &run {
+            Ok(Some(first)) if !is_chosen && needs_further_seed(&loaded.scenario, first) => first,
+            _ => return run,
+        };
+        let (runs, found) = find_expected_failure(loaded, first, &self.pool, &self.progress)?;
+        let result = match &found {
+            Some(other) if judge(&loaded.scenario, other).verdict == Verdict::Passed => {
+                format!("seed {:#x} shows it now", other.seed)
+            }
+            Some(other) => format!("seed {:#x} fails in another way", other.seed),
+            None if is_interrupted() => return Ok(None),
+            None => {
+                format!("the search reached its limit after {}", format_count(runs, "further seed"))
+            }
+        };
+        self.print_outdated(path, &format!("seed {:#x}", first.seed), &result);
+        found.map_or(run, |found| Ok(Some(found)))
+    }
+
+    fn renew_histories(&mut self, scenarios: &mut [(PathBuf, LoadedScenario)]) {
+        for (path, loaded) in scenarios {
+            if let Some(length) =
+                outdated_history::renew(&self.program.registry, loaded, &self.pool)
+            {
+                let result = format!("a new search found a failure after {length} choices");
+                self.print_outdated(path, "the history", &result);
+                self.renewed.push(path.clone());
+            }
+        }
+    }
+
+    /// Says that the seed or history of a file is outdated, and gives the result of the search for another one.
+    fn print_outdated(&mut self, path: &Path, own: &str, result: &str) {
+        let io = &mut *self.output.io;
+        let note =
+            format!("{}: {own} does not show the expected failure; {result}", path.display());
+        if !self.args.quiet {
+            self.progress
+                .line
+                .suspend(|| io.print_note(&(io.stderr_style().printable(&note) + "\n")));
+        }
+    }
+
     /// Runs one scenario with all seeds, or uses `batch_result` if [`Self::run_batch`] has already made its only run.
     ///
     /// Runs end in any order, but a campaign reports their outcomes in the order of the seeds. So `on_outcome` can
@@ -216,7 +277,10 @@ impl RunSession<'_> {
     ) -> Result<CampaignEnd, SimulatorFailure> {
         let case = self.program.scenario_info(path, loaded);
         let campaign = self.campaign_of(loaded, self.runs_made());
-        let seeds = campaign.seeds;
+        let seeds = match &batch_result {
+            Some(Ok(Some(outcome))) => Seeds::one(outcome.seed),
+            _ => campaign.seeds,
+        };
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.
@@ -227,7 +291,10 @@ impl RunSession<'_> {
         let mut on_outcome = |outcome: Outcome| {
             let judgement = judge_among(seeds, &loaded.scenario, &outcome);
             let fingerprint = Some(outcome.fingerprint);
-            let replay = program.replay_command(path, loaded, outcome.seed, fingerprint);
+            let replay = match self.renewed.iter().any(|file| file == path) {
+                true => format!("{} run {}", program.command, shell_quoted(path)),
+                false => program.replay_command(path, loaded, outcome.seed, fingerprint),
+            };
             let record = RunRecord {
                 case: &case,
                 outcome: &outcome,
