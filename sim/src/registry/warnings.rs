@@ -3,8 +3,7 @@
 use crate::run::plan::may_fail;
 use crate::run::staging::tolerance;
 use crate::scenario::{
-    ChaosKind, ChaosLimits, ExpectedResult, LinkKind, MemberChange, Members, Mistake, Scenario,
-    Target, path_step,
+    ChaosKind, ChaosLimits, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step,
 };
 use crate::system::{Setup, System};
 
@@ -146,16 +145,5 @@ pub(super) fn unsearched_fields(scenario: &Scenario) -> Vec<Mistake> {
         .map(|(field, _)| {
             Mistake::new(field, format!("a search ignores `{field}`")).with_help(help)
         })
-        .chain(unsearched_changes(scenario))
         .collect()
-}
-
-fn unsearched_changes(scenario: &Scenario) -> Option<Mistake> {
-    let Members { changes, random, .. } = scenario.members();
-    let is_searched = |change: &MemberChange| {
-        !change.switch_off && matches!(change.remove, None | Some(Target::Node { .. }))
-    };
-    let message = "a search makes one listed change, which removes at most one node, by its number";
-    (random > 0 || changes.len() > 1 || !changes.iter().all(is_searched))
-        .then(|| Mistake::new("workload.members", message))
 }

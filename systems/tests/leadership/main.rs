@@ -3,6 +3,7 @@
 mod conditions;
 mod exercised;
 mod lanes;
+mod members;
 mod renewals;
 mod search;
 mod table;

@@ -108,3 +108,54 @@ fn a_reduced_failure_has_only_the_spares_that_it_adds() {
     assert_eq!(reduced.scenario.fault_count(), 1, "{:?}", reduced.scenario);
     assert_eq!(members.spares, members.changes[0].add);
 }
+
+#[test]
+fn an_unreadable_first_era_record_does_no_harm() {
+    let planted =
+        from_file(include_str!("../../../scenarios/audit/paxos/unreadable-era-copy-stays.json"));
+    let sound = with(&with(&planted, "mutant", json!(null)), "expect", json!({}));
+    let prepared = prepare(&planted);
+    let failing = (0..40).filter(|seed| prepared.run(*seed).is_failed()).take(3);
+    assert_eq!(failing.map(|seed| held(&sound, seed)).count(), 3);
+}
+
+#[test]
+fn every_era_counts_its_answers_and_judges_liveness() {
+    let by_log = changing(&json!([replacement()]), &json!([]));
+    let by_lease = with(&by_log, "settings", json!({ "lease": {} }));
+    for (scenario, reads) in [(by_log, "reads_by_log"), (by_lease, "reads_by_lease")] {
+        let outcome = held(&scenario, 1);
+        let count = |name: &str| outcome.counts.get(name).copied().unwrap_or(0);
+        let answers = count("commands_answered") + count("reads_by_lease") + count("reads_by_log");
+        assert!(count(reads) > 100 && answers >= count("served"), "{:?}", outcome.counts);
+    }
+    for (bug, property) in [("never-erases", "V7"), ("host-drops-facts", "A2")] {
+        let mut scenario = changing(&json!([{ "at": "0s", "add": 1 }]), &json!([]));
+        scenario["mutant"] = json!(format!("paxos/{bug}"));
+        scenario["settings"] = json!({ "snapshot_every": 50, "retained": 0 });
+        assert_eq!(prepare(&scenario).run(1).violation.unwrap().invariant, property);
+    }
+}
+
+#[test]
+fn the_calm_phase_waits_for_each_client_after_a_change() {
+    let fields = json!({
+        "cluster": { "nodes": 4 }, "settings": { "window": 1 }, "duration": "5s",
+        "disks": { "sync": { "min": "20ms", "mean": "30ms" } },
+        "workload": { "clients": 60, "pause": "1ms", "reads": "0%",
+                      "members": { "spares": 1, "changes": [{ "at": "0s", "add": 1 }] } },
+    });
+    assert_eq!(held(&scenario_of("paxos", &fields), 1).counts.get("clients_never_served"), None);
+}
+
+#[test]
+fn takeovers_are_judged_while_clients_pause() {
+    // With random loss, only the calm phase is stable.
+    for loss in ["0%", "5%"] {
+        let fields = json!({
+            "mutant": "paxos/duels", "workload": { "pause": "10s" }, "network": { "loss": loss }, "duration": "10s",
+        });
+        let violation = prepare(&scenario_of("paxos", &fields)).run(1).violation;
+        assert!(format!("{violation:?}").contains("a node takes over"), "{violation:?}");
+    }
+}

@@ -378,11 +378,8 @@ fn change_times(scenario: &mut Scenario, new_time: impl Fn(Span) -> Span) {
 
 /// Returns the scenario without the spares that its listed changes do not add, or `None` if there are none.
 pub(super) fn without_unused_spares(scenario: &Scenario) -> Option<Scenario> {
-    let members = scenario.members();
-    let unused =
-        members.changes.iter().fold(members.spares, |rest, it| rest.saturating_sub(it.add));
-    let mut smaller =
-        (unused > 0 && members.random == 0 && !loses_disks(scenario)).then(|| scenario.clone())?;
+    let unused = scenario.members().unused_spares();
+    let mut smaller = (unused > 0 && !loses_disks(scenario)).then(|| scenario.clone())?;
     for _ in 0..unused {
         smaller = without_node(&smaller, u64::from(smaller.cluster.nodes) - 1)?;
     }

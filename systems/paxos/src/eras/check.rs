@@ -406,6 +406,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
                 (node, at.volume, Event::Damaged { node, at: inward(at), harm, record })
             }
             Event::Misread { process, at, stale } => {
+                self.disks[process.node.index()].read_copies.retain(|copy| *copy != at);
                 (process.node, at.volume, Event::Misread { process, at: inward(at), stale })
             }
             _ => return,

@@ -28,8 +28,8 @@ pub(super) struct NodeDisk<A: App> {
     copies: [u64; 2],
     /// The copy that is written and not yet durable.
     pending_copy: Option<DiskPlace>,
-    /// The only copy that was readable at the node's start, until it writes one.
-    only_copy: Option<DiskPlace>,
+    /// The copies that the node could read at its start, until it writes one.
+    pub(super) read_copies: Vec<DiskPlace>,
     /// True if the disk is not the one that was deployed.
     pub(super) is_replaced: bool,
 }
@@ -37,14 +37,20 @@ pub(super) struct NodeDisk<A: App> {
 impl<A: App> NodeDisk<A> {
     pub(super) const fn new(is_replaced: bool) -> Self {
         let volumes = [VolumeUse::Era(0), VolumeUse::Unused(Vec::new())];
-        let (pending_copy, only_copy) = (None, None);
-        Self { era: 0, volume: 0, volumes, copies: [0; 2], pending_copy, only_copy, is_replaced }
+        Self {
+            era: 0,
+            volume: 0,
+            volumes,
+            copies: [0; 2],
+            pending_copy: None,
+            read_copies: Vec::new(),
+            is_replaced,
+        }
     }
 
     pub(super) fn on_booted(&mut self, can_read: impl Fn(DiskPlace) -> bool) {
-        let mut readable = ERA_RECORD.into_iter().filter(|place| can_read(*place));
-        let only_copy = readable.next().filter(|_| readable.next().is_none());
-        (self.pending_copy, self.only_copy) = (None, only_copy);
+        self.pending_copy = None;
+        self.read_copies = ERA_RECORD.into_iter().filter(|place| can_read(*place)).collect();
     }
 
     pub(super) fn volume_use(&mut self, volume: Volume) -> Option<&mut VolumeUse<A>> {
@@ -62,7 +68,7 @@ impl<A: App> NodeDisk<A> {
         if self.pending_copy.replace(at).is_some_and(|pending| pending != at) {
             return Err(format!("writes both copies of the record of era {number} at once"));
         }
-        if self.only_copy.take() == Some(at) {
+        if std::mem::take(&mut self.read_copies) == [at] {
             return Err("overwrites the only readable copy of its era record".to_owned());
         }
         if number <= self.era {

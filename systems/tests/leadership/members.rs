@@ -1,0 +1,41 @@
+//! Every check applies with spares and changes of members, and owes nothing to nodes that are no members.
+
+use crate::support::{from_file, held, prepare, scenario_of, with};
+use serde_json::json;
+
+#[test]
+fn no_leader_is_owed_to_a_program_on_a_spare() {
+    let fields = json!({
+        "cluster": { "nodes": 4 }, "settings": { "library": true }, "duration": "5s",
+        "workload": { "roles": 20, "leaves": "0%",
+                      "members": { "spares": 1, "changes": [{ "at": "3s", "add": 1, "optional": true }] } },
+        "faults": [{ "at": "2s", "crash": { "target": { "nodes": [1, 2] } } }],
+        "calm": { "healed": [0, 1, 2, 3] },
+    });
+    (0..3).for_each(|seed| drop(held(&scenario_of("leadership", &fields), seed)));
+}
+
+#[test]
+fn priorities_are_judged_with_and_without_a_change() {
+    let planted =
+        from_file(include_str!("../../../scenarios/audit/leadership/ignores-priorities.json"));
+    let replacement =
+        json!({ "spares": 1, "changes": [{ "at": "1s", "add": 1, "remove": { "node": 0 } }] });
+    for members in [json!({}), replacement] {
+        let prepared =
+            prepare(&with(&with(&planted, "workload.members", members), "duration", json!("60s")));
+        assert_eq!((0..5).find_map(|seed| prepared.run(seed).violation).unwrap().invariant, "V14");
+    }
+}
+
+#[test]
+fn the_calm_phase_waits_for_an_overdue_move() {
+    let fields = json!({
+        "mutant": "leadership/never-asks-to-give-up", "cluster": { "nodes": 3 }, "duration": "8s",
+        "settings": { "session": "4s" }, "workload": { "roles": 1, "leaves": "0%", "users": 1, "moves": "5%" },
+    });
+    let violation = prepare(&scenario_of("leadership", &fields)).run(0).violation.unwrap();
+    assert_eq!(violation.invariant, "V22");
+    // The entry is written at 0.405 s, and the next status of a client comes at 0.6 s.
+    assert!((405..450).contains(&(violation.evidence[0].at_ns / 1_000_000)), "{violation:?}");
+}
