@@ -163,7 +163,6 @@ impl Machine for EncodedMachine {
     }
 }
 
-/// A machine with its configuration.
 #[derive(Debug)]
 struct ConfiguredMachine<M: Machine> {
     config: Arc<M::Config>,

@@ -45,13 +45,11 @@ pub(super) struct Exchange<V> {
     /// The copies of this processor's block in the step [`ExchangeStep::ReadOwn`], or `None` where a copy could not be
     /// read. Later writes do not change this.
     own_copies: [Option<Block<V>>; 2],
-    /// The blocks of the other processors.
     pub(super) other_blocks: Vec<Block<V>>,
     /// The other processors of whose block one copy was unreadable.
     bad_copy_owners: NodeSet,
 }
 
-/// The current step of an exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) enum ExchangeStep {
     /// No request is in progress.

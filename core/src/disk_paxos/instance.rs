@@ -48,7 +48,6 @@ impl<V: OpaqueValue> Instance<V> {
 }
 
 impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
-    /// Handles a client's proposal.
     pub(super) fn on_propose(
         &mut self,
         config: &Config<R>,

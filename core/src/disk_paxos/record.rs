@@ -34,11 +34,9 @@ impl<V> Block<V> {
     pub const NONE: Self = Self { mbal: Ballot::NONE, bal: Ballot::NONE, inp: None };
 }
 
-/// The slot of the format record.
 const FORMAT_SLOT: u64 = 0;
 /// The slot of the first processor's latest decision.
 const FIRST_DECISION_SLOT: u64 = 1;
-/// The slot of the first block.
 const FIRST_BLOCK_SLOT: u64 = FIRST_DECISION_SLOT + NodeSet::CAPACITY as u64;
 
 /// The purpose of a slot on a shared disk.

@@ -24,7 +24,6 @@ const MAX_PENDING_ACTS: usize = 4_096;
 pub struct Candidate<D, R> {
     agreement_service: D,
     starts: StartCounter,
-    /// The latest known decree.
     latest_decree: Decree,
     /// The time at which nodes other than the owner may ask for the next period.
     others_may_ask_from: Deadline,
@@ -36,7 +35,6 @@ pub struct Candidate<D, R> {
     proposals: Vec<(Decree, Deadline)>,
     /// The client calls that wait for the resource's answer, oldest first.
     pending_acts: Vec<CallId>,
-    /// The number of the last attempt.
     last_attempt: u32,
     #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,

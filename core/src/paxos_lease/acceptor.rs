@@ -18,7 +18,6 @@ pub(super) struct Acceptor {
     pub(super) silent_until: Deadline,
 }
 
-/// A recorded lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct RecordedLease {
     pub(super) ballot: Ballot,

@@ -127,7 +127,6 @@ fn is_abandoned<R: Rules>(
     is_used_once(config, possible_events, ballot) && owner.is_none_or(has_abandoned)
 }
 
-/// Returns true if an acceptor's promise never decreases.
 fn promise_never_decreases<R: Rules>(config: &Config<R>) -> bool {
     let high = Ballot { counter: u32::MAX, restart: StartNumber(u32::MAX), node: NodeId(u8::MAX) };
     let low = Ballot { counter: 1, restart: StartNumber(1), node: NodeId(0) };

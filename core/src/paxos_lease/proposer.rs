@@ -11,12 +11,10 @@ use super::rules::Rules;
 use super::{Config, PaxosLease};
 use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, StableHash};
 
-/// The proposer's state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct Proposer {
     /// The highest counter that this life used, or that caused a refusal.
     pub(super) highest_counter: u32,
-    /// The current attempt.
     pub(super) attempt: Option<Attempt>,
     /// The lease held here. It may have expired since the last step.
     pub(super) held_lease: Option<HeldLease>,
@@ -42,7 +40,6 @@ pub(super) struct Attempt {
     pub(super) replies: ReplyCount,
 }
 
-/// The phase of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) enum Phase {
     /// Waiting for promises.

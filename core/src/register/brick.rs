@@ -31,7 +31,6 @@ struct PendingAnswer<V> {
     round: Round,
     /// The field `ok` of [`Message::Answer`].
     ok: bool,
-    /// The state to report.
     state: BlockState<V>,
 }
 
@@ -40,7 +39,6 @@ impl<V: OpaqueValue> StoredBlock<V> {
         Self { latest, copies, pending_answers: Vec::new() }
     }
 
-    /// Returns true if an answer to this coordinator is waiting.
     pub(super) fn has_answer_for(&self, coordinator: NodeId) -> bool {
         self.pending_answers.iter().any(|answer| answer.to == coordinator)
     }

@@ -88,7 +88,6 @@ pub struct Register<V, R> {
     operations: Vec<Operation<V>>,
     /// The highest timestamp counter that this node has used or received since it started.
     highest_counter: u32,
-    /// The number of the last round of requests.
     last_round: u32,
     /// The value of the block after the last call of a layer above that was not aborted.
     upper_value: Option<V>,

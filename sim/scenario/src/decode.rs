@@ -22,7 +22,6 @@ use std::collections::BTreeSet;
 /// Changes to the document that let the next pass get past the mistakes found so far.
 #[derive(Default)]
 pub(crate) struct Corrections {
-    /// Values to skip.
     pub(crate) skipped: SkippedValues,
     /// Missing fields to fill in: the offset of the object, and the name of the field.
     pub(crate) filled_in: BTreeSet<(usize, &'static str)>,

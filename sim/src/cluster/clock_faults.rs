@@ -16,7 +16,6 @@ pub(crate) enum ClockFaultEffect {
     Step(i64),
 }
 
-/// The clocks of one node.
 #[derive(Debug)]
 pub(super) struct NodeClocks {
     pub(super) clock: Clock,
@@ -85,7 +84,6 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Applies a clock fault to a node.
     pub(crate) fn apply_clock_fault(
         &mut self,
         node: NodeId,

@@ -6,7 +6,6 @@ use crate::scenario::Ratio;
 use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent};
 use std::ops::Range;
 
-/// A record on a disk.
 #[derive(Clone, Debug)]
 pub(crate) struct StoredRecord<R> {
     /// The place that the process wrote it to. A misdirected write puts it elsewhere.

@@ -27,7 +27,6 @@ pub(super) struct DelayedAction {
     key: u32,
 }
 
-/// Selects delayed actions.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum DelaySelector {
     /// Those that hang until this fault ends.
@@ -369,7 +368,6 @@ impl<M: Machine> Cluster<M> {
         self.delayed_actions.push(DelayedAction { fault, disk, key });
     }
 
-    /// Releases delayed actions.
     pub(crate) fn release_delayed(&mut self, selector: DelaySelector, driver: &mut impl Driver<M>) {
         let released = self.delayed_actions.extract_if(.., |delayed| match selector {
             DelaySelector::HangingDuring(fault) => delayed.fault == Some(fault),

@@ -12,7 +12,6 @@ use std::num::NonZeroU32;
 /// The cluster is compiled once for each driver, because an event needs about five decisions, and most are a few
 /// instructions.
 pub(crate) trait Driver<M: Machine> {
-    /// Returns true time.
     fn now(&self) -> TrueTime;
     /// Receives every event of the cluster, in order.
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>);
@@ -55,7 +54,6 @@ pub(crate) trait Driver<M: Machine> {
         let _ = (cluster, ends);
         SendOutcome::Arrives { after: Span::ZERO, duplicate_after: None }
     }
-    /// Returns the duration of a sync on the disk of `node`.
     fn sync_duration(&mut self, node: NodeId) -> Span;
     /// Returns true if any fault may currently affect disks. Otherwise the cluster skips the next two methods, because
     /// most operations happen without a disk fault.
@@ -94,7 +92,6 @@ pub(crate) trait Driver<M: Machine> {
     fn schedule_watchdog(&mut self, node: NodeId, generation: u16, after: Span);
 }
 
-/// An assertion that a process has reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReachedAssertion {
     pub(crate) process: ProcessId,
@@ -146,7 +143,6 @@ pub(crate) enum SendOutcome {
     Arrives { after: Span, duplicate_after: Option<Span> },
 }
 
-/// The kind of a disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DiskOperation {
     Read,
@@ -155,7 +151,6 @@ pub(crate) enum DiskOperation {
     Sync,
 }
 
-/// The effect of faults on a disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DiskFaultEffect {
     /// The operation works as usual.
@@ -170,7 +165,6 @@ pub(crate) enum DiskFaultEffect {
     Misdirected { fault: u32, random_bits: u64 },
 }
 
-/// The delay of a disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DiskDelay {
     For(Span),

@@ -44,7 +44,6 @@ impl HostBug {
     }
 }
 
-/// A planted bug of the host, in a run.
 #[derive(Debug)]
 pub(crate) struct PlantedHostBug<M: Machine> {
     bug: HostBug,
@@ -64,7 +63,6 @@ impl<M: Machine> PlantedHostBug<M> {
 }
 
 impl<M: Machine> Cluster<M> {
-    /// Plants a bug in the host.
     pub(crate) fn plant_host_bug(&mut self, bug: PlantedHostBug<M>) {
         self.host_bug = Some(bug);
     }
@@ -81,7 +79,6 @@ impl<M: Machine> Cluster<M> {
         self.host_bug.as_ref().map(|planted| planted.deviation_count).or(of_machine)
     }
 
-    /// Returns true if the host has this bug.
     fn has_bug(&self, bug: HostBug) -> bool {
         self.host_bug.as_ref().is_some_and(|planted| planted.bug == bug)
     }

@@ -4,7 +4,6 @@ use super::{Cluster, Delivery, Driver, Endpoint, Payload, SendOutcome, to_u32};
 use crate::cluster::event::{DropCause, Event, MessageId};
 use interregnum_core::{Input, Machine, ProcessId, Span};
 
-/// A message in flight.
 #[derive(Debug)]
 pub(crate) struct MessageInFlight<M: Machine> {
     pub(crate) envelope: Envelope,

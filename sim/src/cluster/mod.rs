@@ -287,7 +287,6 @@ impl<M: Machine> Cluster<M> {
         &self.processes[index]
     }
 
-    /// Returns the index of a process in the cluster.
     #[inline]
     pub(crate) fn process_index(&self, id: ProcessId) -> Option<usize> {
         let node = self.nodes.get(id.node.index())?;

@@ -48,7 +48,6 @@ impl Network {
         self.cuts.push_back(Cut { fault, links });
     }
 
-    /// Removes the cut of `fault`.
     pub(crate) fn remove_cut(&mut self, fault: u32) {
         if let Some(cut) = remove_first(&mut self.cuts, |cut| cut.fault == fault) {
             self.count_cuts(&cut.links, -1);

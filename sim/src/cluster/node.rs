@@ -16,7 +16,6 @@ pub(super) struct Node<M: Machine> {
     pub(super) volumes: Vec<Storage<M::Record>>,
     /// The faults that keep a shared disk off the network. Always empty for other nodes.
     pub(super) faults_keeping_disk_down: BTreeSet<u32>,
-    /// The number of power failures.
     pub(super) power_failure_count: u32,
     /// True if the disk was ever replaced by a blank one.
     pub(super) has_replaced_disk: bool,

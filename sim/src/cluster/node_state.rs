@@ -34,7 +34,6 @@ pub(crate) struct NodeState<M: Machine> {
     pub(crate) remaining_effects: VecDeque<Effect<M>>,
     /// The number of timers that have fired on this node.
     pub(crate) fired_timer_count: u8,
-    /// The armed timers.
     pub(crate) timers: Vec<ArmedTimer<M::Timer>>,
     volumes: Vec<Storage<M::Record>>,
     /// The requests to the disk that are not complete.
@@ -42,7 +41,6 @@ pub(crate) struct NodeState<M: Machine> {
     pub(crate) fingerprint: Fingerprint,
 }
 
-/// An armed timer.
 #[derive(Clone, Debug, StableHash)]
 pub(crate) struct ArmedTimer<T> {
     timer: T,
@@ -235,7 +233,6 @@ impl<M: Explorable> Cluster<M> {
         }
     }
 
-    /// Delivers a call.
     pub(crate) fn deliver_call(
         &mut self,
         process_index: usize,

@@ -6,7 +6,6 @@ use interregnum_core::{Effect, Machine, ProcessId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// A process with its machine.
 #[derive(Debug)]
 pub(crate) struct Process<M: Machine> {
     pub(crate) id: ProcessId,
@@ -127,7 +126,6 @@ pub(crate) struct PlannedInterruption {
     pub(crate) at_once: bool,
 }
 
-/// The kind of interruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Interruption {
     Crash,

@@ -171,7 +171,6 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Interrupts a process.
     pub(super) fn interrupt(
         &mut self,
         process_index: usize,

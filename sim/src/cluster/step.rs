@@ -282,12 +282,10 @@ impl<M: Machine> Cluster<M> {
     }
 }
 
-/// Returns the client that made a call.
 pub(crate) fn client_of(id: CallId) -> Option<Client> {
     u32::try_from(id.0 >> 32).ok().map(Client)
 }
 
-/// Returns the id of a client's `nth` call.
 pub(crate) const fn call_id(client: Client, nth: u32) -> CallId {
     CallId((client.0 as u64) << 32 | nth as u64)
 }

@@ -192,7 +192,6 @@ impl<R: Clone> Storage<R> {
         }
     }
 
-    /// Makes a change durable.
     #[inline(never)]
     pub(super) fn apply_durably(&mut self, change: DiskChange<R>) {
         match change.kind {
@@ -212,7 +211,6 @@ impl<R: Clone> Storage<R> {
         }
     }
 
-    /// Replaces the content of a slot.
     pub(crate) fn set_content(&mut self, slot: DiskSlot, content: DurableContent<R>) {
         self.old_content.before_write(slot, &self.durable);
         if content.is_valid_at(slot) {

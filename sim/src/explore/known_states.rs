@@ -37,7 +37,6 @@ impl KnownStates {
         })
     }
 
-    /// Returns the number of keys.
     pub(super) fn len(&self) -> usize {
         self.entries.len()
     }

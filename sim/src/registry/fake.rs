@@ -55,7 +55,6 @@ struct Workload {
     clients: u8,
 }
 
-/// The system `fake`.
 pub(crate) struct FakeSystem;
 
 impl AnySystem for FakeSystem {

@@ -153,7 +153,6 @@ pub struct RetryingClients<R: Requests> {
     clients: Vec<ClientState<R::Call>>,
 }
 
-/// The state of one client.
 #[derive(Debug)]
 struct ClientState<C> {
     /// The number of its latest request.

@@ -24,7 +24,6 @@ struct BlockWrites {
     majority_ballot: Option<Ballot>,
 }
 
-/// Judges blocks.
 #[derive(Clone, Debug)]
 pub(super) struct BlockCheck<V> {
     processors: u8,

@@ -47,7 +47,6 @@ impl Default for ProposeLoad {
 }
 
 impl ProposeLoad {
-    /// Returns the settings of the clients.
     pub(super) fn client_settings(&self, scenario: &Scenario) -> ClientSettings {
         // An undisturbed processor sends each disk two batches of requests in phase 0, and three each in phases 1 and
         // 2. A batch and its answer take two delays, like a client's call and its answer: 2 * (2 + 3 + 3 + 1) = 18.

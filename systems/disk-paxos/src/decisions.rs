@@ -32,7 +32,6 @@ impl<V: StableHash> StableHash for InstanceEvidence<V> {
     }
 }
 
-/// Judges decisions.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct DecisionCheck<V> {
     /// True if clients make the proposals, and false if a layer above does.

@@ -14,7 +14,6 @@ use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 
-/// A copy of a block on a disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum BlockCopy {
     #[default]

@@ -110,7 +110,6 @@ impl LatestAnswerCheck {
         latest_by_disk.get(usize::from(self.disks) / 2).copied().unwrap_or_default()
     }
 
-    /// Records the write of a decision to a place on a disk.
     fn record_write(&mut self, place: (NodeId, DiskSlot), number: InstanceNumber) {
         let record = self.recorded.entry(place).or_default();
         if number < record.written {

@@ -12,7 +12,6 @@ use interregnum_core::{Machine, NodeSet, OpaqueValue};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
-/// The blocks of one ballot.
 #[derive(Debug)]
 struct BallotBlocks<V> {
     ballot: Ballot,

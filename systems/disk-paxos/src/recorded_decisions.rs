@@ -8,7 +8,6 @@ use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 
-/// Judges the records of decisions.
 #[derive(Debug)]
 pub(super) struct RecordedDecisionCheck {
     processors: u8,

@@ -11,7 +11,6 @@ use interregnum_sim::system::{ExplorableSystem, Setup, System};
 /// The number of calls that each client makes in a search.
 const CALLS_PER_CLIENT: usize = 4;
 
-/// Returns the process that is the resource.
 pub(super) fn resource(scenario: &Scenario) -> ProcessId {
     match scenario.explore {
         Some(_) => ProcessId::main(NodeId(scenario.cluster.nodes)),

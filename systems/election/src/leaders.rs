@@ -93,7 +93,6 @@ pub(super) struct LeaderCheck {
     refused_act_count: u64,
 }
 
-/// The names of the counters.
 pub(super) const COUNTERS: &[&str] = &["periods_led", "acts_taken", "acts_refused"];
 
 impl LeaderCheck {

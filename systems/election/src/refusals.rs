@@ -34,7 +34,6 @@ struct OpenCall {
 /// get a reply.
 const REMEMBERED_CALLS: usize = 4_096;
 
-/// Returns the number of the client that made a call.
 const fn client_number(id: CallId) -> u64 {
     id.0 >> 32
 }
@@ -73,7 +72,6 @@ impl RefusalCheck {
         }
     }
 
-    /// Handles a call that reaches a node.
     fn on_call(&mut self, node: NodeId, id: CallId, judge: &mut Judge) {
         let now = judge.now();
         self.open_calls.insert(id, OpenCall { node, at: now, act: None });
@@ -113,7 +111,6 @@ impl RefusalCheck {
         self.open_calls.get_mut(&id)?.act.as_mut()
     }
 
-    /// Judges the reply to a call.
     fn on_reply(
         &mut self,
         clock: LocalTime,

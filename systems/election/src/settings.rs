@@ -71,7 +71,6 @@ impl ElectionSettings {
         Window { min: longest.mul_div_ceil(1, 2), max: longest }
     }
 
-    /// Returns the settings of Disk Paxos, for that substrate.
     pub(super) fn disk_paxos_settings(&self) -> DiskPaxosSettings {
         let defaults = DiskPaxosSettings::default();
         DiskPaxosSettings { disks: self.disks.unwrap_or(defaults.disks), ..defaults }

@@ -11,7 +11,6 @@ use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Repo
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
-/// The latest request of a node.
 #[derive(Clone, Copy, Debug, Default)]
 struct LatestRequest {
     /// The ballot in which the node asked last.

@@ -5,7 +5,6 @@ use interregnum_core::{FingerprintHasher, Machine, NodeSet, StableHash};
 use interregnum_sim::check::{CheckRule, Judge, Property, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 
-/// The counters of a run that belong to no property.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LeaseCounts {
     acquired_count: u64,

@@ -40,7 +40,6 @@ fn is_rival(one: Ballot, other: Ballot) -> bool {
     (one.node, one.restart) != (other.node, other.restart)
 }
 
-/// Judges messages.
 #[derive(Clone, Debug)]
 pub(super) struct MessageCheck {
     counts: PropertyCounts,

@@ -8,7 +8,6 @@ use interregnum_paxos::stack;
 use interregnum_sim::cluster::event::Event;
 use interregnum_sim::system::concat_names;
 
-/// The classes of messages.
 pub(super) const MESSAGE_CLASSES: &[&str] = &[
     "log",
     "beat",
@@ -24,7 +23,6 @@ pub(super) const MESSAGE_CLASSES: &[&str] = &[
     "role",
 ];
 
-/// Returns the class of a message.
 pub(super) const fn message_class<L>(message: &Layers<L, Message>) -> &'static str {
     let Layers::Upper(message) = message else { return "log" };
     match message {
@@ -46,7 +44,6 @@ pub(super) const fn message_class<L>(message: &Layers<L, Message>) -> &'static s
 pub(super) const RECORD_KINDS: [&str; stack::RECORD_KINDS.len() + 4] =
     concat_names(stack::RECORD_KINDS, &["starts", "roster", "checkpoint", "role"]);
 
-/// Returns the kind of a record.
 pub(super) const fn record_kind(record: &Layers<paxos::Record<Epochs>, Record>) -> &'static str {
     match record {
         Layers::Lower(record) => stack::record_kind(record),

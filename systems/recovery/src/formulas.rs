@@ -6,7 +6,6 @@ use interregnum_core::Span;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::{Recommendation, RunTotals, TimingFigure};
 
-/// Measured times of a job.
 struct MeasuredTimes {
     /// The time of a step, without checkpoints.
     step: Span,

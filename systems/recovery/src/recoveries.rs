@@ -28,7 +28,6 @@ pub(super) struct StageTimes {
     pub(super) formed_at: Option<TrueTime>,
 }
 
-/// A recovery that is complete.
 #[derive(Clone, Debug)]
 pub(super) struct CompletedRecovery {
     /// The epoch with which the job went on.
@@ -151,7 +150,6 @@ impl RecoveryHistory {
         }
     }
 
-    /// Records that a node contributes to a step.
     pub(super) fn on_contribution(&mut self, now: TrueTime, node: NodeId, step: u64) {
         if self.last_steps.get(&node).is_none_or(|(last, _)| *last < step) {
             self.last_steps.insert(node, (step, now));

@@ -40,7 +40,6 @@ struct Block {
     end: PlainState,
 }
 
-/// A step of the plain loop.
 #[derive(Clone, Debug)]
 struct PlainStep {
     /// The number and the gradient that each rank contributes.
@@ -93,7 +92,6 @@ impl PlainLoop {
         self.blocks.len() - 1
     }
 
-    /// Returns the contribution of a rank to a step.
     pub(super) fn contribution(&mut self, step: u64, rank: Rank) -> Option<(u64, Gradient)> {
         self.step(step).contributions.get(rank.index()).copied()
     }

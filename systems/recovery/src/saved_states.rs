@@ -26,7 +26,6 @@ pub(super) struct SavedStateCheck {
     /// The last epoch that a service has let run.
     running_epoch: Epoch,
     checkpoints: LiteMap<(NodeId, DiskSlot), Checkpoint>,
-    /// The last report of each node.
     last_reports: LiteMap<NodeId, Progress>,
     /// The last state whose barrier each node has entered, and the epoch.
     last_barriers: LiteMap<NodeId, (Epoch, JobState)>,

@@ -60,7 +60,6 @@ struct FirstWrite {
     number: u64,
 }
 
-/// Judges the answers of bricks.
 #[derive(Debug, Default)]
 pub(super) struct BrickAnswerCheck {
     bricks: u8,

@@ -16,7 +16,6 @@ pub(super) struct OutcomeCounts {
     unavailable_count: u64,
 }
 
-/// The names of the counters.
 pub(super) const COUNTERS: &[&str] =
     &["read", "values_written", "swapped", "swap_refused", "aborted", "unavailable"];
 

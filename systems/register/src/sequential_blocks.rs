@@ -5,11 +5,9 @@ use interregnum_core::{Machine, StableHash};
 use interregnum_sim::check::linear::Sequential;
 use interregnum_sim::check::{CallOutcome, OperationDecoder, RequestedOperation};
 
-/// All blocks.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct SequentialBlocks;
 
-/// The output of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub(super) enum Output {
     /// The value that the block holds.

@@ -28,7 +28,6 @@ struct TimestampUse<V> {
 /// The lowest number of timestamps that are kept for each node.
 const MIN_USES_KEPT: u64 = 1 << 11;
 
-/// Judges timestamps.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct TimestampCheck<V> {
     uses: LiteMap<Timestamp, TimestampUse<V>>,

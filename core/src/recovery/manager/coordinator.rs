@@ -16,7 +16,6 @@ use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-/// The coordinator's state.
 #[derive(Debug)]
 pub(super) struct Coordinator {
     /// The epoch that the following fields describe. `None` while this node does not direct.

@@ -90,9 +90,7 @@ pub(super) struct Manager {
 struct Peer {
     /// The time from which the node counts as dead.
     dead_from: Deadline,
-    /// The number of the node's start.
     start: StartNumber,
-    /// The nodes that it hears.
     hears: NodeSet,
     /// The number of changes to the table that it knows.
     changes: u64,
@@ -225,7 +223,6 @@ impl Manager {
         self.table.latest_life(node) == Some(NodeLife { node, start: self.starts.current })
     }
 
-    /// Returns true if this node leads the log.
     fn leads_log(&self) -> bool {
         self.log.as_ref().is_some_and(|log| log.leading_ballot().is_some())
     }

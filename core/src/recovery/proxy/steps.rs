@@ -13,7 +13,6 @@ use crate::recovery::{Config, Cx, LIBRARY, PROGRAM, notify};
 use crate::{Deadline, NodeSet};
 use litemap::LiteMap;
 
-/// The progress of the current step.
 #[derive(Debug, Default)]
 pub(super) struct StepProgress {
     pub(super) step: u64,

@@ -118,7 +118,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         Self { member_count, ..self }
     }
 
-    /// Returns the parameters that apply to a node.
     fn parameters_at(&self, node: NodeId) -> LeaseParameters {
         self.nodes.get(node.index()).map_or(self.parameters, |node| node.parameters)
     }

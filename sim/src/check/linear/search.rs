@@ -20,7 +20,6 @@ pub(super) type ConfigurationSetOf<S> =
 /// Longer chains are assumed to be noticed, which costs time but never changes the verdict.
 const MAX_CHAIN_LENGTH: usize = 3;
 
-/// The budget is used up.
 #[derive(Debug)]
 pub(super) struct BudgetSpent;
 
