@@ -3,12 +3,7 @@
 use super::properties::{K3, K4, K5};
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
 use interregnum_core::disk_paxos::{Ballot, Block, InstanceNumber, Record, SlotReuse};
-use interregnum_core::{
-    DiskPlace, FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash, Volume,
-};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 

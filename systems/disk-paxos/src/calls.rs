@@ -2,9 +2,7 @@
 
 use super::properties::K6;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply, SlotReuse};
-use interregnum_core::{CallId, Machine, OpaqueValue, ProcessId, StableHash};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// A call without an answer.

@@ -1,12 +1,9 @@
 //! The clients. Each one proposes a value for the instance after the last one that it knows, and sometimes asks for
 //! the latest decision.
 
-use interregnum_core::Span;
 use interregnum_core::disk_paxos::{Call, InstanceNumber, Proposal, Reply};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Ratio, Scenario};
-use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use litemap::LiteMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -9,10 +9,7 @@ use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{
     Ballot, Block, Decision, InstanceNumber, Record, Reply, SlotReuse,
 };
-use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The proposal of a ballot in phase 2.
 #[derive(Clone, Copy, Debug)]

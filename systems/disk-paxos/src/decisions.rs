@@ -4,10 +4,7 @@ use super::blocks::block_at;
 use super::properties::{K2, K6};
 use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{Call, Decision, Record, Reply, SlotReuse};
-use interregnum_core::{FingerprintHasher, Machine, NodeId, OpaqueValue, StableHash};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Client, Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

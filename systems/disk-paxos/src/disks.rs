@@ -4,8 +4,7 @@
 
 use interregnum_core::disk_paxos::Record;
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
-use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet};
-use interregnum_sim::check::View;
+use interregnum_sim::prelude::*;
 use interregnum_sim::system::Chunk;
 
 /// All kinds of records.

@@ -7,10 +7,8 @@
 use super::blocks::block_at;
 use super::properties::{K10, K11};
 use interregnum_core::disk_paxos::{DiskOperation, InstanceNumber, Record, SlotReuse, Ticket};
-use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet, OpaqueValue, Volume};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::DiskResult;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 

@@ -6,12 +6,8 @@
 
 use super::properties::K7;
 use interregnum_core::disk_paxos::{Call, Decision, InstanceNumber, Record, Reply, Ticket};
-use interregnum_core::{
-    CallId, DiskSlot, Machine, NodeId, OpaqueValue, ProcessId, StableHash, Volume,
-};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::DiskResult;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// A question about the latest decision that has no answer yet.

@@ -44,19 +44,10 @@ pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{DiskPaxosSettings, Pause};
 
 use interregnum_core::disk_paxos::{Config, DiskPaxos, Phase, Proposal, Record, Reply, record};
-use interregnum_core::{DiskPlace, NodeId, ProcessId, Span};
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{
-    BugExemption, CallsAnswered, Check, CheckRule, ClientsServed, PlantedBug, Property,
-    PropertyKind, View,
-};
-use interregnum_sim::cluster::event::Event;
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::{AnySystem, register_searchable_with_shared_disks};
-use interregnum_sim::scenario::{ChaosKind, Mistake};
-use interregnum_sim::system::{
-    Chunk, RandomSettings, RetryingClients, Setup, SufficientSets, System, Tolerance, Workload,
-};
+use interregnum_sim::check::{CallsAnswered, PropertyKind};
+use interregnum_sim::prelude::*;
+use interregnum_sim::registry::register_searchable_with_shared_disks;
+use interregnum_sim::system::Chunk;
 use serde_json::Value;
 
 /// Disk Paxos, with the planted bug that a scenario names, if any.
@@ -282,7 +273,7 @@ impl System for DiskPaxosSystem {
     }
 
     fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
-        Some(interregnum_core::disk_paxos::PROBES.to_vec())
+        Some(disk_paxos::PROBES.to_vec())
     }
 
     fn mutants(&self) -> &'static [PlantedBug] {

@@ -8,9 +8,7 @@ use super::blocks::block_at;
 use super::properties::K12;
 use super::recent_instances::{Participant, RecentInstances};
 use interregnum_core::disk_paxos::{Ballot, Block, Record, SlotReuse};
-use interregnum_core::{Machine, NodeSet, OpaqueValue};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 #[derive(Debug)]
 struct BallotBlocks<V> {

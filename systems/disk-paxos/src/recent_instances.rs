@@ -1,8 +1,7 @@
 //! The instances that checks remember.
 
 use interregnum_core::disk_paxos::InstanceNumber;
-use interregnum_core::{NodeId, StableHash};
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The largest number of instances that the disks can be set to keep.

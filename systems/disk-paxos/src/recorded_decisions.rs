@@ -3,9 +3,7 @@
 use super::properties::K9;
 use interregnum_core::disk_paxos::record::{SlotPurpose, purpose};
 use interregnum_core::disk_paxos::{Decision, InstanceNumber, Record, Reply};
-use interregnum_core::{Machine, NodeId, OpaqueValue, Volume};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 #[derive(Debug)]

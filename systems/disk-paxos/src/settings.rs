@@ -2,9 +2,8 @@
 
 use crate::recent_instances::MAX_KEPT_INSTANCES;
 use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings, SlotReuse};
-use interregnum_core::{NodeId, Ppm, Span, Window};
-use interregnum_sim::scenario::{Duration, Mistake, Scenario, decode_settings};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Duration, Scenario, decode_settings};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

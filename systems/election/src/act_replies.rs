@@ -4,12 +4,8 @@
 use super::planted_bugs::Planted;
 use super::properties::F4;
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Message, Reply};
-use interregnum_core::{CallId, FingerprintHasher, Layers, NodeId, ProcessId, StableHash};
-use interregnum_sim::check::{
-    CheckRule, CopyableRule, Failure, Judge, Property, RecentCalls, View,
-};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::{CopyableRule, RecentCalls};
+use interregnum_sim::prelude::*;
 
 /// The check of F4. It follows each act from the client to the resource and back.
 #[derive(Clone, Debug)]

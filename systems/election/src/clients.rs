@@ -1,11 +1,8 @@
 //! The workload. Each client has work that only the leader may do.
 
 use interregnum_core::election::{Call, Reply};
-use interregnum_core::{Layers, Machine, Span};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Scenario};
-use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;

@@ -7,15 +7,8 @@ use super::properties::{F2, F3, L1, L6};
 use interregnum_core::election::{
     Attempt, DecreeService, ElectionProcess, Fact, Message, Record, Resource, Terms,
 };
-use interregnum_core::{
-    Deadline, DiskPlace, FingerprintHasher, Layers, LocalTime, NodeId, NodeSet, ProcessId, Span,
-    StableHash,
-};
-use interregnum_sim::check::{
-    CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
-};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::{CopyableRule, RoleLane};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 

@@ -37,20 +37,11 @@ use interregnum_core::election::{
     Config, ConfigError, ElectionProcess, Fact, Record, Reply, Resource,
 };
 use interregnum_core::starts::{self, CountsStarts};
-use interregnum_core::{DiskPlace, Layers, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_register::disks;
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{
-    BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, View,
-};
-use interregnum_sim::cluster::event::Event;
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::{AnySystem, Registration, register as register_sampled};
-use interregnum_sim::scenario::{ChaosKind, Mistake};
-use interregnum_sim::system::{
-    Chunk, EndOfClaims, RandomSettings, RetryingClients, Setup, SufficientSets, System, Tolerance,
-    Workload, concat_names,
-};
+use interregnum_sim::check::PropertyKind;
+use interregnum_sim::prelude::*;
+use interregnum_sim::registry::register as register_sampled;
+use interregnum_sim::system::{Chunk, EndOfClaims, concat_names};
 use serde_json::Value;
 use std::marker::PhantomData;
 use substrates::{AnySubstrate, OnDiskPaxos, OnPaxos, OnRegister, SubstrateSetup, SubstrateSystem};
@@ -404,11 +395,11 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
 
     fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
         let below = match setup.settings.substrate {
-            Substrate::Register => interregnum_core::register::PROBES,
-            Substrate::Paxos => interregnum_core::paxos::PROBES,
-            Substrate::DiskPaxos => interregnum_core::disk_paxos::PROBES,
+            Substrate::Register => register::PROBES,
+            Substrate::Paxos => paxos::PROBES,
+            Substrate::DiskPaxos => disk_paxos::PROBES,
         };
-        Some([interregnum_core::election::PROBES, below].concat())
+        Some([election::PROBES, below].concat())
     }
 
     fn counters(&self) -> &'static [&'static str] {

@@ -4,10 +4,7 @@
 use super::planted_bugs::Planted;
 use super::properties::{F7, V21};
 use interregnum_core::election::{Call, DecreeService, ElectionProcess, Fact, Message, Reply};
-use interregnum_core::{CallId, Deadline, Layers, LocalTime, NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::VecDeque;
 

@@ -5,10 +5,7 @@ use super::planted_bugs::Planted;
 use super::properties::{F6, L6, L7};
 use interregnum_core::election::{Attempt, Decree, DecreeService, ElectionProcess, Fact, Record};
 use interregnum_core::starts::{CountsStarts, StartNumber};
-use interregnum_core::{Deadline, DiskPlace, Layers, LocalTime, NodeId, NodeSet, ProcessId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 

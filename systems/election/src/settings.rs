@@ -5,10 +5,9 @@
 
 use super::clients::ActLoad;
 use interregnum_core::election::Terms;
-use interregnum_core::{Ppm, Span, Window};
 use interregnum_disk_paxos::DiskPaxosSettings;
-use interregnum_sim::scenario::{Delay, Duration, Mistake, Scenario, decode_settings};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Delay, Duration, Scenario, decode_settings};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

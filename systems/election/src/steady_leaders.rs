@@ -4,10 +4,7 @@
 use super::planted_bugs::Planted;
 use super::properties::{V11, V19, V20};
 use interregnum_core::election::{DecreeService, ElectionProcess, Fact};
-use interregnum_core::{Deadline, Layers, NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The latest report of a node that it leads.
 #[derive(Clone, Copy, Debug)]

@@ -6,10 +6,8 @@
 
 use super::properties::L5;
 use interregnum_core::paxos_lease::{Ballot, Message};
-use interregnum_core::{FingerprintHasher, Machine, NodeId, NodeSet, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::CopyableCheck;
+use interregnum_sim::prelude::*;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct LatestRequest {

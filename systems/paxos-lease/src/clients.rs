@@ -1,12 +1,9 @@
 //! The clients. Each one has work that only the holder of the lease may do, and sometimes asks the holder to release
 //! the lease.
 
-use interregnum_core::Span;
 use interregnum_core::paxos_lease::{Call, Reply};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Ratio, Scenario};
-use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,7 @@
 //! The counters of a run that belong to no property.
 
 use interregnum_core::paxos_lease::{Fact, LossReason, Message, Reply};
-use interregnum_core::{FingerprintHasher, Machine, NodeSet, StableHash};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LeaseCounts {

@@ -2,11 +2,10 @@
 //! L2, L3).
 
 use interregnum_core::paxos_lease::{Ballot, Fact, Message, Reply, Terms};
-use interregnum_core::{Machine, NodeId};
 use interregnum_sim::check::leases::{
     ExclusionMethod, LeaseAttempt, LeaseCheck, LeaseEvent, LeaseParameters,
 };
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 
 /// Returns the check of the leases of `members` nodes.
 pub fn lease_check<M>(members: u8, terms: Terms) -> LeaseCheck<M, Ballot>

@@ -40,18 +40,9 @@ pub mod internals {
 }
 
 use interregnum_core::paxos_lease::{Config, Fact, Message, PaxosLease, Record, Reply, record};
-use interregnum_core::{DiskPlace, DiskSlot, NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{BugExemption, PlantedBug};
-use interregnum_sim::check::{Check, CheckRule, ClientsServed, View};
-use interregnum_sim::check::{Property, PropertyKind};
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::AnySystem;
-use interregnum_sim::registry::Registration;
-use interregnum_sim::scenario::ChaosKind;
-use interregnum_sim::scenario::Mistake;
-use interregnum_sim::system::{Chunk, RandomSettings, Setup, SufficientSets, System, Tolerance};
-use interregnum_sim::system::{RetryingClients, Workload};
+use interregnum_sim::check::PropertyKind;
+use interregnum_sim::prelude::*;
+use interregnum_sim::system::Chunk;
 use serde_json::Value;
 
 /// The lease negotiation, with the planted bug that a scenario names, if any.
@@ -297,7 +288,7 @@ impl System for PaxosLeaseSystem {
     }
 
     fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
-        Some(interregnum_core::paxos_lease::PROBES.to_vec())
+        Some(paxos_lease::PROBES.to_vec())
     }
 
     fn counters(&self) -> &'static [&'static str] {

@@ -6,12 +6,9 @@
 
 use super::properties::L8;
 use interregnum_core::paxos_lease::{Ballot, Message, PaxosLease, Record, Rules, StartNumber};
-use interregnum_core::{
-    Deadline, DiskSlot, FingerprintHasher, LocalTime, NodeId, NodeSet, StableHash,
-};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds, Harm};
+use interregnum_sim::check::CopyableCheck;
+use interregnum_sim::cluster::event::Harm;
+use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
 /// The messages of a node in its current life.

@@ -5,11 +5,10 @@
 //! completes. Deadlines are compared with the clock, so a timer that fires early does not end a lease. But an attempt
 //! fails if it ends before any node could answer.
 
-use interregnum_core::ReplyCount;
 use interregnum_core::paxos_lease::{
     AcceptorRules, Ballot, CorrectRules, Fact, PaxosLease, ProposerRules, Rules, Terms,
 };
-use interregnum_core::{Deadline, LocalTime, Machine, NodeId, Span};
+use interregnum_sim::prelude::*;
 
 /// Most of these bugs lead to two holders in the end.
 const TWO_HOLDERS: [(&str, &str); 1] =

@@ -4,10 +4,8 @@
 //! requests.
 
 use interregnum_core::paxos_lease::{Config, ConfigError, Rules, Settings, Terms};
-use interregnum_core::{NodeId, Ppm, Span, Window};
-use interregnum_sim::scenario::Mistake;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Delay, Duration, Scenario};
-use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

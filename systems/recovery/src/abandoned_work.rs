@@ -11,9 +11,7 @@ use super::evidence::{
 };
 use super::properties::FS21;
 use interregnum_core::recovery::{Epoch, Message, Notice, RankData};
-use interregnum_core::{Fingerprint, NodeId};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The check of FS21.

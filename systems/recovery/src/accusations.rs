@@ -13,15 +13,13 @@ use super::properties::{FS16, FS27, FS28};
 use super::recent_faults::RecentFaults;
 use super::settings::RecoverySettings;
 use interregnum_core::consensus::LogEntry;
+use interregnum_core::paxos;
 use interregnum_core::paxos::{Body::Accept, Record::Accepted};
 use interregnum_core::recovery::{
     Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Timer,
 };
 use interregnum_core::starts::StartNumber;
-use interregnum_core::{Layers, NodeId, NodeSet, Span, paxos};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 

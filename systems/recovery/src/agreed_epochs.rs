@@ -11,9 +11,7 @@ use interregnum_core::recovery::{
     Command, Epoch, Epochs, JobState, MANAGER, NodeLife, Rank, RequiredOverlap, Roster,
     StableStates,
 };
-use interregnum_core::{Layered, Layers, NodeSet};
-use interregnum_sim::check::{Failure, Judge, View};
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
 /// The table that follows from the chosen entries, and the check of FS27.

@@ -6,9 +6,7 @@ use super::evidence::Process;
 use super::properties::FS26;
 use super::settings::OnLoss;
 use interregnum_core::recovery::{Epoch, Record, Roster};
-use interregnum_core::{Layers, NodeId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The check of FS26.
 #[derive(Clone, Debug)]

@@ -1,11 +1,9 @@
 //! The workload. Each client waits for the next result of the job.
 
+use interregnum_core::paxos;
 use interregnum_core::recovery::{Call, Epochs, JobResult, Reply};
-use interregnum_core::{Layers, Span, paxos};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Scenario};
-use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

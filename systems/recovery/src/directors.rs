@@ -4,10 +4,8 @@
 
 use super::evidence::{Process, sent_notice};
 use super::properties::FS25;
-use interregnum_core::ProcessId;
 use interregnum_core::recovery::{Epoch, Notice};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The check of FS25.
 #[derive(Clone, Debug, Default)]

@@ -3,10 +3,7 @@
 
 use super::planted_bugs::Planted;
 use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roster};
-use interregnum_core::{Layers, NodeId, ProcessId};
-use interregnum_sim::check::{Failure, Property};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 pub(super) type Process = Recovery<Planted>;

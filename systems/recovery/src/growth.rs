@@ -6,10 +6,7 @@
 use super::evidence::{Process, sent_message};
 use super::properties::FL2;
 use interregnum_core::recovery::{Epoch, Message, Record, Roster};
-use interregnum_core::{Layers, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The highest number of times that the pause before the job grows may double.
 const MAX_DOUBLINGS: u64 = 10;

@@ -5,9 +5,7 @@
 use super::evidence::{Process, node_failure, sent_notice};
 use super::properties::FS14;
 use interregnum_core::recovery::{Epoch, Notice, PROGRAM};
-use interregnum_core::{Layers, NodeId};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The check of FS14.
 #[derive(Clone, Debug)]

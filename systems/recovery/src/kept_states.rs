@@ -7,9 +7,7 @@
 use super::evidence::{Process, node_failure, sent_notice};
 use super::properties::FS24;
 use interregnum_core::recovery::{CHECKPOINTS, JobState, Notice, PROXY, Rank, Record};
-use interregnum_core::{DiskSlot, Layers, NodeId};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
 /// The check of FS24.

@@ -86,22 +86,10 @@ use interregnum_core::paxos::{self, CorrectRules, record};
 use interregnum_core::recovery::{
     self, CHECKPOINTS, Config, Epochs, LIBRARY, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES, Reply,
 };
-use interregnum_core::{
-    DiskPlace, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span, Volume,
-};
 use interregnum_paxos::stack;
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{
-    BugExemption, Check, CheckRule, PlantedBug, Property, PropertyKind, View,
-};
-use interregnum_sim::cluster::event::Event;
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::AnySystem;
-use interregnum_sim::scenario::{ChaosKind, Mistake};
-use interregnum_sim::system::{
-    Chunk, RandomSettings, Recommendation, RunTotals, TimingFigure, Workload,
-};
-use interregnum_sim::system::{RetryingClients, Setup, SufficientSets, System, Tolerance};
+use interregnum_sim::check::PropertyKind;
+use interregnum_sim::prelude::*;
+use interregnum_sim::system::{Chunk, Recommendation, RunTotals, TimingFigure};
 use serde_json::Value;
 
 /// The fault management system, with or without a planted bug.

@@ -12,10 +12,7 @@ use super::properties::{FS4, FS5, FS20};
 use interregnum_core::recovery::{
     Contribution, Epoch, LIBRARY, LibraryNotice, Message, Notice, PROXY,
 };
-use interregnum_core::{Fingerprint, NodeId, ProcessId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The number of recent steps of an epoch that are remembered. Ranks are at most one step apart, and may repeat their

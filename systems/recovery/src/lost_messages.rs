@@ -6,9 +6,7 @@
 use super::evidence::{Process, sent_message};
 use super::settings::RecoverySettings;
 use interregnum_core::recovery::{Epoch, LIBRARY, Message, Settings};
-use interregnum_core::{Layers, NodeId, Span};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{DropCause, Event};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 use std::collections::VecDeque;

@@ -16,9 +16,8 @@ use crate::settings::{OnLoss, RecoverySettings};
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{CHECKPOINTS, Epochs, ROLE_VOLUMES, Rank, StableStates, holders};
 use interregnum_core::starts::CountsStarts;
-use interregnum_core::{DiskPlace, DiskSlot, Fingerprint, NodeId, NodeSet, ProcessId, Volume};
 use interregnum_paxos::stack;
-use interregnum_sim::check::{SufficientSets, View};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::Chunk;
 

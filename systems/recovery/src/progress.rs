@@ -3,10 +3,7 @@
 use super::evidence::{Process, sent_message};
 use super::properties::FL1;
 use interregnum_core::recovery::{JobResult, Message, Reply};
-use interregnum_core::{Layers, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The check of FL1. The calm phase follows the faults. There, the check waits for a client to get a result that was
 /// not computed before.

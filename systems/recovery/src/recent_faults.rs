@@ -2,10 +2,8 @@
 
 use super::evidence::Process;
 use interregnum_core::recovery::{LIBRARY, MANAGER, Notice, PROXY};
-use interregnum_core::{Layers, NodeId, NodeSet, ProcessId};
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{CrashCause, DropCause, Event, MessageId};
+use interregnum_sim::cluster::event::MessageId;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The way in which a fault disturbs a node.

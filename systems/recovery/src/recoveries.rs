@@ -6,9 +6,8 @@
 //! of the job, and another node may take over the rank in the next epoch.
 
 use interregnum_core::recovery::{Epoch, Rank, Roster};
-use interregnum_core::{NodeId, Span};
 use interregnum_sim::check::{HolderTerm, LanePeriod, ReportTable, RoleLane};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::VecDeque;
 

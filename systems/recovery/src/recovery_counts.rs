@@ -4,12 +4,8 @@ use super::evidence::{Process, RostersByEpoch, sent_message};
 use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes};
 use super::settings::RecoverySettings;
 use interregnum_core::recovery::{Command, Epoch, Message, Record, Reply};
-use interregnum_core::{Layers, NodeSet, Span};
-use interregnum_sim::check::{
-    Check, HighlightKind, PropertyCounts, Report, ReportTable, RoleLane, View,
-};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
+use interregnum_sim::check::{ReportTable, RoleLane};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 
 /// The counters of a run. This check judges nothing.

@@ -6,13 +6,10 @@
 
 use super::evidence::{Process, node_failure, sent_message, sent_notice};
 use super::properties::FS23;
-use interregnum_core::NodeId;
 use interregnum_core::recovery::{
     Command, Epoch, JobResult, JobState, Message, Notice, Report as Progress,
 };
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The check of FS23.
 #[derive(Clone, Debug)]

@@ -6,9 +6,7 @@ use super::properties::FS11;
 use interregnum_core::recovery::{
     Call, Epoch, Gradient, JobResult, Message, Rank, RankData, Reply, Total, Weights,
 };
-use interregnum_core::{CallId, Layers, NodeId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::VecDeque;
 

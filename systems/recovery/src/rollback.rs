@@ -13,10 +13,8 @@ use interregnum_core::recovery::{
     self, Epoch, Epochs, Inventory, JobState, LibraryNotice, Message, Notice, PROXY, Rank,
     RankData, Record, Reply, Roster, Ticket, holders,
 };
-use interregnum_core::{DiskPlace, Layers, NodeId, NodeSet};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{DiskResult, Event, EventKind, EventKinds};
+use interregnum_sim::cluster::event::DiskResult;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 

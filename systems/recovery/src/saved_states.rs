@@ -10,9 +10,7 @@ use interregnum_core::recovery::{
     CHECKPOINTS, Epoch, JobState, LibraryNotice, Message, Notice, Rank, Record, Report as Progress,
     Roster,
 };
-use interregnum_core::{DiskSlot, Layers, NodeId, NodeSet};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The check of FS13.

@@ -3,10 +3,9 @@
 use interregnum_core::leadership::{self, ProcessLayout, Terms};
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{Config, ConfigError, LossPolicy, Rules, Settings};
-use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_paxos::{PaxosSettings, stack};
-use interregnum_sim::scenario::{Delay, Duration, Mistake, Scenario};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Delay, Duration, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

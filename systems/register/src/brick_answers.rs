@@ -11,10 +11,7 @@ use super::properties::{RI7, RI8, RI9};
 use interregnum_core::register::{
     BlockId, BlockState, Message, Record, Reply, Round, Timestamp, record,
 };
-use interregnum_core::{DiskPlace, Machine, NodeId, OpaqueValue};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,10 +3,7 @@
 
 use super::properties::{RI5, RI6};
 use interregnum_core::register::{BlockId, BlockState, Call, Record, Reply, Timestamp, record};
-use interregnum_core::{CallId, Machine, NodeId, OpaqueValue, ProcessId, StableHash};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -5,12 +5,7 @@
 
 use super::properties::V12;
 use interregnum_core::register::{Reply, Timer};
-use interregnum_core::{
-    CallId, FingerprintHasher, Machine, NodeId, NodeSet, OpaqueValue, ProcessId, Span, StableHash,
-};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// A call without an answer.

@@ -1,12 +1,9 @@
 //! The clients. Each one reads, writes and swaps blocks, and asks another node if one does not serve it.
 
 use crate::settings::RegisterSettings;
-use interregnum_core::Span;
 use interregnum_core::register::{BlockId, Call, Reply};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
-use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
-use interregnum_sim::system::{ClientSettings, ReplyMeaning, Requests};
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Duration, Ratio, Scenario};
 use litemap::LiteMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

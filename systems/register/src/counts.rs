@@ -1,9 +1,7 @@
 //! The counters of a run that belong to no property.
 
 use interregnum_core::register::{Call, Reply};
-use interregnum_core::{FingerprintHasher, Machine, StableHash};
-use interregnum_sim::check::{CheckRule, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 
 /// The number of calls with each outcome.
 #[derive(Clone, Copy, Debug, Default)]

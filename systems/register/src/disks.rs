@@ -3,11 +3,9 @@
 //! This depends only on what faults did to the disks, never on what a machine reports.
 
 use interregnum_core::register::record::{self, Record};
-use interregnum_core::{DiskPlace, Machine, NodeId, NodeSet};
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::event::{Event, Harm};
-use interregnum_sim::scenario::ChaosKind;
-use interregnum_sim::system::{Chunk, EndOfClaims, SufficientSets};
+use interregnum_sim::cluster::event::Harm;
+use interregnum_sim::prelude::*;
+use interregnum_sim::system::{Chunk, EndOfClaims};
 
 /// Returns the chunk that a place on the disk belongs to: the records that are copies of each other. Each block is kept
 /// twice. A node cannot do without the number of its starts.

@@ -4,10 +4,8 @@
 //! a violation is reported only when the run ends.
 
 use super::properties::RI9;
-use interregnum_core::NodeId;
 use interregnum_core::register::BlockId;
-use interregnum_sim::check::{Failure, Judge};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
 /// A copy of a block on a brick: the brick, the block, and the number of the copy.

@@ -42,21 +42,9 @@ pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::RegisterSettings;
 
 use interregnum_core::register::{Config, Message, Register, Reply, Ticket, record};
-use interregnum_core::{DiskPlace, NodeId, ProcessId, Span};
-use interregnum_sim::check::linear::CheckerBudget;
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{
-    BugExemption, Check, CheckRule, ClientsServed, Linearizability, PlantedBug, Property,
-    StrictLinearizability, View,
-};
-use interregnum_sim::cluster::event::Event;
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::{AnySystem, Registration};
-use interregnum_sim::scenario::{ChaosKind, Mistake};
-use interregnum_sim::system::{
-    Chunk, EndOfClaims, RandomSettings, RetryingClients, Setup, SufficientSets, System, Tolerance,
-    Workload,
-};
+use interregnum_sim::check::StrictLinearizability;
+use interregnum_sim::prelude::*;
+use interregnum_sim::system::{Chunk, EndOfClaims};
 
 /// The storage register, with the planted bug that a scenario names, if any.
 #[derive(Clone, Copy, Debug, Default)]
@@ -261,7 +249,7 @@ impl System for RegisterSystem {
     }
 
     fn probes(&self, _: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
-        Some(interregnum_core::register::PROBES.to_vec())
+        Some(register::PROBES.to_vec())
     }
 
     fn counters(&self) -> &'static [&'static str] {

@@ -1,10 +1,9 @@
 //! The planted bugs of the register: a table with one row for each bug, and the rules that deviate where a bug is
 //! planted.
 
-use interregnum_core::OpaqueValue;
-use interregnum_core::ReplyCount;
 use interregnum_core::register::{BlockState, CorrectRules, Round, Rules, Timestamp};
 use interregnum_core::starts::{StartCounter, StartNumber};
+use interregnum_sim::prelude::*;
 
 /// Clients can notice errors that began on disks.
 const CLIENTS_NOTICE: [(&str, &str); 3] = [

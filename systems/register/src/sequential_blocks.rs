@@ -1,9 +1,7 @@
 //! The sequential object that RI1 and RI2 compare the blocks with: it handles one operation at a time.
 
 use interregnum_core::register::{BlockId, Call, Reply};
-use interregnum_core::{Machine, StableHash};
-use interregnum_sim::check::linear::Sequential;
-use interregnum_sim::check::{CallOutcome, OperationDecoder, RequestedOperation};
+use interregnum_sim::prelude::*;
 
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct SequentialBlocks;

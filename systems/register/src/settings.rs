@@ -1,9 +1,8 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
 use interregnum_core::register::{Config, ConfigError, Rules, Settings};
-use interregnum_core::{NodeId, Ppm, Span, Window};
-use interregnum_sim::scenario::{Duration, Mistake, Scenario, decode_settings};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Duration, Scenario, decode_settings};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

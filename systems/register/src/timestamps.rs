@@ -5,10 +5,7 @@
 
 use super::properties::{RI3, RI4};
 use interregnum_core::register::{BlockId, Message, Record, Timestamp};
-use interregnum_core::{Machine, NodeId, OpaqueValue, StableHash};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The use of a timestamp by a coordinator.
