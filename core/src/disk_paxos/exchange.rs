@@ -95,7 +95,6 @@ impl<V: OpaqueValue> Exchange<V> {
         self.own_copies.into_iter().flatten()
     }
 
-    /// Returns true if the exchange still waits for this batch.
     pub(super) const fn waits_for(&self, batch: u32) -> bool {
         self.batch == batch
     }

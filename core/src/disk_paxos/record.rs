@@ -35,7 +35,6 @@ impl<V> Block<V> {
 }
 
 const FORMAT_SLOT: u64 = 0;
-/// The slot of the first processor's latest decision.
 const FIRST_DECISION_SLOT: u64 = 1;
 const FIRST_BLOCK_SLOT: u64 = FIRST_DECISION_SLOT + NodeSet::CAPACITY as u64;
 

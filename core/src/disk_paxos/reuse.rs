@@ -15,7 +15,6 @@ use core::num::NonZeroU32;
 /// The number of ballot counters of each generation. The counters of generation 3 are 3,000,001 to 3,999,999.
 const BALLOTS_PER_GENERATION: u32 = 1_000_000;
 
-/// The number of generations that use the same slots.
 const GENERATIONS_PER_SLOT: u32 = u32::MAX / BALLOTS_PER_GENERATION;
 
 /// The assignment of instances to slots. All processors must use the same.

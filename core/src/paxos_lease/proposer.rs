@@ -20,7 +20,6 @@ pub(super) struct Proposer {
     pub(super) held_lease: Option<HeldLease>,
 }
 
-/// A lease that this node holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct HeldLease {
     pub(super) ballot: Ballot,

@@ -53,7 +53,6 @@ pub struct Config<R> {
     me: NodeId,
     settings: Settings,
     loss_policy: LossPolicy,
-    /// True if the communication library is a process of its own.
     has_library_process: bool,
     /// The configuration of the replicated log, if this node keeps it.
     log: Option<<Log as Machine>::Config>,

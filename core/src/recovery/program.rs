@@ -14,7 +14,6 @@ use crate::{Input, Layers, Span, Window};
 use core::fmt;
 use litemap::LiteMap;
 
-/// The program of one node.
 #[derive(Debug, Default)]
 pub(super) struct Program {
     /// The latest epoch in which the program was restored.

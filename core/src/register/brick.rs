@@ -13,7 +13,6 @@ use alloc::vec::Vec;
 /// dropped like lost messages.
 const MAX_PENDING_ANSWERS: u32 = 1 << 14;
 
-/// The state of a block in a brick.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub(super) struct StoredBlock<V> {
     /// The newest state, durable or not. It is `None` if both copies were lost. The brick then cannot know which

@@ -69,7 +69,6 @@ impl<V> BlockState<V> {
     pub const NOTHING: Self =
         Self { ordered: Timestamp::NONE, written: Timestamp::NONE, value: None };
 
-    /// Returns the higher one of the two timestamps.
     pub(super) fn highest_timestamp(&self) -> Timestamp {
         self.ordered.max(self.written)
     }

@@ -24,7 +24,6 @@ pub(crate) struct Document<'t> {
     pub(crate) root: Value<'t>,
 }
 
-/// The result of looking up a JSON path.
 pub(crate) struct LookupResult<'d, 't> {
     /// The value at the path, or the innermost existing value on the way to it.
     pub(crate) value: &'d Value<'t>,

@@ -11,7 +11,6 @@ use std::fmt::Debug;
 /// shows for the key.
 pub type ValueExtractor<M, K, V> = fn(&Event<'_, M>, &mut dyn FnMut(NodeId, K, V));
 
-/// The value that a node shows for a key.
 #[derive(Debug)]
 struct ShownValue<K, V> {
     node: NodeId,

@@ -29,7 +29,6 @@ pub struct LayerCheck<U: Machine, L: Machine, C: ?Sized = dyn Check<L>> {
     check: Box<C>,
     /// Properties that are judged only when the layer is tested alone.
     excluded_properties: &'static [&'static str],
-    /// The kinds of events that the layer's check needs.
     check_interest: EventKinds,
     /// These kinds, those from which they are translated, and those that end a term in the lane.
     interest: EventKinds,

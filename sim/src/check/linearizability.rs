@@ -61,7 +61,6 @@ pub enum CallOutcome<O> {
     Unknown,
 }
 
-/// The latest operation of one client.
 #[derive(Clone, Debug, StableHash)]
 struct LatestOperation<O, R> {
     op: O,
@@ -325,15 +324,11 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for Lineariza
                 .and_then(|outcome| self.on_answer(view.now(), *client, *id, outcome)),
             _ => None,
         };
-        if let Some(failure) = failure {
-            report.fail(failure);
-        }
+        report.fail_on(failure);
     }
 
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.end_history() {
-            report.fail(failure);
-        }
+        report.fail_on(self.end_history());
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

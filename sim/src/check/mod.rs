@@ -261,6 +261,13 @@ impl Report {
         }
     }
 
+    #[inline]
+    fn fail_on(&mut self, failure: Option<Failure>) {
+        if let Some(failure) = failure {
+            self.fail(failure);
+        }
+    }
+
     /// Runs one more check of an event, unless the run has already failed. A failure of a property that is not judged
     /// does not stop the checks after it.
     #[inline]

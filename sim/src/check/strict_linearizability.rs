@@ -118,16 +118,12 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for StrictLin
             }
             _ => Ok(()),
         };
-        if let Some(failure) = self.record_judgement(judged) {
-            report.fail(failure);
-        }
+        report.fail_on(self.record_judgement(judged));
     }
 
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
         let judged = self.checker.finish();
-        if let Some(failure) = self.record_judgement(judged) {
-            report.fail(failure);
-        }
+        report.fail_on(self.record_judgement(judged));
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

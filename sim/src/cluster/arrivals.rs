@@ -17,7 +17,6 @@ pub(crate) struct ArrivedReply<M: Machine> {
 }
 
 impl<M: Machine> ArrivedReply<M> {
-    /// Returns the event that checks see.
     pub(crate) const fn to_event(&self) -> Event<'_, M> {
         Event::Answered { client: self.client, id: self.id, reply: &self.reply }
     }

@@ -162,7 +162,6 @@ impl Clock {
         WallTime(monotonic.saturating_add(self.wall_ahead_ns))
     }
 
-    /// Returns true if the clock stands still.
     pub(crate) const fn is_standing(&self) -> bool {
         self.rate.is_standstill()
     }

@@ -7,7 +7,6 @@ use crate::cluster::event::Event;
 use interregnum_core::{Machine, NodeId};
 use std::collections::VecDeque;
 
-/// The effect of a fault on a node's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClockFaultEffect {
     /// The monotonic clock runs fast by this many parts per million, or stands still.

@@ -35,7 +35,6 @@ pub(crate) struct DamageCause {
 pub(crate) type MayDamage<'a> = &'a dyn Fn(NodeId, DiskPlace, &'static str) -> bool;
 
 impl<M: Machine> Cluster<M> {
-    /// Sets the function that returns the kind of a record.
     pub(crate) fn set_record_kind(&mut self, record_kind: fn(&M::Record) -> &'static str) {
         self.record_kind = record_kind;
     }

@@ -71,7 +71,6 @@ impl<M: Machine> Cluster<M> {
         driver.schedule_message(self.messages.insert(MessageInFlight { envelope, message }), after);
     }
 
-    /// Takes the message with this key out of the network.
     pub(crate) fn take_message(&mut self, key: u32) -> MessageInFlight<M> {
         self.messages.take(key)
     }

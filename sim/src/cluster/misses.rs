@@ -35,7 +35,6 @@ pub(crate) struct FaultEffects {
 }
 
 impl<M: Machine> Cluster<M> {
-    /// Returns the effects of each fault of the plan.
     pub(crate) fn fault_effects(&self) -> &[FaultEffects] {
         &self.fault_effects
     }

@@ -166,7 +166,6 @@ pub struct Cluster<M: Machine> {
     /// damaged, lost or hidden from a reader.
     record_kind: fn(&M::Record) -> &'static str,
     affected_records: LiteMap<(u32, &'static str), u64>,
-    /// The planted bug of the host, if there is one.
     host_bug: Option<PlantedHostBug<M>>,
     /// The name of the planted bug for `Context::has_bug`, and the number of times that a machine has asked for it.
     planted_bug: Option<(&'static str, u64)>,

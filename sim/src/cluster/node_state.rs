@@ -32,7 +32,6 @@ pub(crate) struct NodeState<M: Machine> {
     pub(crate) clock: LocalTime,
     /// The remaining effects of the step in which the process was paused. Empty if it is not paused.
     pub(crate) remaining_effects: VecDeque<Effect<M>>,
-    /// The number of timers that have fired on this node.
     pub(crate) fired_timer_count: u8,
     pub(crate) timers: Vec<ArmedTimer<M::Timer>>,
     volumes: Vec<Storage<M::Record>>,
@@ -242,7 +241,6 @@ impl<M: Explorable> Cluster<M> {
         self.deliver_or_queue(process_index, Delivery::new(Input::Call { id, call }), driver);
     }
 
-    /// Completes a disk request.
     pub(crate) fn complete(
         &mut self,
         process_index: usize,

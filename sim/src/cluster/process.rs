@@ -31,7 +31,6 @@ pub(crate) struct Process<M: Machine> {
     /// The inputs that arrived during the pause.
     pub(super) backlog: VecDeque<QueuedInput<M>>,
     pub(super) timers: Vec<KnownTimer<M::Timer>>,
-    /// The interruptions planned for coming steps.
     pub(super) planned_interruptions: VecDeque<PlannedInterruption>,
     /// The arrival time of the latest notice to other processes of the node. They are notified of this process's end
     /// only after that.

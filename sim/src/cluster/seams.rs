@@ -46,7 +46,6 @@ impl<M: Machine> Cluster<M> {
         self.seam_watches.push_back(watch);
     }
 
-    /// Stops `fault` from waiting.
     pub(crate) fn stop_watching(&mut self, fault: u32) {
         remove_first(&mut self.seam_watches, |watch| watch.fault == fault);
     }

@@ -21,7 +21,6 @@ impl StateKey {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Budgets(u64);
 
-/// The number of bits of the word that each budget has.
 const BITS_PER_BUDGET: usize = 6;
 
 /// The highest of the six bits of each budget. It is always 0 in [`Budgets`], and serves to compare all budgets at

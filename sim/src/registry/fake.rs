@@ -125,7 +125,6 @@ impl AnySystem for FakeSystem {
     }
 }
 
-/// Returns a registry with only the system `fake`.
 pub(crate) fn fake_registry() -> Registry {
     Registry::new().with(Box::new(FakeSystem))
 }

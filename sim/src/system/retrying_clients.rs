@@ -103,6 +103,21 @@ impl ClientSettings {
         mistakes
     }
 
+    /// Returns [`RetryingClients`] that make these requests.
+    ///
+    /// # Errors
+    /// Returns the [`mistakes`](Self::mistakes) in these settings, if there are any.
+    pub fn workload<M: Machine>(
+        self,
+        requests: impl Requests<Call = M::Call, Reply = M::Reply> + 'static,
+    ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
+        let mistakes = self.mistakes();
+        if !mistakes.is_empty() {
+            return Err(mistakes);
+        }
+        Ok(Box::new(RetryingClients::new(self, requests)))
+    }
+
     /// Returns the number of clients that look for a serving node and must therefore be answered. These are the first
     /// ones.
     #[must_use]
@@ -163,7 +178,6 @@ struct ClientState<C> {
     first_call_id: Option<CallId>,
     /// The call that it is waiting for. `None` while it waits before a retry.
     awaited_call_id: Option<CallId>,
-    /// The node that it calls.
     current_node: u8,
     /// The node whose turn is next. Hints do not change it.
     next_node: u8,

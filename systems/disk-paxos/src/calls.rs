@@ -5,7 +5,6 @@ use interregnum_core::disk_paxos::{Call, InstanceNumber, Reply, SlotReuse};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// A call without an answer.
 #[derive(Clone, Copy, Debug)]
 struct OpenCall {
     process: ProcessId,

@@ -83,12 +83,9 @@ impl ProposeLoad {
 }
 
 /// The requests of all clients.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ProposalRequests {
-    /// The share of calls that ask for the latest decision.
-    latest_share: Ratio,
-    /// The share of proposals for an earlier instance.
-    repeated_share: Ratio,
+    load: ProposeLoad,
     kept_instances: u32,
     /// The last instance whose decision each client knows.
     last_known: LiteMap<Client, InstanceNumber>,
@@ -97,14 +94,8 @@ pub(super) struct ProposalRequests {
 }
 
 impl ProposalRequests {
-    pub(super) const fn new(load: &ProposeLoad, kept_instances: u32) -> Self {
-        Self {
-            latest_share: load.looks,
-            repeated_share: load.repeats,
-            kept_instances,
-            last_known: LiteMap::new(),
-            last_proposed: LiteMap::new(),
-        }
+    pub(super) fn new(load: &ProposeLoad, kept_instances: u32) -> Self {
+        Self { load: load.clone(), kept_instances, ..Self::default() }
     }
 }
 
@@ -113,15 +104,15 @@ impl Requests for ProposalRequests {
     type Reply = Reply<Proposal>;
 
     fn next(&mut self, client: Client, number: u64, rng: &mut SeededRng) -> Call<Proposal> {
-        if rng.chance(self.latest_share) {
+        if rng.chance(self.load.looks) {
             return Call::Latest;
         }
         let last_known = self.last_known.get(&client).map_or(0, |last_known| last_known.0);
         let proposal = Proposal(u64::from(client.0) << 32 | number);
         let skipped_count = last_known.saturating_sub(2 * self.kept_instances);
         if let Some(known_count) = NonZeroU64::new((last_known - skipped_count).into())
-            && self.repeated_share > Ratio::default()
-            && rng.chance(self.repeated_share)
+            && self.load.repeats > Ratio::default()
+            && rng.chance(self.load.repeats)
         {
             let number = skipped_count + u32::try_from(rng.below(known_count)).unwrap_or(0) + 1;
             return Call::Propose { number: InstanceNumber(number), proposal };

@@ -36,7 +36,6 @@ struct UnsyncedWrite {
 pub(super) struct GoodCopyCheck {
     processors: u8,
     reuse: SlotReuse,
-    /// Both copies of each block.
     copies: BTreeMap<StoredBlock, [BlockCopy; 2]>,
     /// The last write of each copy.
     unsynced: BTreeMap<StoredBlock, [Option<UnsyncedWrite>; 2]>,
@@ -144,16 +143,12 @@ impl<V: OpaqueValue, M: Machine<Record = Record<V>, Ticket = Ticket>> CheckRule<
     for GoodCopyCheck
 {
     const PROPERTIES: &[Property] = &[K10, K11];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Written,
-        EventKind::Durable,
-        EventKind::DiskDone,
-        EventKind::Damaged,
-        EventKind::Replaced,
-        EventKind::Booted,
-        EventKind::FaultBegan,
-        EventKind::FaultEnded,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[
+            Written, Durable, DiskDone, Damaged, Replaced, Booted, FaultBegan, FaultEnded,
+        ])
+    };
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         match *event {

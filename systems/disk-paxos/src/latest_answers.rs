@@ -23,8 +23,7 @@ struct LatestQuestion {
     lowest_correct: InstanceNumber,
 }
 
-/// Judges answers about the latest decision.
-#[derive(Clone, Debug, StableHash)]
+#[derive(Clone, Debug, Default, StableHash)]
 pub(super) struct LatestAnswerCheck {
     processors: u8,
     disks: u8,
@@ -56,22 +55,14 @@ const MAX_PARTIAL_QUERIES: usize = 16;
 struct RecordedDecision {
     /// The latest decision that was ever written there.
     written: InstanceNumber,
-    /// The decision that is durable there.
     durable: InstanceNumber,
     /// True if the place may now hold an earlier decision than before, or none. It is then no longer judged.
     is_unreliable: bool,
 }
 
 impl LatestAnswerCheck {
-    pub(super) const fn new(processors: u8, disks: u8) -> Self {
-        Self {
-            processors,
-            disks,
-            questions: LiteMap::new(),
-            recorded: LiteMap::new(),
-            reads: LiteMap::new(),
-            read_count: 0,
-        }
+    pub(super) fn new(processors: u8, disks: u8) -> Self {
+        Self { processors, disks, ..Self::default() }
     }
 
     fn on_read(&mut self, process: ProcessId, disk: NodeId, query: u32) {
@@ -158,17 +149,12 @@ where
     M: Machine<Ticket = Ticket, Call = Call<V>, Reply = Reply<V>, Record = Record<V>>,
 {
     const PROPERTIES: &[Property] = &[K7];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Called,
-        EventKind::DiskDone,
-        EventKind::Replied,
-        EventKind::Crashed,
-        EventKind::Halted,
-        EventKind::Written,
-        EventKind::Durable,
-        EventKind::Damaged,
-        EventKind::Replaced,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[
+            Called, DiskDone, Replied, Crashed, Halted, Written, Durable, Damaged, Replaced,
+        ])
+    };
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();

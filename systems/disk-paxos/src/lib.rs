@@ -126,15 +126,9 @@ impl System for DiskPaxosSystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
-        let clients = setup.load.client_settings(setup.scenario);
-        let mistakes = clients.mistakes();
-        if mistakes.is_empty() {
-            let kept_instances = settings::kept_instances(setup.scenario);
-            let requests = clients::ProposalRequests::new(setup.load, kept_instances);
-            Ok(Box::new(RetryingClients::new(clients, requests)))
-        } else {
-            Err(mistakes)
-        }
+        let kept_instances = settings::kept_instances(setup.scenario);
+        let requests = clients::ProposalRequests::new(setup.load, kept_instances);
+        setup.load.client_settings(setup.scenario).workload(requests)
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {

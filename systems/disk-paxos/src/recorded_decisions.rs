@@ -6,7 +6,7 @@ use interregnum_core::disk_paxos::{Decision, InstanceNumber, Record, Reply};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct RecordedDecisionCheck {
     processors: u8,
     disks: u8,
@@ -17,13 +17,8 @@ pub(super) struct RecordedDecisionCheck {
 }
 
 impl RecordedDecisionCheck {
-    pub(super) const fn new(processors: u8, disks: u8) -> Self {
-        Self {
-            processors,
-            disks,
-            recorded: LiteMap::new_vec(),
-            recorded_before: LiteMap::new_vec(),
-        }
+    pub(super) fn new(processors: u8, disks: u8) -> Self {
+        Self { processors, disks, ..Self::default() }
     }
 
     /// Returns true if `processor` may have read this decision or a later one on a disk. It need not record it then.

@@ -1,9 +1,9 @@
 //! Checks F4: a client is told that it acted only after the resource has accepted its act. The evidence is the
 //! resource's answers.
 
-use super::planted_bugs::Planted;
+use super::Process;
 use super::properties::F4;
-use interregnum_core::election::{Call, DecreeService, ElectionProcess, Message, Reply};
+use interregnum_core::election::{Call, DecreeService, Message, Reply};
 use interregnum_sim::check::{CopyableRule, RecentCalls};
 use interregnum_sim::prelude::*;
 
@@ -33,27 +33,24 @@ impl ActReplyCheck {
     }
 }
 
-impl<D: DecreeService> CopyableRule<ElectionProcess<D, Planted>> for ActReplyCheck {
-    fn fold(&self, _: View<'_, ElectionProcess<D, Planted>>, into: &mut FingerprintHasher) {
+impl<D: DecreeService> CopyableRule<Process<D>> for ActReplyCheck {
+    fn fold(&self, _: View<'_, Process<D>>, into: &mut FingerprintHasher) {
         self.open_calls.ids().count().fold(into);
         self.open_calls.ids().for_each(|id| id.fold(into));
     }
 }
 
-impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for ActReplyCheck {
+impl<D: DecreeService> CheckRule<Process<D>> for ActReplyCheck {
     const PROPERTIES: &[Property] = &[F4];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Called,
-        EventKind::Sent,
-        EventKind::Replied,
-        EventKind::Crashed,
-        EventKind::Halted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Called, Sent, Replied, Crashed, Halted])
+    };
 
     fn observe(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         let now = view.now();

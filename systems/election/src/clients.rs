@@ -52,13 +52,7 @@ impl ActLoad {
 
 /// The requests to act, for an election over the substrate `D`.
 #[derive(Debug)]
-pub(super) struct ActRequests<D>(PhantomData<fn() -> D>);
-
-impl<D> Default for ActRequests<D> {
-    fn default() -> Self {
-        Self(PhantomData)
-    }
-}
+pub(super) struct ActRequests<D>(pub(super) PhantomData<fn() -> D>);
 
 impl<D: Machine> Requests for ActRequests<D> {
     type Call = Layers<D::Call, Call>;

@@ -2,11 +2,9 @@
 //!
 //! The check compares the facts that a node reports with the acts that it sends and the resource's answers.
 
-use super::planted_bugs::Planted;
+use super::Process;
 use super::properties::{F2, F3, L1, L6};
-use interregnum_core::election::{
-    Attempt, DecreeService, ElectionProcess, Fact, Message, Record, Resource, Terms,
-};
+use interregnum_core::election::{Attempt, DecreeService, Fact, Message, Record, Resource, Terms};
 use interregnum_sim::check::{CopyableRule, RoleLane};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
@@ -24,7 +22,6 @@ struct ReportedLeader {
 /// with or without a request, because that period is over.
 const REMEMBERED_PERIODS: u64 = 64;
 
-/// A request of a node to lead in a period.
 #[derive(Clone, Copy, Debug)]
 struct PeriodRequest {
     at: TrueTime,
@@ -57,7 +54,6 @@ struct StoredPeriod {
     is_damaged: bool,
 }
 
-/// The check of L1, L6, F3 and F2.
 #[derive(Clone, Debug)]
 pub(super) struct LeaderCheck {
     resource: ProcessId,
@@ -122,7 +118,7 @@ impl LeaderCheck {
         &mut self,
         node: NodeId,
         leader: ReportedLeader,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         self.periods_led += 1;
@@ -159,7 +155,7 @@ impl LeaderCheck {
     }
 
     /// Ends the last term on the timeline if its period is over. Nodes do not report this.
-    fn end_overdue_term<D: DecreeService>(&mut self, view: View<'_, ElectionProcess<D, Planted>>) {
+    fn end_overdue_term<D: DecreeService>(&mut self, view: View<'_, Process<D>>) {
         let Some(node) = self.timeline_leader else { return };
         let until = self.leaders.get(&node).map(|leader| leader.until);
         if let Some(passed_at) = until.and_then(|until| view.passed_at(until, node)) {
@@ -225,7 +221,7 @@ impl LeaderCheck {
     /// Follows the copies of the highest period on the resource's disk.
     fn on_stored_copy_event<D: DecreeService>(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         match *event {
@@ -273,14 +269,14 @@ impl LeaderCheck {
 
     /// Handles an answer of the resource.
     fn on_answer(&mut self, period: u64, accepted: bool, judge: &mut Judge) {
-        let now = judge.now();
+        let (now, node) = (judge.now(), self.resource.node);
         if !accepted {
             self.refused_act_count += 1;
             if period >= self.highest_sent {
                 let summary =
                     format!("the resource refuses an act of period {period}, the latest one");
                 let failure = Failure::new(&F3, summary);
-                judge.fail(failure.because(now, self.resource.node, "refuses the act"));
+                judge.fail(failure.because(now, node, "refuses the act"));
             }
             return;
         }
@@ -292,12 +288,8 @@ impl LeaderCheck {
                 "the resource accepts an act of period {period} after one of period {highest}"
             );
             let failure = Failure::new(&F3, summary)
-                .because(
-                    first_accepted_at,
-                    self.resource.node,
-                    format!("accepts an act of period {highest}"),
-                )
-                .because(now, self.resource.node, format!("accepts an act of period {period}"));
+                .because(first_accepted_at, node, format!("accepts an act of period {highest}"))
+                .because(now, node, format!("accepts an act of period {period}"));
             judge.fail(failure);
         }
         let [first_copy, second_copy] = self.stored_copies.map(|copy| copy.period);
@@ -311,7 +303,7 @@ impl LeaderCheck {
                 "the resource accepts an act of period {period} before the period is durable in two copies"
             );
             let why = format!("the copies on its disk hold {first_copy} and {second_copy}");
-            judge.fail(Failure::new(&F3, summary).because(now, self.resource.node, why));
+            judge.fail(Failure::new(&F3, summary).because(now, node, why));
         }
         if period > highest {
             self.highest_accepted = (period, now);
@@ -320,8 +312,8 @@ impl LeaderCheck {
 }
 
 /// Includes only what affects later verdicts. The times of events serve as evidence in reports, so they are left out.
-impl<D: DecreeService> CopyableRule<ElectionProcess<D, Planted>> for LeaderCheck {
-    fn fold(&self, view: View<'_, ElectionProcess<D, Planted>>, into: &mut FingerprintHasher) {
+impl<D: DecreeService> CopyableRule<Process<D>> for LeaderCheck {
+    fn fold(&self, view: View<'_, Process<D>>, into: &mut FingerprintHasher) {
         for (node, leader) in &self.leaders {
             into.set_reference_time(view.local_time(*node));
             (*node, leader.period, leader.until).fold(into);
@@ -341,25 +333,19 @@ impl<D: DecreeService> CopyableRule<ElectionProcess<D, Planted>> for LeaderCheck
     }
 }
 
-impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for LeaderCheck {
+impl<D: DecreeService> CheckRule<Process<D>> for LeaderCheck {
     const PROPERTIES: &[Property] = &[L1, L6, F3, F2];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Sent,
-        EventKind::Written,
-        EventKind::Durable,
-        EventKind::Damaged,
-        EventKind::Booted,
-        EventKind::Fact,
-        EventKind::Called,
-        EventKind::Resumed,
-        EventKind::Crashed,
-        EventKind::Halted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[
+            Sent, Written, Durable, Damaged, Booted, Fact, Called, Resumed, Crashed, Halted,
+        ])
+    };
 
     fn observe(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         let now = view.now();
@@ -370,12 +356,8 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for LeaderCheck {
                 self.remember_request((decree.period, process.node, decree.attempt), request);
             }
             Event::Fact { process, fact: &Layers::Upper(Fact::Leads { period, until }) } => {
-                self.on_leads(
-                    process.node,
-                    ReportedLeader { period, until, since: now },
-                    view,
-                    judge,
-                );
+                let leader = ReportedLeader { period, until, since: now };
+                self.on_leads(process.node, leader, view, judge);
             }
             Event::Sent { from, message: &Layers::Upper(Message::Act { period, .. }), .. } => {
                 let clock = view.local_time(from.node);
@@ -403,7 +385,7 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for LeaderCheck {
         }
     }
 
-    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, _: &mut Judge) {
+    fn finish(&mut self, view: View<'_, Process<D>>, _: &mut Judge) {
         self.end_overdue_term(view);
     }
 

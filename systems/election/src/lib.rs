@@ -46,6 +46,9 @@ use serde_json::Value;
 use std::marker::PhantomData;
 use substrates::{AnySubstrate, OnDiskPaxos, OnPaxos, OnRegister, SubstrateSetup, SubstrateSystem};
 
+/// A candidate or the resource, over the machine `D` of a substrate.
+type Process<D> = ElectionProcess<D, Planted>;
+
 /// The election system over one substrate, with or without a planted bug.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ElectionSystem<S>(PhantomData<fn() -> S>);
@@ -197,13 +200,7 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
         let clients = setup.load.client_settings(setup.scenario);
-        let mistakes = clients.mistakes();
-        if mistakes.is_empty() {
-            let requests = clients::ActRequests::<S::LowerMachine>::default();
-            Ok(Box::new(RetryingClients::new(clients, requests)))
-        } else {
-            Err(mistakes)
-        }
+        clients.workload(clients::ActRequests::<S::LowerMachine>(PhantomData))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {

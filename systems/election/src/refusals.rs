@@ -1,9 +1,9 @@
 //! Checks F7 and V21: every client gets one reply, which says what happened to its act. The evidence is the messages
 //! between the nodes and the resource.
 
-use super::planted_bugs::Planted;
+use super::Process;
 use super::properties::{F7, V21};
-use interregnum_core::election::{Call, DecreeService, ElectionProcess, Fact, Message, Reply};
+use interregnum_core::election::{Call, DecreeService, Fact, Message, Reply};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::VecDeque;
@@ -35,7 +35,6 @@ const fn client_number(id: CallId) -> u64 {
     id.0 >> 32
 }
 
-/// The check of F7 and V21.
 #[derive(Debug)]
 pub(super) struct RefusalCheck {
     resource: ProcessId,
@@ -204,18 +203,12 @@ impl RefusalCheck {
     }
 }
 
-impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RefusalCheck {
+impl<D: DecreeService> CheckRule<Process<D>> for RefusalCheck {
     const PROPERTIES: &[Property] = &[F7, V21];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Called,
-        EventKind::Sent,
-        EventKind::Dropped,
-        EventKind::Replied,
-        EventKind::Crashed,
-        EventKind::Halted,
-        EventKind::Fact,
-        EventKind::Calm,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Called, Sent, Dropped, Replied, Crashed, Halted, Fact, Calm])
+    };
 
     fn bounds(&self) -> Vec<(Property, Span)> {
         vec![(V21, self.reply_bound)]
@@ -223,8 +216,8 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RefusalCheck {
 
     fn observe(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         let now = view.now();
@@ -278,7 +271,7 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RefusalCheck {
         }
     }
 
-    fn finish(&mut self, _: View<'_, ElectionProcess<D, Planted>>, judge: &mut Judge) {
+    fn finish(&mut self, _: View<'_, Process<D>>, judge: &mut Judge) {
         self.count_met_deadlines(judge);
         self.judge_late_calls(judge);
     }

@@ -1,7 +1,7 @@
 //! Checks L7, F6 and a part of L6: when nodes ask for a period, how they number their attempts, and how long they may
 //! lead after a request.
 
-use super::planted_bugs::Planted;
+use super::Process;
 use super::properties::{F6, L6, L7};
 use interregnum_core::election::{Attempt, Decree, DecreeService, ElectionProcess, Fact, Record};
 use interregnum_core::starts::{CountsStarts, StartNumber};
@@ -9,7 +9,6 @@ use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 
-/// A node's latest request for a period.
 #[derive(Clone, Copy, Debug)]
 struct LatestRequest {
     period: u64,
@@ -36,7 +35,6 @@ struct FirstRequest {
     at: TrueTime,
 }
 
-/// The check of L7, F6 and a part of L6.
 #[derive(Debug, Default)]
 pub(super) struct RequestCheck {
     /// True if the run goes on after a failure of L7 or F6, because the scenario expects its consequence.
@@ -64,11 +62,7 @@ impl RequestCheck {
 
     /// Compares the time until which a node reports that it leads with its first request in the attempt that was
     /// decided. The agreed decree says which attempt that is.
-    fn judge_terms<D: DecreeService>(
-        &mut self,
-        view: View<'_, ElectionProcess<D, Planted>>,
-        judge: &mut Judge,
-    ) {
+    fn judge_terms<D: DecreeService>(&mut self, view: View<'_, Process<D>>, judge: &mut Judge) {
         for node in self.unjudged_terms.iter() {
             let Some(ElectionProcess::Candidate(candidate)) = view.machine(ProcessId::main(node))
             else {
@@ -107,7 +101,7 @@ impl RequestCheck {
         &mut self,
         process: ProcessId,
         decree: Decree,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         let (node, Decree { period, attempt, .. }) = (process.node, decree);
@@ -201,20 +195,17 @@ impl RequestCheck {
     }
 }
 
-impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RequestCheck {
+impl<D: DecreeService> CheckRule<Process<D>> for RequestCheck {
     const PROPERTIES: &[Property] = &[L7, F6, L6];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Fact,
-        EventKind::Called,
-        EventKind::Durable,
-        EventKind::Crashed,
-        EventKind::Halted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Fact, Called, Durable, Crashed, Halted])
+    };
 
     fn observe(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         if !self.unjudged_terms.is_empty() {
@@ -222,7 +213,7 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for RequestCheck {
         }
         match *event {
             Event::Durable { node, at: DiskPlace { volume, slot }, record, .. }
-                if volume == <ElectionProcess<D, Planted> as CountsStarts>::VOLUME =>
+                if volume == <Process<D> as CountsStarts>::VOLUME =>
             {
                 let stored_numbers = self.stored_numbers.entry(node).or_default();
                 if let Layers::Upper(Record::Start(number)) = record

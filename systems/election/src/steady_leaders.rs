@@ -1,7 +1,7 @@
 //! Checks V19 and V20: after the faults, the leader keeps its leadership, and every candidate learns of it. Also checks
 //! the part of V11 that does not depend on clients: a node leads in time.
 
-use super::planted_bugs::Planted;
+use super::Process;
 use super::properties::{V11, V19, V20};
 use interregnum_core::election::{DecreeService, ElectionProcess, Fact};
 use interregnum_sim::prelude::*;
@@ -14,7 +14,6 @@ struct ReportedTerm {
     until: Deadline,
 }
 
-/// The check of V19 and V20.
 #[derive(Debug, Default)]
 pub(super) struct SteadyLeaderCheck {
     bound: Span,
@@ -47,7 +46,7 @@ impl SteadyLeaderCheck {
     fn on_leads<D: DecreeService>(
         &mut self,
         term: ReportedTerm,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         let previous = self.last_term.replace(term);
@@ -95,11 +94,7 @@ impl SteadyLeaderCheck {
 
     /// Looks at the candidates between two steps. Fails the run if one has not learned of a new period although the
     /// bound of V20 has passed.
-    fn watch_news<D: DecreeService>(
-        &mut self,
-        view: View<'_, ElectionProcess<D, Planted>>,
-        judge: &mut Judge,
-    ) {
+    fn watch_news<D: DecreeService>(&mut self, view: View<'_, Process<D>>, judge: &mut Judge) {
         let (Some((healed, calm_since)), Some(first_period)) = (self.calm, self.first_period)
         else {
             return;
@@ -130,11 +125,7 @@ impl SteadyLeaderCheck {
     }
 
     /// Ends the wait of V20 if all candidates are informed.
-    fn judge_news<D: DecreeService>(
-        &mut self,
-        view: View<'_, ElectionProcess<D, Planted>>,
-        judge: &mut Judge,
-    ) {
+    fn judge_news<D: DecreeService>(&mut self, view: View<'_, Process<D>>, judge: &mut Judge) {
         self.watch_news(view, judge);
         let (Some((healed, _)), Some(took)) = (self.calm, self.informed_after) else { return };
         self.is_news_judged = true;
@@ -152,16 +143,12 @@ impl SteadyLeaderCheck {
     }
 }
 
-impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCheck {
+impl<D: DecreeService> CheckRule<Process<D>> for SteadyLeaderCheck {
     const PROPERTIES: &[Property] = &[V11, V19, V20];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Fact,
-        EventKind::Calm,
-        EventKind::Answered,
-        EventKind::Delivered,
-        EventKind::Fired,
-        EventKind::DiskDone,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Fact, Calm, Answered, Delivered, Fired, DiskDone])
+    };
 
     fn bounds(&self) -> Vec<(Property, Span)> {
         vec![(V19, self.bound), (V20, self.bound)]
@@ -169,8 +156,8 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCh
 
     fn observe(
         &mut self,
-        event: &Event<'_, ElectionProcess<D, Planted>>,
-        view: View<'_, ElectionProcess<D, Planted>>,
+        event: &Event<'_, Process<D>>,
+        view: View<'_, Process<D>>,
         judge: &mut Judge,
     ) {
         self.judge_vacancy(judge);
@@ -193,7 +180,7 @@ impl<D: DecreeService> CheckRule<ElectionProcess<D, Planted>> for SteadyLeaderCh
         }
     }
 
-    fn finish(&mut self, view: View<'_, ElectionProcess<D, Planted>>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, Process<D>>, judge: &mut Judge) {
         // If no node leads at all, V11 fails.
         let (Some((_, calm_since)), Some(_)) = (self.calm, self.first_period) else { return };
         if self.must_inform() {

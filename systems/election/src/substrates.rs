@@ -1,13 +1,12 @@
 //! The substrates below the election, and the choice between them.
 
 use super::explore;
-use super::planted_bugs::Planted;
 use super::settings::{ElectionSettings, Substrate};
 use interregnum_core::disk_paxos::{self, DiskPaxos};
-use interregnum_core::election::{Decree, DecreeService, ElectionProcess, Periods};
+use interregnum_core::election::{Decree, DecreeService, Periods};
 use interregnum_core::paxos::{self, Paxos};
 use interregnum_core::register::{self, Register};
-use interregnum_disk_paxos as disk_paxos_system;
+use interregnum_disk_paxos::{disks as shared_disks, stack as disk_stack};
 use interregnum_paxos::{PaxosSettings, stack};
 use interregnum_register::{self as register_system, RegisterSettings, disks};
 use interregnum_sim::prelude::*;
@@ -23,7 +22,10 @@ use std::fmt::{Debug, Display};
 pub(super) const RECORD_KINDS: [&str; disks::RECORD_KINDS.len() + stack::RECORD_KINDS.len()] =
     concat_names(disks::RECORD_KINDS, stack::RECORD_KINDS);
 
-type ElectionOver<S> = ElectionProcess<<S as SubstrateSystem>::LowerMachine, Planted>;
+type ConfigOf<S> = <<S as SubstrateSystem>::LowerMachine as Machine>::Config;
+type RecordOf<S> = <<S as SubstrateSystem>::LowerMachine as Machine>::Record;
+type ElectionOver<S> = super::Process<<S as SubstrateSystem>::LowerMachine>;
+type ElectionView<'a, S> = View<'a, ElectionOver<S>>;
 
 /// A scenario, and its settings of the election.
 #[derive(Clone, Copy, Debug)]
@@ -42,30 +44,20 @@ pub trait SubstrateSystem: Debug + Default + Send + Sync + 'static {
     const NOTICES_LOSSES: bool = true;
 
     /// Returns the configuration of a node.
-    fn config(
-        node: NodeId,
-        setup: SubstrateSetup<'_>,
-    ) -> Result<<Self::LowerMachine as Machine>::Config, Vec<Mistake>>;
+    fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>>;
 
     /// Returns the initial records of a node's disk, and of the shared disks.
-    fn initial_records(
-        config: &<Self::LowerMachine as Machine>::Config,
-        node: NodeId,
-    ) -> Vec<(DiskPlace, <Self::LowerMachine as Machine>::Record)>;
+    fn initial_records(config: &ConfigOf<Self>, node: NodeId) -> Vec<(DiskPlace, RecordOf<Self>)>;
 
     /// Returns the checks of the substrate's own properties.
     fn checks(setup: SubstrateSetup<'_>) -> Vec<Box<dyn Check<ElectionOver<Self>>>>;
 
     /// Returns the sets of nodes that can reach a decision.
-    fn healable_nodes(
-        setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
-    ) -> SufficientSets;
+    fn healable_nodes(setup: SubstrateSetup<'_>, view: ElectionView<'_, Self>) -> SufficientSets;
 
     /// Returns the number of nodes on which the same data of the substrate may be damaged. By default none: a node that
     /// has lost its data is never healed, but may still lead without reaching the resource, and then no client is served.
-    fn damaged_copies(setup: SubstrateSetup<'_>) -> u32 {
-        let _ = setup;
+    fn damaged_copies(_: SubstrateSetup<'_>) -> u32 {
         0
     }
 
@@ -73,7 +65,7 @@ pub trait SubstrateSystem: Debug + Default + Send + Sync + 'static {
     fn chunk(setup: SubstrateSetup<'_>, place: DiskPlace) -> Chunk;
 
     /// Returns the kind of a record, one of [`RECORD_KINDS`].
-    fn record_kind(record: &<Self::LowerMachine as Machine>::Record) -> &'static str;
+    fn record_kind(record: &RecordOf<Self>) -> &'static str;
 
     /// Returns the longest time after the faults until the substrate has made this number of decisions.
     fn decision_bound_for(setup: SubstrateSetup<'_>, decision_count: u64) -> Span;
@@ -82,50 +74,32 @@ pub trait SubstrateSystem: Debug + Default + Send + Sync + 'static {
     fn undisturbed_decision_bound(setup: SubstrateSetup<'_>) -> Span;
 
     /// Returns the number of shared disks.
-    fn shared_disks(setup: SubstrateSetup<'_>) -> u8 {
-        let _ = setup;
+    fn shared_disks(_: SubstrateSetup<'_>) -> u8 {
         0
     }
 
     /// Returns the sets of shared disks that are enough to reach a decision.
-    fn healable_disks(
-        setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
-    ) -> Option<SufficientSets> {
-        let _ = (setup, view);
+    fn healable_disks(_: SubstrateSetup<'_>, _: ElectionView<'_, Self>) -> Option<SufficientSets> {
         None
     }
 
     /// Chooses settings that only this substrate has, at random.
-    fn vary(variation: &mut RandomSettings) {
-        let _ = variation;
-    }
+    fn vary(_: &mut RandomSettings) {}
 }
 
-/// The election on a storage register.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct OnRegister;
 
 impl SubstrateSystem for OnRegister {
     type LowerMachine = Register<Decree, register::CorrectRules>;
 
-    fn config(
-        node: NodeId,
-        setup: SubstrateSetup<'_>,
-    ) -> Result<register::Config<register::CorrectRules>, Vec<Mistake>> {
+    fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>> {
         let bricks = explore::bricks(setup.scenario);
-        RegisterSettings::default().config_with_bricks(
-            bricks,
-            register::CorrectRules,
-            node,
-            setup.scenario,
-        )
+        let settings = RegisterSettings::default();
+        settings.config_with_bricks(bricks, register::CorrectRules, node, setup.scenario)
     }
 
-    fn initial_records(
-        _: &register::Config<register::CorrectRules>,
-        _: NodeId,
-    ) -> Vec<(DiskPlace, register::Record<Decree>)> {
+    fn initial_records(_: &ConfigOf<Self>, _: NodeId) -> Vec<(DiskPlace, RecordOf<Self>)> {
         vec![register::record::initial_record()]
     }
 
@@ -133,10 +107,7 @@ impl SubstrateSystem for OnRegister {
         register_system::stack::checks::<_, Decree, register::CorrectRules>(setup.scenario)
     }
 
-    fn healable_nodes(
-        setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
-    ) -> SufficientSets {
+    fn healable_nodes(setup: SubstrateSetup<'_>, view: ElectionView<'_, Self>) -> SufficientSets {
         view.with_layer(|view: View<'_, Self::LowerMachine>| {
             disks::healable_nodes(setup.scenario.cluster.nodes, view)
         })
@@ -147,7 +118,7 @@ impl SubstrateSystem for OnRegister {
             .map_or(Chunk::Identity, disks::chunk)
     }
 
-    fn record_kind(record: &register::Record<Decree>) -> &'static str {
+    fn record_kind(record: &RecordOf<Self>) -> &'static str {
         disks::record_kind(record)
     }
 
@@ -176,17 +147,11 @@ impl OnPaxos {
 impl SubstrateSystem for OnPaxos {
     type LowerMachine = Paxos<Periods, paxos::CorrectRules>;
 
-    fn config(
-        node: NodeId,
-        setup: SubstrateSetup<'_>,
-    ) -> Result<paxos::Config<paxos::CorrectRules>, Vec<Mistake>> {
+    fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>> {
         Self::log_settings().config(paxos::CorrectRules, node, setup.scenario)
     }
 
-    fn initial_records(
-        config: &paxos::Config<paxos::CorrectRules>,
-        node: NodeId,
-    ) -> Vec<(DiskPlace, paxos::Record<Periods>)> {
+    fn initial_records(config: &ConfigOf<Self>, node: NodeId) -> Vec<(DiskPlace, RecordOf<Self>)> {
         paxos::record::initial_records(config.cluster_id(), node).to_vec()
     }
 
@@ -194,10 +159,7 @@ impl SubstrateSystem for OnPaxos {
         stack::checks::<_, Periods, paxos::CorrectRules>(&Self::log_settings(), setup.scenario)
     }
 
-    fn healable_nodes(
-        setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
-    ) -> SufficientSets {
+    fn healable_nodes(setup: SubstrateSetup<'_>, view: ElectionView<'_, Self>) -> SufficientSets {
         stack::healable_nodes::<_, Periods, paxos::CorrectRules>(setup.scenario.cluster.nodes, view)
     }
 
@@ -206,7 +168,7 @@ impl SubstrateSystem for OnPaxos {
             .unwrap_or(Chunk::Identity)
     }
 
-    fn record_kind(record: &paxos::Record<Periods>) -> &'static str {
+    fn record_kind(record: &RecordOf<Self>) -> &'static str {
         stack::record_kind(record)
     }
 
@@ -224,7 +186,6 @@ impl SubstrateSystem for OnPaxos {
     }
 }
 
-/// The election on shared disks.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct OnDiskPaxos;
 
@@ -233,18 +194,12 @@ impl SubstrateSystem for OnDiskPaxos {
 
     const NOTICES_LOSSES: bool = false;
 
-    fn config(
-        node: NodeId,
-        setup: SubstrateSetup<'_>,
-    ) -> Result<disk_paxos::Config<disk_paxos::CorrectRules>, Vec<Mistake>> {
+    fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>> {
         setup.settings.disk_paxos_settings().config(disk_paxos::CorrectRules, node, setup.scenario)
     }
 
     /// The first node formats the disks.
-    fn initial_records(
-        config: &disk_paxos::Config<disk_paxos::CorrectRules>,
-        node: NodeId,
-    ) -> Vec<(DiskPlace, disk_paxos::Record<Decree>)> {
+    fn initial_records(config: &ConfigOf<Self>, node: NodeId) -> Vec<(DiskPlace, RecordOf<Self>)> {
         config
             .disks()
             .filter(|_| node == NodeId(0))
@@ -254,21 +209,11 @@ impl SubstrateSystem for OnDiskPaxos {
 
     fn checks(setup: SubstrateSetup<'_>) -> Vec<Box<dyn Check<ElectionOver<Self>>>> {
         let settings = setup.settings.disk_paxos_settings();
-        disk_paxos_system::stack::checks::<_, Decree, disk_paxos::CorrectRules>(
-            &settings,
-            setup.scenario,
-        )
+        disk_stack::checks::<_, Decree, disk_paxos::CorrectRules>(&settings, setup.scenario)
     }
 
-    fn healable_nodes(
-        setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
-    ) -> SufficientSets {
-        disk_paxos_system::stack::healable_nodes(
-            &setup.settings.disk_paxos_settings(),
-            setup.scenario,
-            view,
-        )
+    fn healable_nodes(setup: SubstrateSetup<'_>, view: ElectionView<'_, Self>) -> SufficientSets {
+        disk_stack::healable_nodes(&setup.settings.disk_paxos_settings(), setup.scenario, view)
     }
 
     /// A minority of the shared disks may be damaged.
@@ -278,15 +223,13 @@ impl SubstrateSystem for OnDiskPaxos {
 
     fn chunk(setup: SubstrateSetup<'_>, place: DiskPlace) -> Chunk {
         match place.volume {
-            Volume::Shared(_) => {
-                disk_paxos_system::disks::chunk(place, setup.scenario.cluster.nodes)
-            }
+            Volume::Shared(_) => shared_disks::chunk(place, setup.scenario.cluster.nodes),
             Volume::Local(_) => Chunk::Identity,
         }
     }
 
-    fn record_kind(record: &disk_paxos::Record<Decree>) -> &'static str {
-        disk_paxos_system::disks::record_kind(record)
+    fn record_kind(record: &RecordOf<Self>) -> &'static str {
+        shared_disks::record_kind(record)
     }
 
     /// The bound for one decision allows for many interrupted ballots. Most decisions are not interrupted, so the same
@@ -311,13 +254,10 @@ impl SubstrateSystem for OnDiskPaxos {
 
     fn healable_disks(
         setup: SubstrateSetup<'_>,
-        view: View<'_, ElectionOver<Self>>,
+        view: ElectionView<'_, Self>,
     ) -> Option<SufficientSets> {
-        Some(disk_paxos_system::stack::healable_disks(
-            &setup.settings.disk_paxos_settings(),
-            setup.scenario,
-            view,
-        ))
+        let settings = setup.settings.disk_paxos_settings();
+        Some(disk_stack::healable_disks(&settings, setup.scenario, view))
     }
 }
 
@@ -327,7 +267,7 @@ pub(super) fn properties() -> Vec<Property> {
     let log = [A1, A2, A3, A4, A5, A6, A7, V1, V7];
     log.into_iter()
         .chain(register_system::stack::PROPERTIES)
-        .chain(disk_paxos_system::stack::PROPERTIES)
+        .chain(disk_stack::PROPERTIES)
         .collect()
 }
 

@@ -30,13 +30,10 @@ where
     M: Machine<Message = Message, Reply = Reply, Fact = Fact>,
 {
     const PROPERTIES: &[Property] = &[];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Sent,
-        EventKind::Replied,
-        EventKind::Fact,
-        EventKind::Crashed,
-        EventKind::Halted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Sent, Replied, Fact, Crashed, Halted])
+    };
 
     fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, _: &mut Judge) {
         match *event {

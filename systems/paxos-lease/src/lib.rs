@@ -112,13 +112,7 @@ impl System for PaxosLeaseSystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
-        let clients = setup.load.client_settings(setup.scenario);
-        let mistakes = clients.mistakes();
-        if mistakes.is_empty() {
-            Ok(Box::new(RetryingClients::new(clients, setup.load.clone())))
-        } else {
-            Err(mistakes)
-        }
+        setup.load.client_settings(setup.scenario).workload(setup.load.clone())
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
@@ -175,10 +169,8 @@ impl System for PaxosLeaseSystem {
         for node in healable.among.iter().filter(|node| view.is_unreadable(*node, terms)) {
             healable.among.remove(node);
         }
-        let has_lost_starts = |node: &NodeId| !view.knows_start(*node);
-        let nodes_without_starts =
-            u32::try_from(healable.among.iter().filter(has_lost_starts).count())
-                .unwrap_or(u32::MAX);
+        let without_starts = healable.among.iter().filter(|node| !view.knows_start(*node));
+        let nodes_without_starts = without_starts.collect::<NodeSet>().len();
         if nodes_without_starts == healable.among.len() || healable.among.len() < healable.at_least
         {
             return SufficientSets { among: NodeSet::EMPTY, at_least: 0, hub: false };

@@ -100,24 +100,18 @@ impl PaxosLeaseSettings {
         me: NodeId,
         scenario: &Scenario,
     ) -> Result<Config<R>, Vec<Mistake>> {
-        let mut mistakes = self.clock_mistakes(scenario);
+        self.check_clocks(scenario)?;
         let settings = Settings {
             members: scenario.cluster.nodes,
             terms: self.terms(),
             attempt: self.attempt_range(scenario),
             renewal: self.renewal_range(),
         };
-        match Config::new(me, settings, rules) {
-            Ok(config) if mistakes.is_empty() => return Ok(config),
-            Err(error) if mistakes.is_empty() => {
-                mistakes.push(Mistake::new(setting_path(error), error.to_string()));
-            }
-            _ => {}
-        }
-        Err(mistakes)
+        Config::new(me, settings, rules)
+            .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])
     }
 
-    fn clock_mistakes(&self, scenario: &Scenario) -> Vec<Mistake> {
+    fn check_clocks(&self, scenario: &Scenario) -> Result<(), Vec<Mistake>> {
         let (assumed_ppm, rate_ppm) = (self.clock_rate_bound_ppm, scenario.clocks.rate_ppm);
         let (message, help) = if assumed_ppm > 500_000 {
             let message = format!("found `{assumed_ppm}`, expected at most 500000");
@@ -128,9 +122,9 @@ impl PaxosLeaseSettings {
             );
             (message, format!("make it at least `clocks.rate_ppm`, {rate_ppm}"))
         } else {
-            return Vec::new();
+            return Ok(());
         };
-        vec![Mistake::new("settings.clock_rate_bound_ppm", message).with_help(help)]
+        Err(vec![Mistake::new("settings.clock_rate_bound_ppm", message).with_help(help)])
     }
 
     /// Returns the average time of an attempt, which is four messages, on a fast clock. A single node sends none.

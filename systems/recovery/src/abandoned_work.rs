@@ -14,7 +14,6 @@ use interregnum_core::recovery::{Epoch, Message, Notice, RankData};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The check of FS21.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AbandonedWorkCheck {
     /// The number of steps from one checkpoint to the next.

@@ -24,7 +24,7 @@ use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 
 /// The check of FS16 and FS28. It also runs that of FS27, whose table it needs.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct AccusationCheck {
     keepers: NodeSet,
     checkpoint_interval: u64,
@@ -68,14 +68,8 @@ impl AccusationCheck {
             keepers: NodeSet::first(settings.keeper_count(scenario)),
             checkpoint_interval: settings.checkpoint_every.max(1),
             window: settings.longest_until_accused(scenario),
-            agreed: AgreedEpochs::default(),
-            faults: RecentFaults::default(),
             lost_messages: LostMessages::new(settings, scenario),
-            current: CurrentEpoch::default(),
-            checked_at: LiteMap::new(),
-            starts: LiteMap::new(),
-            accusers: LiteMap::new(),
-            is_calm_phase: false,
+            ..Self::default()
         }
     }
 
@@ -301,10 +295,9 @@ impl CheckRule<Process> for AccusationCheck {
         self.faults.on_event(event, view.now());
         self.lost_messages.on_event(event, view.now());
         self.record(event, view);
-        if !self.is_calm_phase
-            && let Some(failure) = self.judge_event(event, view, judge)
-        {
-            judge.fail(failure);
+        if !self.is_calm_phase {
+            let failure = self.judge_event(event, view, judge);
+            judge.fail_on(failure);
         }
     }
 }

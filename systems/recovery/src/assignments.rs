@@ -8,7 +8,6 @@ use super::settings::OnLoss;
 use interregnum_core::recovery::{Epoch, Record, Roster};
 use interregnum_sim::prelude::*;
 
-/// The check of FS26.
 #[derive(Clone, Debug)]
 pub(super) struct AssignmentCheck {
     on_loss: OnLoss,

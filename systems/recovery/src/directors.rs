@@ -7,7 +7,6 @@ use super::properties::FS25;
 use interregnum_core::recovery::{Epoch, Notice};
 use interregnum_sim::prelude::*;
 
-/// The check of FS25.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DirectorCheck {
     /// The latest epoch that any service knows.

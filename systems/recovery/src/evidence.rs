@@ -2,7 +2,9 @@
 //! notices of nodes.
 
 use super::planted_bugs::Planted;
-use interregnum_core::recovery::{Epoch, Message, Notice, Record, Recovery, Roster};
+use interregnum_core::recovery::{
+    Epoch, Epochs, JobState, Message, Notice, RankData, Record, Recovery, Roster,
+};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
@@ -23,7 +25,6 @@ pub(super) fn forget_earliest<K: Copy + Ord, V>(
     Some(earliest)
 }
 
-/// The roster of each recent epoch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RostersByEpoch(LiteMap<Epoch, Roster>);
 
@@ -57,6 +58,16 @@ pub(super) const fn sent_notice<'a>(event: &Event<'a, Process>) -> Option<(Proce
         Event::Notified { from, notice: Layers::Upper(notice), .. } => Some((*from, notice)),
         _ => None,
     }
+}
+
+pub(super) const fn state_of(work: &RankData) -> JobState {
+    JobState { step: work.step, epoch: work.epoch, history: work.history }
+}
+
+/// Returns the newest table of epochs that any service knows.
+pub(super) fn newest_table(view: View<'_, Process>) -> Option<&Epochs> {
+    let tables = view.processes().filter_map(|process| view.machine(process)?.table());
+    tables.max_by_key(|table| table.changes)
 }
 
 /// Returns a failure whose description and evidence are one clause about a node.

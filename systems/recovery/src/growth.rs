@@ -11,7 +11,6 @@ use interregnum_sim::prelude::*;
 /// The highest number of times that the pause before the job grows may double.
 const MAX_DOUBLINGS: u64 = 10;
 
-/// The check of FL2.
 #[derive(Clone, Debug, Default)]
 pub(super) struct GrowthCheck {
     /// The longest first pause before the job grows.

@@ -7,7 +7,6 @@ use super::properties::FS14;
 use interregnum_core::recovery::{Epoch, Notice, PROGRAM};
 use interregnum_sim::prelude::*;
 
-/// The check of FS14.
 #[derive(Clone, Debug)]
 pub(super) struct IdleProgramCheck {
     programs: Vec<ProgramState>,
@@ -25,21 +24,6 @@ impl IdleProgramCheck {
     pub(super) fn new(nodes: u8) -> Self {
         Self { programs: vec![ProgramState::default(); usize::from(nodes)] }
     }
-
-    /// Judges a notice that a program sends to its proxy. A contribution in an epoch that the program was told is over
-    /// is a violation.
-    fn on_notice(&mut self, node: NodeId, notice: &Notice, judge: &mut Judge) {
-        let Some(program) = self.programs.get_mut(node.index()) else { return };
-        if let Notice::Step { epoch, step, .. } = notice {
-            program.last_working_epoch = *epoch;
-            if *epoch <= program.ended_epoch {
-                let summary = format!(
-                    "works on step {step} of {epoch}, although it was told that this epoch is over"
-                );
-                judge.fail(node_failure(&FS14, judge.now(), node, summary));
-            }
-        }
-    }
 }
 
 impl CheckRule<Process> for IdleProgramCheck {
@@ -48,8 +32,16 @@ impl CheckRule<Process> for IdleProgramCheck {
         EventKinds::of(&[EventKind::Notified, EventKind::Noticed, EventKind::Booted]);
 
     fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
-        if let Some((from, notice)) = sent_notice(event) {
-            self.on_notice(from.node, notice, judge);
+        if let Some((from, Notice::Step { epoch, step, .. })) = sent_notice(event)
+            && let Some(program) = self.programs.get_mut(from.node.index())
+        {
+            program.last_working_epoch = *epoch;
+            if *epoch <= program.ended_epoch {
+                let summary = format!(
+                    "works on step {step} of {epoch}, although it was told that this epoch is over"
+                );
+                judge.fail(node_failure(&FS14, judge.now(), from.node, summary));
+            }
         }
         match event {
             Event::Noticed { to, notice: Layers::Upper(Notice::Idle(epoch)), .. } => {

@@ -10,7 +10,6 @@ use interregnum_core::recovery::{CHECKPOINTS, JobState, Notice, PROXY, Rank, Rec
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
-/// The check of FS24.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeptStateCheck {
     /// True if the run goes on after a failure, because the scenario expects its consequence.
@@ -53,14 +52,10 @@ impl KeptStateCheck {
 
 impl CheckRule<Process> for KeptStateCheck {
     const PROPERTIES: &[Property] = &[FS24];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Notified,
-        EventKind::Durable,
-        EventKind::Erased,
-        EventKind::Damaged,
-        EventKind::Misread,
-        EventKind::Replaced,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Notified, Durable, Erased, Damaged, Misread, Replaced])
+    };
 
     fn observe(&mut self, event: &Event<'_, Process>, _: View<'_, Process>, judge: &mut Judge) {
         match event {

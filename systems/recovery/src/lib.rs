@@ -123,16 +123,6 @@ const TOLERATED_FAULTS: &[ChaosKind] = &[
     ChaosKind::HungDisk,
 ];
 
-impl RecoverySystem {
-    /// Returns the nodes that have a rank in the newest epoch known to any service.
-    fn working_nodes(view: View<'_, Process>) -> Vec<NodeId> {
-        let tables = view.processes().filter_map(|process| view.machine(process)?.table());
-        let newest = tables.max_by_key(|table| table.changes);
-        let members = newest.into_iter().flat_map(|table| &table.roster.ranks);
-        members.map(|member| member.node).collect()
-    }
-}
-
 impl System for RecoverySystem {
     type Process = Process;
     type Settings = RecoverySettings;
@@ -178,13 +168,7 @@ impl System for RecoverySystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
-        let clients = setup.load.client_settings(setup.scenario);
-        let mistakes = clients.mistakes();
-        if mistakes.is_empty() {
-            Ok(Box::new(RetryingClients::new(clients, setup.load.clone())))
-        } else {
-            Err(mistakes)
-        }
+        setup.load.client_settings(setup.scenario).workload(setup.load.clone())
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
@@ -293,7 +277,8 @@ impl System for RecoverySystem {
     }
 
     fn resolve(&self, word: &str, _: Option<&Value>, view: View<'_, Process>) -> Vec<ProcessId> {
-        let working_nodes = Self::working_nodes(view);
+        let ranks = evidence::newest_table(view).into_iter().flat_map(|table| &table.roster.ranks);
+        let working_nodes: Vec<_> = ranks.map(|member| member.node).collect();
         let processes_of =
             |part: NodePart| working_nodes.iter().map(move |node| ProcessId { node: *node, part });
         match word {

@@ -19,7 +19,6 @@ use litemap::LiteMap;
 /// contribution to the step before. These are three steps, and the fourth is a margin.
 const MAX_RECENT_STEPS: usize = 4;
 
-/// The check of FS4, FS5 and FS20.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LockstepCheck {
     epochs: LiteMap<Epoch, EpochProgress>,
@@ -104,11 +103,7 @@ impl LockstepCheck {
         }
         let first = progress.histories.entry(step).or_insert((contribution.history, node, now));
         let (first_history, first_node, first_at) = *first;
-        if progress.histories.len() > MAX_RECENT_STEPS
-            && let Some(oldest) = progress.histories.first().map(|(step, _)| *step)
-        {
-            progress.histories.remove(&oldest);
-        }
+        forget_earliest(&mut progress.histories, MAX_RECENT_STEPS);
         if first_node != node {
             judge.exercised(&FS5);
         }

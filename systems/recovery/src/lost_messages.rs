@@ -12,7 +12,7 @@ use litemap::LiteMap;
 use std::collections::VecDeque;
 
 /// The messages that the network has recently lost at random.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct LostMessages {
     /// The least number of lost messages that explain a long wait.
     needed_count: usize,
@@ -53,8 +53,7 @@ impl LostMessages {
             needed_beats: usize::try_from(silence / slowest_beat).unwrap_or(1).max(1),
             patience: settings.patience(scenario),
             window: settings.longest_until_accused(scenario),
-            losses: VecDeque::new(),
-            working_epochs: LiteMap::new(),
+            ..Self::default()
         }
     }
 

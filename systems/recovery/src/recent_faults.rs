@@ -17,7 +17,6 @@ enum Disturbance {
     Other,
 }
 
-/// The faults so far.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecentFaults {
     /// The faults in effect, by their ids.

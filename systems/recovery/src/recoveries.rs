@@ -170,11 +170,8 @@ impl RecoveryHistory {
             let history = self.ranks.entry(rank).or_default();
             history.end_term(node, &recovery, lost_since, &self.last_steps);
             let who = format!("{node}, {}", recovery.epoch);
-            push_bounded(
-                &mut history.terms,
-                MAX_RECOVERIES,
-                (node, HolderTerm { who, from_ns: now.0, ended: None }),
-            );
+            let term = HolderTerm { who, from_ns: now.0, ended: None };
+            push_bounded(&mut history.terms, MAX_RECOVERIES, (node, term));
         }
         self.last_steps.clear();
         self.recent_steps.clear();
@@ -192,12 +189,7 @@ impl RecoveryHistory {
                 stand_still(term, since);
             }
             let stretches = history.periods.iter().cloned().collect();
-            RoleLane {
-                name: format!("rank {}", rank.0),
-                verb: "worked".to_owned(),
-                terms,
-                stretches,
-            }
+            RoleLane { terms, stretches, ..RoleLane::new(&format!("rank {}", rank.0), "worked") }
         };
         self.ranks.iter().map(to_lane).collect()
     }

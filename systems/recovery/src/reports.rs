@@ -11,7 +11,6 @@ use interregnum_core::recovery::{
 };
 use interregnum_sim::prelude::*;
 
-/// The check of FS23.
 #[derive(Clone, Debug)]
 pub(super) struct ReportCheck {
     steps_per_task: u64,

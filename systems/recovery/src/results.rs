@@ -47,7 +47,6 @@ struct PlainStep {
 }
 
 impl PlainState {
-    /// Computes the next step.
     fn advance(&mut self) -> PlainStep {
         let contributions: Vec<_> = self.ranks.iter().map(RankData::contribution).collect();
         let shared = (self.ranks.first().map_or(0, |rank| rank.shared), self.weights);
@@ -89,18 +88,8 @@ impl PlainLoop {
         self.blocks.push_back(Block { steps, end: state });
         self.blocks.len() - 1
     }
-
-    pub(super) fn contribution(&mut self, step: u64, rank: Rank) -> Option<(u64, Gradient)> {
-        self.step(step).contributions.get(rank.index()).copied()
-    }
-
-    /// Returns the value and the weights that all ranks share after this number of steps.
-    pub(super) fn shared(&mut self, steps: u64) -> (u64, Weights) {
-        self.step(steps).shared
-    }
 }
 
-/// The check of FS11.
 #[derive(Clone, Debug)]
 pub(super) struct ResultCheck {
     plain_loop: PlainLoop,
@@ -133,7 +122,8 @@ impl CheckRule<Process> for ResultCheck {
         if let Some((from, Message::Contribute { epoch, step, own, .. })) = sent_message(event) {
             judge.exercised_if(&FS11, *self.first_epoch.get_or_insert(*epoch) != *epoch);
             let (rank, gradient) = (own.rank, own.gradient);
-            if self.plain_loop.contribution(*step, rank) != Some((own.value, gradient)) {
+            let expected = self.plain_loop.step(*step).contributions.get(rank.index());
+            if expected != Some(&(own.value, gradient)) {
                 let summary = format!(
                     "contributes {:x} and the gradient {:?} to step {step} as {rank:?}",
                     own.value, gradient.sums
@@ -144,22 +134,17 @@ impl CheckRule<Process> for ResultCheck {
         if let Event::Called { id, call: Layers::Upper(Call::Digest { after }), .. } = event {
             self.open_calls.insert(*id, *after);
         }
-        if let Event::Replied { process, id, reply } = event {
-            let after = self.open_calls.remove(id);
-            if let (Some(after), Layers::Upper(Reply::Digest(JobResult { task, .. }))) =
-                (after, reply)
-                && *task <= after
-            {
+        let Event::Replied { process, id, reply } = event else { return };
+        let after = self.open_calls.remove(id);
+        if let Layers::Upper(Reply::Digest(JobResult { task, value, weights })) = **reply {
+            if let Some(after) = after.filter(|after| task <= *after) {
                 let summary = format!(
                     "sends the result of task {task} to a client that asks for one later than task {after}"
                 );
                 judge.fail(node_failure(&FS11, now, process.node, summary));
             }
-        }
-        if let Event::Replied { process, reply: Layers::Upper(Reply::Digest(digest)), .. } = event {
-            let JobResult { task, value, weights } = *digest;
             judge.exercised(&FS11);
-            if self.plain_loop.shared(task * self.steps_per_task) != (value, weights) {
+            if self.plain_loop.step(task * self.steps_per_task).shared != (value, weights) {
                 let summary = format!(
                     "tells a client that the result of task {task} is {value:x} with the weights {weights:?}"
                 );

@@ -6,7 +6,8 @@
 //! once more by itself.
 
 use super::evidence::{
-    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, node_failure, sent_message, sent_notice,
+    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, newest_table, node_failure,
+    sent_message, sent_notice, state_of,
 };
 use super::properties::{FS5, FS6, FS12, FS19, FS22};
 use interregnum_core::recovery::{
@@ -18,7 +19,6 @@ use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The check of FS5, FS6, FS12, FS19 and FS22.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RollbackCheck {
     checkpoint_interval: u64,
@@ -225,13 +225,11 @@ impl RollbackCheck {
         let (stable_in, stable) = self.newest_stable;
         if epoch >= stable_in && state.step > stable.step {
             self.newest_stable = (epoch, state);
-            self.drop_checkpoints_before(first_needed_step(view));
+            // The table may lag behind the reports of proxies, and the next epoch is judged by the table.
+            let first_needed = newest_table(view).map_or(0, Epochs::needed_from);
+            self.checkpoints_by_slot.retain(|_, (_, state)| state.step >= first_needed);
+            self.saved_checkpoints.retain(|(_, _, state)| state.step >= first_needed);
         }
-    }
-
-    fn drop_checkpoints_before(&mut self, step: u64) {
-        self.checkpoints_by_slot.retain(|_, (_, state)| state.step >= step);
-        self.saved_checkpoints.retain(|(_, _, state)| state.step >= step);
     }
 
     /// Returns the last epoch before this one that reached a step, and that step.
@@ -382,18 +380,6 @@ const fn oldest_kept(latest: Epoch) -> Epoch {
     Epoch(latest.0.saturating_sub(16))
 }
 
-/// Returns the state to which the data of a rank belongs.
-const fn state_of(work: &RankData) -> JobState {
-    JobState { step: work.step, epoch: work.epoch, history: work.history }
-}
-
-/// Returns the first step whose checkpoints the last two stable states need, according to the newest table of epochs.
-/// The table may lag behind the reports of proxies, and the next epoch is judged by the table.
-fn first_needed_step(view: View<'_, Process>) -> u64 {
-    let tables = view.processes().filter_map(|process| view.machine(process)?.table());
-    tables.max_by_key(|table| table.changes).map_or(0, Epochs::needed_from)
-}
-
 /// Returns the node if this event shows that its disk lost a checkpoint, or could not read one for the proxy.
 fn damaged_node(event: &Event<'_, Process>) -> Option<NodeId> {
     let (node, at) = match event {
@@ -440,18 +426,13 @@ fn abandoned_stable_state(
 
 impl CheckRule<Process> for RollbackCheck {
     const PROPERTIES: &[Property] = &[FS5, FS6, FS12, FS19, FS22];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Durable,
-        EventKind::DiskDone,
-        EventKind::Damaged,
-        EventKind::Misread,
-        EventKind::Replaced,
-        EventKind::Booted,
-        EventKind::Sent,
-        EventKind::Delivered,
-        EventKind::Notified,
-        EventKind::Replied,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[
+            Durable, DiskDone, Damaged, Misread, Replaced, Booted, Sent, Delivered, Notified,
+            Replied,
+        ])
+    };
 
     fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
         self.rosters.on_event(event);

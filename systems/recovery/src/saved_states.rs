@@ -3,7 +3,7 @@
 //! The check judges each notice in which a proxy calls a checkpoint saved by the content of the disks at that moment.
 
 use super::evidence::{
-    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, node_failure, sent_notice,
+    KEPT_EPOCHS, Process, RostersByEpoch, forget_earliest, node_failure, sent_notice, state_of,
 };
 use super::properties::FS13;
 use interregnum_core::recovery::{
@@ -13,7 +13,6 @@ use interregnum_core::recovery::{
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The check of FS13.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SavedStateCheck {
     /// True if the run goes on after a failure, because the scenario expects its consequence.
@@ -54,9 +53,8 @@ impl SavedStateCheck {
                 record: &Layers::Upper(Record::Checkpoint { rank, work }),
                 ..
             } => {
-                let state = JobState { step: work.step, epoch: work.epoch, history: work.history };
-                self.checkpoints
-                    .insert((node, at.slot), Checkpoint { rank, state, is_damaged: false });
+                let checkpoint = Checkpoint { rank, state: state_of(&work), is_damaged: false };
+                self.checkpoints.insert((node, at.slot), checkpoint);
             }
             Event::Durable { node, record: Layers::Upper(Record::Roster(roster)), .. } => {
                 self.latest_epoch = self.latest_epoch.max(roster.epoch);

@@ -13,7 +13,7 @@ const FLOWER_COUNT: u64 = 150;
 const MAX_MARKS: usize = 200;
 
 /// The curve of the error, and the results of some tasks.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct TrainingCurve {
     curve: Curve,
     /// The latest epoch in which a step was completed.
@@ -28,13 +28,8 @@ pub(super) struct TrainingCurve {
 
 impl TrainingCurve {
     pub(super) fn new() -> Self {
-        Self {
-            curve: Curve::new("Mean squared error of the trained model", "mm²", 3),
-            epoch: Epoch::default(),
-            step: 0,
-            unmarked_count: 0,
-            results: LiteMap::new(),
-        }
+        let curve = Curve::new("Mean squared error of the trained model", "mm²", 3);
+        Self { curve, ..Self::default() }
     }
 
     fn on_step(&mut self, now: u64, epoch: Epoch, step: u64, gradient: Gradient) {

@@ -249,14 +249,10 @@ where
     M: Machine<Message = Message<u64>, Record = Record<u64>, Reply = Reply<u64>>,
 {
     const PROPERTIES: &[Property] = &[RI7, RI8, RI9];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Sent,
-        EventKind::Durable,
-        EventKind::Replied,
-        EventKind::Written,
-        EventKind::Damaged,
-        EventKind::Booted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Sent, Durable, Replied, Written, Damaged, Booted])
+    };
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
-/// The highest timestamps ordered and written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
 pub(super) struct HighestTimestamps {
     pub(super) ordered: Timestamp,
@@ -28,6 +27,12 @@ impl HighestTimestamps {
     }
 }
 
+impl Default for HighestTimestamps {
+    fn default() -> Self {
+        Self::NONE
+    }
+}
+
 impl fmt::Display for HighestTimestamps {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ordered, {} written", self.ordered, self.written)
@@ -35,7 +40,7 @@ impl fmt::Display for HighestTimestamps {
 }
 
 /// The durable state of one block on one brick.
-#[derive(Clone, Copy, Debug, StableHash)]
+#[derive(Clone, Copy, Debug, Default, StableHash)]
 pub(super) struct DurableBlock {
     copies: [HighestTimestamps; 2],
     /// The highest timestamps that were in both copies at some time.
@@ -55,16 +60,6 @@ impl DurableBlock {
         };
         if now_in_both != self.in_both_copies && now_in_both.covers(self.in_both_copies) {
             (self.in_both_copies, self.durable_since) = (now_in_both, now);
-        }
-    }
-}
-
-impl Default for DurableBlock {
-    fn default() -> Self {
-        Self {
-            copies: [HighestTimestamps::NONE; 2],
-            in_both_copies: HighestTimestamps::NONE,
-            durable_since: TrueTime::ZERO,
         }
     }
 }
@@ -127,15 +122,14 @@ impl<V> BrickCheck<V> {
         let brick_blocks = (0..self.bricks).map(NodeId).map(|node| {
             (node, self.durable_blocks.get(&(block, node)).copied().unwrap_or_default())
         });
-        let has_written = |durable: &DurableBlock| durable.in_both_copies.written >= timestamp;
-        if brick_blocks.clone().filter(|(_, durable)| has_written(durable)).count() * 2
-            > usize::from(self.bricks)
-        {
+        let holders =
+            brick_blocks.filter(|(_, durable)| durable.in_both_copies.written >= timestamp);
+        if holders.clone().count() * 2 > usize::from(self.bricks) {
             return;
         }
         let summary = format!("{block:?} is acknowledged with {timestamp}, but on too few disks");
         let mut failure = Failure::new(&RI5, summary);
-        for (node, durable) in brick_blocks.filter(|(_, durable)| has_written(durable)) {
+        for (node, durable) in holders {
             failure =
                 failure.because(durable.durable_since, node, format!("has {timestamp} or newer"));
         }
@@ -150,13 +144,10 @@ where
     M: Machine<Record = Record<V>, Call = Call<V>, Reply = Reply<V>>,
 {
     const PROPERTIES: &[Property] = &[RI5, RI6];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Durable,
-        EventKind::Called,
-        EventKind::Replied,
-        EventKind::Crashed,
-        EventKind::Halted,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Durable, Called, Replied, Crashed, Halted])
+    };
 
     fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
         match *event {

@@ -8,7 +8,6 @@ use interregnum_core::register::{Reply, Timer};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// A call without an answer.
 #[derive(Clone, Copy, Debug)]
 struct OpenCall {
     process: ProcessId,
@@ -63,7 +62,7 @@ impl CallCheck {
     }
 
     /// Judges the time of an answer, or of a call that is lost because the process or the run has ended.
-    fn judge_time(&mut self, call: OpenCall, judge: &mut Judge) {
+    fn judge_time(&self, call: OpenCall, judge: &mut Judge) {
         let took = self.now.since(call.due_since);
         judge.took(&V12, took);
         let bound = if call.must_succeed { self.healthy_bound } else { self.bound };
@@ -118,16 +117,10 @@ where
     M: Machine<Reply = Reply<V>, Timer = Timer>,
 {
     const PROPERTIES: &[Property] = &[V12];
-    const EVENTS: EventKinds = EventKinds::of(&[
-        EventKind::Calm,
-        EventKind::Called,
-        EventKind::Fired,
-        EventKind::Replied,
-        EventKind::Crashed,
-        EventKind::Halted,
-        EventKind::Paused,
-        EventKind::Resumed,
-    ]);
+    const EVENTS: EventKinds = {
+        use EventKind::*;
+        EventKinds::of(&[Calm, Called, Fired, Replied, Crashed, Halted, Paused, Resumed])
+    };
 
     fn bounds(&self) -> Vec<(Property, Span)> {
         vec![(V12, self.bound)]
@@ -171,9 +164,9 @@ where
 
     fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         self.now = view.now();
-        let calls = self.open_calls.values().copied();
-        let calls: Vec<_> = calls.filter(|call| !self.paused.contains_key(&call.process)).collect();
-        calls.into_iter().for_each(|call| self.judge_time(call, judge));
+        let calls =
+            self.open_calls.values().filter(|call| !self.paused.contains_key(&call.process));
+        calls.for_each(|call| self.judge_time(*call, judge));
     }
 
     /// After the time in which nodes restart, each client makes a call within the time of another one. The answer to it

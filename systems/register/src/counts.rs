@@ -3,7 +3,6 @@
 use interregnum_core::register::{Call, Reply};
 use interregnum_sim::prelude::*;
 
-/// The number of calls with each outcome.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct OutcomeCounts {
     read_count: u64,

@@ -45,6 +45,7 @@ use interregnum_core::register::{Config, Message, Register, Reply, Ticket, recor
 use interregnum_sim::check::StrictLinearizability;
 use interregnum_sim::prelude::*;
 use interregnum_sim::system::{Chunk, EndOfClaims};
+use sequential_blocks::SequentialBlocks;
 
 /// The storage register, with the planted bug that a scenario names, if any.
 #[derive(Clone, Copy, Debug, Default)]
@@ -135,18 +136,12 @@ impl System for RegisterSystem {
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
         let bricks = setup.settings.brick_count(setup.scenario);
-        let linearizability = Linearizability::new(
-            &properties::RI1,
-            sequential_blocks::SequentialBlocks,
-            CheckerBudget::default(),
-        );
+        let budget = CheckerBudget::default();
+        let linearizability = Linearizability::new(&properties::RI1, SequentialBlocks, budget);
         // RI2 drops no operation, and fails whenever RI1 does.
         let linearizability = linearizability.remembering(2_048 + 16 * setup.load.clients as usize);
-        let strict_linearizability = StrictLinearizability::new(
-            &properties::RI2,
-            sequential_blocks::SequentialBlocks,
-            CheckerBudget::default(),
-        );
+        let strict_linearizability =
+            StrictLinearizability::new(&properties::RI2, SequentialBlocks, budget);
         let overlap = setup.load.most_overlapping_calls(setup.settings, setup.scenario);
         // Evidence from disks and messages explains more than that from clients, so those checks come first.
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![

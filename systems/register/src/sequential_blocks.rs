@@ -10,7 +10,6 @@ pub(super) struct SequentialBlocks;
 pub(super) enum Output {
     /// The value that the block holds.
     Value(Option<u64>),
-    /// The value was written.
     Written,
     /// The block held this value instead of the expected one.
     Refused(Option<u64>),

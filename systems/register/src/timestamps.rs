@@ -8,7 +8,6 @@ use interregnum_core::register::{BlockId, Message, Record, Timestamp};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The use of a timestamp by a coordinator.
 #[derive(Clone, Copy, Debug, StableHash)]
 struct TimestampUse<V> {
     block: BlockId,
@@ -68,7 +67,12 @@ impl<V: OpaqueValue> TimestampCheck<V> {
         {
             judge.checked(&RI4);
             return (timestamp.node != coordinator).then(|| {
-                self.foreign_timestamp_failure(now, coordinator, timestamp, known_use.first_seen)
+                let (first_seen_at, first_node) = known_use.first_seen;
+                let summary =
+                    format!("{coordinator} uses {timestamp}, which belongs to another node");
+                Failure::new(&RI4, summary)
+                    .because(first_seen_at, first_node, format!("uses {timestamp}"))
+                    .because(now, coordinator, format!("uses {timestamp}"))
             });
         }
         let previous = self.latest_by_node.insert(coordinator, timestamp);
@@ -105,18 +109,6 @@ impl<V: OpaqueValue> TimestampCheck<V> {
             use_count - known_use.number < self.kept_count
                 || self.newest_by_block.get(&known_use.block) == Some(timestamp)
         });
-    }
-
-    fn foreign_timestamp_failure(
-        &self,
-        now: TrueTime,
-        coordinator: NodeId,
-        timestamp: Timestamp,
-        (first_seen_at, first_node): (TrueTime, NodeId),
-    ) -> Failure {
-        Failure::new(&RI4, format!("{coordinator} uses {timestamp}, which belongs to another node"))
-            .because(first_seen_at, first_node, format!("uses {timestamp}"))
-            .because(now, coordinator, format!("uses {timestamp}"))
     }
 
     /// Judges a value with this timestamp in a message or on a disk.

@@ -97,7 +97,6 @@ impl Manager {
         self.director.as_ref()?.term(now)
     }
 
-    /// Returns true if this service directs the recovery.
     pub(super) fn directs<R: Rules>(&self, config: &Config<R>, now: LocalTime) -> bool {
         match self.director {
             Some(_) => config.rules.may_direct(self.term(now).is_some()),

@@ -102,8 +102,10 @@ enum Stage {
     /// The node is no member, or has left the epoch.
     NotMember,
     /// The service is ending the proxy and the library of an earlier epoch. Contains those that have not ended yet.
-    Ending { proxy: bool, library: bool },
-    /// The roster is being written to disk.
+    Ending {
+        proxy: bool,
+        library: bool,
+    },
     WritingRoster,
     /// The proxy was started. Contains its life, once the proxy has reported it.
     Launched(Option<Life>),

@@ -36,14 +36,12 @@ use alloc::vec::Vec;
 use core::fmt;
 use litemap::LiteMap;
 
-/// The proxy of one node.
 #[derive(Debug)]
 pub(super) struct Proxy {
     /// The members of the epoch.
     roster: Roster,
     /// The ranks of this node. A spare has none.
     ranks: Vec<Rank>,
-    /// The life of the library, once known.
     library_life: Option<Life>,
     /// True once the library has connected.
     is_connected: bool,
@@ -101,7 +99,6 @@ enum Stage {
 #[derive(Clone, Copy, Debug)]
 struct PendingCheckpoint {
     work: RankData,
-    /// True if it is durable on this node.
     is_durable_here: bool,
     /// True if it is durable on the node with the second copy.
     is_durable_next: bool,

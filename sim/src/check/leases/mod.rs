@@ -135,7 +135,6 @@ impl<M: Machine, B: Ballot> LeaseCheck<M, B> {
         }
     }
 
-    /// Returns the state of each node, with its id.
     fn watched_nodes(&self) -> impl Iterator<Item = (NodeId, &WatchedNode<B>)> {
         (0..=u8::MAX).map(NodeId).zip(&self.nodes)
     }
@@ -533,15 +532,11 @@ impl<M: Machine, B: Ballot> Check<M> for LeaseCheck<M, B> {
             }
             _ => {}
         }
-        if let Some(failure) = (self.decode)(event).and_then(|event| self.on_event(view, event)) {
-            report.fail(failure);
-        }
+        report.fail_on((self.decode)(event).and_then(|event| self.on_event(view, event)));
     }
 
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.excessive_claim.take() {
-            report.fail(failure);
-        }
+        report.fail_on(self.excessive_claim.take());
     }
 
     fn held_back(&self) -> Option<&Failure> {

@@ -31,7 +31,6 @@ impl<B> Grant<B> {
     }
 }
 
-/// A lease that a node claims to hold.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClaimedLease<B> {
     pub(super) ballot: B,
@@ -80,7 +79,6 @@ pub(super) struct WatchedNode<B> {
     silence_after_restart: Span,
     /// The call that the current step received, with the time.
     pub(super) current_call: Option<(CallId, TrueTime)>,
-    /// The parameters that apply to the node.
     pub(super) parameters: LeaseParameters,
 }
 
@@ -227,12 +225,10 @@ impl<B: Ballot> WatchedNode<B> {
         }
     }
 
-    /// Returns true if the node is certainly not silent at `local_now`.
     pub(super) fn is_certainly_not_silent(&self, local_now: LocalTime) -> bool {
         self.may_be_silent_until.is_passed(local_now)
     }
 
-    /// Records that the node has promised `ballot`.
     pub(super) fn on_promise(&mut self, local_now: LocalTime, ballot: B) {
         self.on_participation(local_now);
         self.promised_ballot = self.promised_ballot.max(Some(ballot));

@@ -13,7 +13,6 @@ use super::{OperationId, Sequential};
 use interregnum_core::StableHash;
 use std::collections::BTreeMap;
 
-/// The change of state that an operation makes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub(super) struct StateChange<T> {
     /// The state after the operation. This field must stay first: `leading_to` relies on the derived order.

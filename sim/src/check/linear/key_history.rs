@@ -108,7 +108,6 @@ pub(super) enum WaitingEvent {
 /// The reason why the checker stops judging a key.
 #[derive(Debug)]
 pub(super) enum JudgeError<S: Sequential> {
-    /// The budget is used up.
     BudgetSpent,
     /// The history is not linearizable.
     Violated(Box<HistoryViolation<S>>),
@@ -121,7 +120,6 @@ pub(super) struct KeyHistory<S: Sequential> {
     /// The operations that are pending before the waiting events, followed by those that the waiting events invoke.
     pub(super) operations: OperationMap<Operation<S>>,
     pub(super) waiting_events: VecDeque<WaitingEvent>,
-    /// The number of operations that are pending.
     pub(super) pending_count: usize,
     /// The newest operation that has been pending so far.
     pub(super) newest_id: Option<OperationId>,

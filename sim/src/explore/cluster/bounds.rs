@@ -62,7 +62,6 @@ pub(super) const ACTIVE_BOUND: usize = 17;
 /// A fault is excluded because the node is not among the `unsteady` ones.
 pub(super) const UNSTEADY_BOUND: usize = 18;
 
-/// Returns the initial value of each budget.
 fn initial_amounts(bounds: &SearchBounds) -> [(Budget, u8); Budgets::COUNT] {
     [
         (Budget::Crashes, bounds.crashes),
@@ -119,7 +118,6 @@ pub(super) const fn has_node_faults(bounds: &SearchBounds) -> bool {
     crashes > 0 || power_losses > 0 || pauses > 0 || disk_errors > 0
 }
 
-/// Returns the budgets at the beginning of a search.
 pub(super) fn initial_budgets(bounds: &SearchBounds) -> Budgets {
     let mut all = [0; Budgets::COUNT];
     for (budget, amount) in initial_amounts(bounds) {

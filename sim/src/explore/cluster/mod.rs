@@ -85,7 +85,6 @@ pub struct ClusterModel<'s, S: ExplorableSystem> {
     /// The number of nodes that are computers. They have the lowest numbers. The other nodes stand for shared disks and
     /// never crash.
     computer_count: usize,
-    /// The configuration of each node.
     configs: Vec<<S::Process as Machine>::Config>,
     /// The invariants that are checked.
     properties: Vec<&'static Property>,

@@ -50,7 +50,6 @@ pub(super) struct StepEffects {
     pub(super) clock_reader: Option<ProcessId>,
     /// True if an event has ended the claims of the system, so that no property need hold after it.
     pub(super) claims_ended: bool,
-    /// True if a node refused a call of a client.
     pub(super) has_refused_call: bool,
 }
 

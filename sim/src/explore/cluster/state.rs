@@ -39,7 +39,6 @@ impl<M: Machine> NetworkMessage<M> {
         Arc::new(Self { fingerprint, sent })
     }
 
-    /// Returns the index of the node that receives the message.
     pub(super) const fn receiver_index(&self) -> usize {
         self.sent.envelope.receiver_index as usize
     }

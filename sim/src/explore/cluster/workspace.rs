@@ -341,7 +341,6 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         Some(StepResult::Wrong(failure))
     }
 
-    /// Returns true if the step has not changed the state of its node.
     fn is_node_unchanged(&self, state: &ClusterState<M>) -> bool {
         let previous = &state.nodes[self.next.changed_node];
         let node_state = self.next.node_state.as_ref();
