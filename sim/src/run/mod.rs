@@ -131,6 +131,7 @@ fn service_guarantee<'r, S: System>(
         property: system.service(),
         bound: system.calm_bound(setup),
         shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
+        has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
         required_nodes: Box::new(|view, sets| RequiredNodes {
             serving: match system.membership().filter(|_| !sets.is_empty()) {
                 Some(membership) => sets.iter().map(|set| membership.core_of(*set, view)).collect(),

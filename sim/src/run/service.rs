@@ -67,6 +67,7 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) bound: Span,
     /// The length of the shortest outage that is reported.
     pub(crate) shortest_outage: Span,
+    pub(crate) has_local_clients: bool,
     /// Returns the nodes and disks that the system needs to serve.
     pub(crate) required_nodes: RequiredNodesOf<'r, M>,
 }
@@ -223,6 +224,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     ) {
         let now = view.now();
         match event {
+            Event::Asked { to, .. }
+                if self.member_sets.first().is_some_and(|members| !members.contains(to.node))
+                    && self.guarantee.as_ref().is_some_and(|it| it.has_local_clients) => {}
             Event::Asked { client, .. } => {
                 self.was_served.entry(*client).or_default();
                 self.waiting_since.get_or_insert(now);

@@ -31,6 +31,11 @@ pub trait Membership<M: Machine> {
     /// the nodes that know are down.
     fn members(&self, view: View<'_, M>) -> Option<(u64, NodeSet)>;
 
+    /// Returns true if each client belongs to one node, so that those of spares and removed nodes wait for no service.
+    fn has_local_clients(&self) -> bool {
+        false
+    }
+
     /// Returns the subsets of these members that can serve. It replaces [`System::core`](super::System::core) in
     /// scenarios with spares or changes.
     fn core_of(&self, members: NodeSet, _view: View<'_, M>) -> SufficientSets {

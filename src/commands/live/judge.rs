@@ -4,7 +4,6 @@ use super::cluster::{ClusterFolder, SCENARIO_FILE, data_folder, read_calls, read
 use crate::Program;
 use crate::args::{JudgeArgs, OutputArgs};
 use crate::exit::{CommandResult, Exit};
-use crate::input;
 use crate::io::Io;
 use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
@@ -59,7 +58,7 @@ fn without_unjudged_parts(system: &dyn AnySystem, scenario: &Scenario) -> (Scena
 /// The faults of the scenario have already hit the real processes. They are only listed, and not injected again.
 pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CommandResult {
     let path = args.folder.join(SCENARIO_FILE);
-    let loaded = input::load_scenario(program, &path, io).ok_or("nothing was judged")?;
+    let loaded = super::load_scenario(program, &path, io).ok_or("nothing was judged")?;
     let system = program.registry.find(&loaded.scenario.system);
     let system = system.ok_or("the system is not known")?;
     let (scenario, caveats) = without_unjudged_parts(system, &loaded.scenario);

@@ -29,9 +29,23 @@ use interregnum_reports::shell_quoted;
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::registry::live::LiveScenario;
 use interregnum_sim::run::time_until_calm;
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::scenario::{Members, Scenario};
 use processes::Processes;
 use std::collections::BTreeSet;
+use std::path::Path;
+
+/// An empty `workload.members` may only choose a machine that is simulated, so it is then left out.
+fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Option<LoadedScenario> {
+    let mut loaded = input::load_scenario(program, path, io)?;
+    let LoadedScenario { scenario, prepared, .. } = &mut loaded;
+    if prepared.live().is_none()
+        && scenario.has_fixed_members()
+        && scenario.workload.remove(Members::FIELD).is_some()
+    {
+        *prepared = program.registry.find(&scenario.system)?.prepare(scenario).ok()?;
+    }
+    Some(loaded)
+}
 
 /// Returns the processes of a scenario, if its system supports real computers.
 fn live_system(loaded: &LoadedScenario) -> Result<&dyn LiveScenario, String> {
@@ -71,7 +85,7 @@ fn run_cluster(
     args: &LiveArgs,
     io: &mut Io,
 ) -> Result<BTreeSet<ProcessId>, String> {
-    let loaded = input::load_scenario(program, &args.path, io).ok_or("nothing was run")?;
+    let loaded = load_scenario(program, &args.path, io).ok_or("nothing was run")?;
     let live = live_system(&loaded)?;
     let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0)).unwrap_or(1);
     let faults = FaultSchedule::plan(&loaded.scenario)?;

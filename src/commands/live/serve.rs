@@ -4,7 +4,6 @@ use super::cluster::{ClusterFolder, data_folder};
 use crate::Program;
 use crate::args::ServeArgs;
 use crate::exit::{CommandResult, Exit};
-use crate::input;
 use crate::io::Io;
 use interregnum_core::{Life, NodeId, NodePart, ProcessId};
 use interregnum_host::{DataFolder, Node, NodeControl, NodeFaults};
@@ -93,7 +92,7 @@ fn prepare_node(
 ) -> Result<(Node, Life), String> {
     let cluster = ClusterFolder::read(&args.folder)?;
     let path = cluster.scenario_path();
-    let loaded = input::load_scenario(program, &path, io).ok_or("the scenario cannot be read")?;
+    let loaded = super::load_scenario(program, &path, io).ok_or("the scenario cannot be read")?;
     let live = super::live_system(&loaded)?;
     let process = live.processes()?.into_iter().find(|process| process.id == id);
     let process = process.ok_or_else(|| format!("the cluster has no process {id}"))?;

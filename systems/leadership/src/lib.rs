@@ -386,6 +386,10 @@ impl Membership<Process> for LeadershipSystem {
         view.with_layer(eras::complete_era)
     }
 
+    fn has_local_clients(&self) -> bool {
+        true
+    }
+
     /// To act, a client may have to reach the store on any other node. No node passes on its requests.
     fn core_of(&self, members: NodeSet, view: View<'_, Process>) -> SufficientSets {
         SufficientSets { hub: false, ..view.with_layer(|view| eras::healable_nodes(members, view)) }

@@ -8,13 +8,12 @@ use crate::members::Members;
 use crate::process::Process;
 use crate::properties::V14;
 use interregnum_core::leadership::{Epoch, Notice, Priority, RoleId, SERVICE, Status};
-use interregnum_core::{Layers, ProcessId, Span};
+use interregnum_core::{Layers, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::{Ratio, Scenario};
 use litemap::LiteMap;
-use std::collections::BTreeSet;
 
 /// The last request of a client for a role.
 #[derive(Clone, Copy, Debug)]
@@ -43,8 +42,8 @@ pub(super) struct PriorityCheck {
     /// True if the scenario leaves time to judge elections after a lossy network, until they were judged for as long as
     /// `recovery_bound`.
     prolongs_calm: bool,
-    /// The faults in effect.
-    faults: BTreeSet<u32>,
+    /// The faults in effect, each with the nodes that it may disturb.
+    faults: LiteMap<u32, NodeSet>,
     /// The time at which the last fault ended or the last process crashed.
     quiet_since: TrueTime,
     members: Members,
@@ -64,13 +63,17 @@ impl PriorityCheck {
             recovery_bound,
             is_network_lossy,
             prolongs_calm: is_network_lossy && has_long_calm,
-            faults: BTreeSet::new(),
+            faults: LiteMap::new(),
             quiet_since: TrueTime::ZERO,
             members: Members::new(scenario.founders()),
             stays_faulty: false,
             requests: LiteMap::new(),
             last_epochs: LiteMap::new(),
         }
+    }
+
+    fn is_disturbed(&self) -> bool {
+        self.faults.values().any(|nodes| !nodes.intersection(self.members.nodes).is_empty())
     }
 
     /// Records the client's changed requests. The previous priority stays possible until the new one is in the log.
@@ -107,7 +110,7 @@ impl PriorityCheck {
         let is_election = epoch > *last_epoch;
         *last_epoch = epoch.max(*last_epoch);
         let has_recovered = now.since(self.quiet_since) > self.recovery_bound;
-        if is_election && self.faults.is_empty() && has_recovered && !self.is_network_lossy {
+        if is_election && !self.is_disturbed() && has_recovered && !self.is_network_lossy {
             self.judge_election(client, (role, epoch), judge);
         }
         if let Some(request) = self.requests.get_mut(&(role, client)) {
@@ -194,13 +197,16 @@ impl CheckRule<Process> for PriorityCheck {
                 self.requests.retain(|(_, client), _| *client != process);
                 self.quiet_since = now;
             }
-            Event::FaultBegan { index, .. } => drop(self.faults.insert(index)),
+            Event::FaultBegan { index, kind: "crash" | "power_loss" | "pause", nodes } => {
+                self.faults.insert(index, nodes);
+            }
+            Event::FaultBegan { index, .. } => drop(self.faults.insert(index, view.nodes())),
             Event::FaultEnded { index, .. } => {
                 self.faults.remove(&index);
                 self.quiet_since = now;
             }
             Event::Calm { core } => {
-                self.stays_faulty = !self.members.nodes.is_subset(core) || !self.faults.is_empty();
+                self.stays_faulty = !self.members.nodes.is_subset(core) || self.is_disturbed();
                 if std::mem::take(&mut self.is_network_lossy) {
                     self.quiet_since = now;
                 }
@@ -211,6 +217,6 @@ impl CheckRule<Process> for PriorityCheck {
     }
 
     fn settled(&self) -> bool {
-        !self.prolongs_calm || self.stays_faulty || !self.faults.is_empty()
+        !self.prolongs_calm || self.stays_faulty || self.is_disturbed()
     }
 }

@@ -33,8 +33,8 @@
 //!   the second half of the patience, and more than one client is served.
 //!
 //! A leader also has to stay. If no fault begins or ends for longer than B1, no node may ask for promises in a ballot
-//! above all earlier ones, whatever the clients do. In the calm phase this holds if all members are healed: a failing
-//! disk may show only with the next command.
+//! above all earlier ones, whatever the clients do. In the calm phase each member that is not healed excuses one
+//! election, with a ballot of each member: its failing disk may show only with the next command.
 
 use super::catch_up::CatchUpBounds;
 use super::properties::V1;
@@ -78,7 +78,7 @@ pub(super) struct RecoveryJudge {
     pub(super) counts: PropertyCounts,
     bounds: LivenessBounds,
     pub(super) member_count: u32,
-    are_all_healed: bool,
+    excused_ballots: u32,
     /// True if a correct leader may refuse a client each time.
     #[stable_hash(skip)]
     pub(super) may_overload: bool,
@@ -108,7 +108,7 @@ impl RecoveryJudge {
             counts: PropertyCounts::new(&V1),
             bounds,
             member_count: members.into(),
-            are_all_healed: false,
+            excused_ballots: 0,
             may_overload: false,
             is_excused: false,
             calm_since: None,
@@ -137,7 +137,8 @@ impl RecoveryJudge {
             self.is_excused = true;
             return;
         }
-        (self.calm_since, self.are_all_healed) = (Some(now), healed.len() >= self.member_count);
+        self.calm_since = Some(now);
+        self.excused_ballots = self.member_count.saturating_sub(healed.len()) * self.member_count;
         self.counts.bound = Some(self.bounds.leader + self.bounds.patience);
         self.clients = vec![ClientProgress::Waiting; self.bounds.clients as usize];
         if self.member_count == 1 {
@@ -164,13 +165,15 @@ impl RecoveryJudge {
         let summary = "a node takes over, although no fault has begun or ended for a long time";
         let deed = format!("asks for promises in {ballot}, after {previous_ballot}");
         let failure = Failure::new(&V1, summary).because(now, proposer, deed);
-        match self.calm_since.filter(|_| self.are_all_healed && self.leader_heard_at.is_some()) {
-            Some(since) if now.since(since) > self.bounds.leader => {
+        match self.calm_since.filter(|_| self.leader_heard_at.is_some()) {
+            Some(since) if now.since(since) <= self.bounds.leader => {}
+            Some(_) if self.excused_ballots > 0 => self.excused_ballots -= 1,
+            Some(_) => {
                 self.counts.exercised(now);
                 self.counts.violated += 1;
                 report.fail(failure);
             }
-            _ => report.fail_if_stable_for(self.bounds.leader, failure),
+            None => report.fail_if_stable_for(self.bounds.leader, failure),
         }
     }
 

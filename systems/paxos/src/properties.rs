@@ -106,7 +106,8 @@ pub const V1: Property = Property {
               hears one leader within ((8 + S) T + G)/(1 - rho) + 4d + 7 flush, plus the time to transfer a \
               snapshot. Soon after, a command is chosen and every client is answered. If the leader has too little \
               room for the workload, it may refuse a client as long as it serves others. Once no fault has begun or \
-              ended for longer than the bound for a leader, no other node takes over",
+              ended for longer than the bound for a leader, no other node takes over; after the faults, each member that \
+              is not healed excuses one election",
     kind: PropertyKind::Liveness,
 };
 

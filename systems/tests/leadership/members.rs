@@ -1,6 +1,7 @@
 //! Every check applies with spares and changes of members, and owes nothing to nodes that are no members.
 
-use crate::support::{from_file, held, prepare, scenario_of, with};
+use crate::support::{from_file, held, judged, prepare, scenario_of, with};
+use interregnum_sim::run::verdict::Verdict;
 use serde_json::json;
 
 #[test]
@@ -38,4 +39,29 @@ fn the_calm_phase_waits_for_an_overdue_move() {
     assert_eq!(violation.invariant, "V22");
     // The entry is written at 0.405 s, and the next status of a client comes at 0.6 s.
     assert!((405..450).contains(&(violation.evidence[0].at_ns / 1_000_000)), "{violation:?}");
+}
+
+#[test]
+fn clients_of_spares_cause_no_outage() {
+    let fields = json!({
+        "cluster": {"nodes": 7},
+        "workload": {"members": {"spares": 4, "changes": []}, "pause": "4s", "roles": 1000, "users": 1, "leaves": "0%", "moves": "0%"},
+        "duration": "20s",
+        "expect": {"unserved": "1s"},
+    });
+    assert_eq!(judged(&scenario_of("leadership", &fields), 0).1.verdict, Verdict::Passed);
+}
+
+#[test]
+fn a_crashed_spare_excuses_no_election() {
+    let fields = json!({
+        "mutant": "leadership/ignores-priorities",
+        "workload": {"roles": 2, "priorities": 3, "members": {"spares": 2}},
+        "duration": "60s",
+        "network": {"delay": {"min": "1ms", "mean": "3ms", "max": "10ms"}},
+        "cluster": {"nodes": 5},
+        "faults": [{"at": "100ms", "crash": {"target": {"nodes": [4]}}}],
+    });
+    let prepared = prepare(&scenario_of("leadership", &fields));
+    assert_eq!((0..4).find_map(|seed| prepared.run(seed).violation).unwrap().invariant, "V14");
 }

@@ -151,9 +151,10 @@ fn the_calm_phase_waits_for_each_client_after_a_change() {
 #[test]
 fn takeovers_are_judged_while_clients_pause() {
     // With random loss, only the calm phase is stable.
-    for loss in ["0%", "5%"] {
+    for (loss, healed) in [("0%", json!(null)), ("5%", json!(null)), ("5%", json!([0, 1, 2, 3]))] {
         let fields = json!({
             "mutant": "paxos/duels", "workload": { "pause": "10s" }, "network": { "loss": loss }, "duration": "10s",
+            "cluster": { "nodes": 5 }, "calm": { "healed": healed },
         });
         let violation = prepare(&scenario_of("paxos", &fields)).run(1).violation;
         assert!(format!("{violation:?}").contains("a node takes over"), "{violation:?}");
