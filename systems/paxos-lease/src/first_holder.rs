@@ -4,6 +4,7 @@ use super::properties::V10;
 use interregnum_core::paxos_lease::Fact;
 use interregnum_sim::prelude::*;
 
+#[derive(Clone, StableHash)]
 pub(super) struct FirstHolderCheck {
     pub(super) bound: Span,
     /// The beginning of the calm phase, until a node gets or renews the lease.

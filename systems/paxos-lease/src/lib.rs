@@ -136,10 +136,10 @@ impl System for PaxosLeaseSystem {
             Box::new(clients_served),
             counts::LeaseCounts::default().into_copyable_check(),
         ];
-        if setup.scenario.explore.is_none() {
-            let bound = setup.settings.holder_bound(setup.scenario);
-            checks.push(first_holder::FirstHolderCheck { bound, waiting_since: None }.into_check());
-        }
+        let bound = setup.settings.holder_bound(setup.scenario);
+        checks.push(
+            first_holder::FirstHolderCheck { bound, waiting_since: None }.into_copyable_check(),
+        );
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());
             checks.push(Box::new(DeviationCounter::new(counter)));

@@ -32,10 +32,14 @@ fn during_a_change_service_needs_old_and_new_members_that_reach_each_other() {
 }
 
 #[test]
-fn members_without_spares_and_changes_have_no_effect() {
+fn members_without_spares_and_changes_lose_no_check() {
     let empty = cluster(3, &json!({}), &json!({ "chaos": { "for": "2s" }, "duration": "2s" }));
     for seed in 0..4 {
-        assert_eq!(held(&empty, seed), held(&with(&empty, "workload", json!({})), seed));
+        let with_eras = held(&empty, seed).properties;
+        for plain in held(&with(&empty, "workload", json!({})), seed).properties {
+            let same = with_eras.iter().find(|property| property.id == plain.id).unwrap();
+            assert_eq!(same.verdict, plain.verdict, "{}", plain.id);
+        }
     }
 }
 

@@ -156,7 +156,11 @@ fn takeovers_are_judged_while_clients_pause() {
             "mutant": "paxos/duels", "workload": { "pause": "10s" }, "network": { "loss": loss }, "duration": "10s",
             "cluster": { "nodes": 5 }, "calm": { "healed": healed },
         });
-        let violation = prepare(&scenario_of("paxos", &fields)).run(1).violation;
-        assert!(format!("{violation:?}").contains("a node takes over"), "{violation:?}");
+        let prepared = prepare(&scenario_of("paxos", &fields));
+        let shows_it = |seed: &u64| {
+            format!("{:?}", prepared.run(*seed).violation).contains("a node takes over")
+        };
+        // The calm phase ends before the bound if all clients happen to be served at once.
+        assert!((0..4).filter(shows_it).count() >= 3, "{fields}");
     }
 }
