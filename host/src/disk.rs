@@ -12,8 +12,10 @@ use crate::progress::{Progress, Report, Reports};
 use crate::random::random_number;
 use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{DiskImage, DiskOutcome, DiskPlace, DiskSlot, SlotContent, Volume};
+use redb::backends::InMemoryBackend;
 use redb::{
-    Database, ReadableDatabase as _, ReadableTable as _, Table, TableDefinition, WriteTransaction,
+    Database, ReadableDatabase as _, ReadableTable as _, StorageBackend as _, Table,
+    TableDefinition, WriteTransaction,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -37,6 +39,11 @@ const REPORTS: &str = "reports";
 
 /// The name of the journal's id in [`NODE_INFO`]. Releases without a journal have not stored one.
 const JOURNAL_ID: &str = "journal";
+/// The name of the id that the journal had at the last commit, and keeps if the process ends at once. Without it, an earlier
+/// release has written the journal, which may then be all zeros.
+const PREVIOUS_JOURNAL_ID: &str = "previous journal";
+/// The id of the journal before the first commit that names one.
+const FIRST_JOURNAL_ID: u64 = 1;
 /// The name of the number in [`NODE_INFO`] that is 1 if another process has refused this one as outdated.
 pub(crate) const OUTDATED: &str = "outdated";
 
@@ -126,6 +133,20 @@ impl Disk {
         Ok(Self(Database::builder().set_cache_size(CACHE_BYTES).open(path)?))
     }
 
+    /// Opens a copy of the database in memory, and verifies all its checksums.
+    pub(crate) fn in_memory(bytes: &[u8]) -> Result<Self, Error> {
+        let memory = InMemoryBackend::new();
+        memory
+            .set_len(bytes.len() as u64)
+            .and_then(|()| memory.write(0, bytes))
+            .map_err(Error::new)?;
+        let disk = Self(
+            Database::builder().set_check_integrity_on_open(true).create_with_backend(memory)?,
+        );
+        // An empty file gives a new database, which has no tables.
+        disk.node_info(JOURNAL_ID).and(Ok(disk))
+    }
+
     pub(crate) fn node_info(&self, name: &str) -> Result<u64, Error> {
         let table = self.0.begin_read()?.open_table(NODE_INFO)?;
         Ok(table.get(name)?.map_or(0, |value| value.value()))
@@ -139,6 +160,50 @@ impl Disk {
         Ok(transaction)
     }
 
+    /// Applies the journal at `path`. Returns the open transaction, and the journal's id unless it has no entry.
+    ///
+    /// Fails if that gives fewer than `min_changes`, or if the journal is damaged or belongs to another state of the database.
+    pub(crate) fn replay(
+        &self,
+        path: &Path,
+        min_changes: u64,
+    ) -> Result<(WriteTransaction, Option<u64>), Error> {
+        let (id, previous_id) = (self.node_info(JOURNAL_ID)?, self.node_info(PREVIOUS_JOURNAL_ID)?);
+        let bytes = match id {
+            0 => fs::read(path).unwrap_or_default(),
+            _ => fs::read(path).map_err(Error::of_needed(path))?,
+        };
+        let damaged = || Error::damaged(path, "this file is damaged");
+        let older = || {
+            Error::damaged(
+                path,
+                "this file or disk.redb beside it has lost its latest changes, as if an older copy had replaced it",
+            )
+        };
+        let found_id = journal::first_id(&bytes);
+        match found_id {
+            Some(found) if id == 0 && found != FIRST_JOURNAL_ID => return Err(older()),
+            _ if previous_id == 0 => {}
+            Some(found) if found == id || found == previous_id => {}
+            Some(_) => return Err(older()),
+            None => return Err(damaged()),
+        }
+        let entries =
+            if id == 0 { Vec::new() } else { journal::entries(&bytes, id).ok_or_else(damaged)? };
+        let transaction = self.begin_transaction()?;
+        let mut tables = Tables::open(&transaction)?;
+        for entry in entries {
+            for change in decode::<Vec<Change>>(entry).ok_or_else(damaged)? {
+                tables.apply(&change)?;
+            }
+        }
+        if tables.change_count()? < min_changes {
+            return Err(older());
+        }
+        drop(tables);
+        Ok((transaction, found_id))
+    }
+
     /// Commits the changes in the journal together with `info`, and counts a new start. Returns a new journal. The caller must
     /// sync the folder.
     pub(crate) fn recover(
@@ -146,26 +211,17 @@ impl Disk {
         path: &Path,
         info: &[(&str, u64)],
     ) -> Result<(Journal, Progress), Error> {
-        let (transaction, old_id) = (self.begin_transaction()?, self.node_info(JOURNAL_ID)?);
-        if old_id == 0 {
-            // From the commit on, a missing journal is an error.
-            Journal::create(path, 0)?;
-            sync_folder(path.parent().unwrap_or(path))?;
+        let (transaction, found_id) = self.replay(path, 0)?;
+        if found_id.is_none() {
+            // From the commit on, a missing or empty journal is an error.
+            Journal::create(path, FIRST_JOURNAL_ID)?;
         }
-        let mut tables = Tables::open(&transaction)?;
-        if old_id != 0 {
-            let bytes = fs::read(path).map_err(Error::with_path(path))?;
-            let damaged = || Error::new(format!("{}: this file is damaged", path.display()));
-            for entry in journal::entries(&bytes, old_id).ok_or_else(damaged)? {
-                for change in decode::<Vec<Change>>(entry).ok_or_else(damaged)? {
-                    tables.apply(&change)?;
-                }
-            }
-        }
-        let progress = tables.add_start()?;
-        drop(tables);
+        // An earlier start may have ended before its journal was durable in the folder.
+        sync_folder(path.parent().unwrap_or(path))?;
+        let progress = Tables::open(&transaction)?.add_start()?;
         set_node_info(&transaction, info)?;
-        Ok((Journal::create(path, commit(transaction)?)?, progress))
+        let id = commit(transaction, found_id.unwrap_or(FIRST_JOURNAL_ID))?;
+        Ok((Journal::create(path, id)?, progress))
     }
 
     /// Returns the number of durable changes of each volume, by its number. The table has no entry for a volume without
@@ -230,9 +286,9 @@ fn set_node_info(transaction: &WriteTransaction, info: &[(&str, u64)]) -> Result
 }
 
 /// Commits a transaction that contains all changes of the journal. Returns the journal's next id.
-fn commit(transaction: WriteTransaction) -> Result<u64, Error> {
-    let id = random_number()?.max(1);
-    set_node_info(&transaction, &[(JOURNAL_ID, id)])?;
+fn commit(transaction: WriteTransaction, previous_id: u64) -> Result<u64, Error> {
+    let id = random_number()?.max(FIRST_JOURNAL_ID + 1);
+    set_node_info(&transaction, &[(JOURNAL_ID, id), (PREVIOUS_JOURNAL_ID, previous_id)])?;
     transaction.commit()?;
     Ok(id)
 }
@@ -268,17 +324,18 @@ impl Worker {
             let batch = self.collect(first, &mut Tables::open(&transaction)?)?;
             if batch.outdated.is_some() {
                 set_node_info(&transaction, &[(OUTDATED, 1)])?;
-                commit(transaction)?;
+                commit(transaction, self.journal.id)?;
                 return Ok(batch.outdated);
             }
             self.faults.before_disk_operation(DiskOperation::Sync)?;
             self.synced_at = Instant::now();
             let entry = encode(&batch.changes).map_err(Error::new)?;
             if !self.journal.append(&entry).map_err(Error::new)? {
-                self.journal.restart(commit(transaction)?);
+                self.journal.restart(commit(transaction, self.journal.id)?).map_err(Error::new)?;
                 transaction = disk.begin_transaction()?;
             }
             self.progress.add_durable_changes(batch.change_count);
+            self.journal.mark.raise(self.progress.own().changes);
             for (number, ticket) in batch.syncs {
                 let outcome = DiskOutcome::Synced;
                 (self.on_completion)(Ok(Completion { number, ticket, outcome }));
@@ -370,9 +427,12 @@ impl<'t> Tables<'t> {
         Ok(self.progress.get(name)?.and_then(|bytes| decode(bytes.value())).unwrap_or_default())
     }
 
+    fn change_count(&self) -> Result<u64, Error> {
+        self.change_counts.iter()?.map(|entry| Ok(entry?.1.value())).sum()
+    }
+
     fn add_start(&mut self) -> Result<Progress, Error> {
-        let counts = self.change_counts.iter()?.map(|entry| entry.map(|(_, count)| count.value()));
-        let present = Report { start: random_number()?, changes: counts.sum::<Result<_, _>>()? };
+        let present = Report { start: random_number()?, changes: self.change_count()? };
         let progress = Progress::new(self.stored(STARTS)?, present, self.stored(REPORTS)?);
         self.progress.insert(STARTS, &*encode(&progress.starts).map_err(Error::new)?)?;
         Ok(progress)

@@ -2,18 +2,19 @@
 //!
 //! A node must never start with an empty or outdated disk: it would have lost its promises, and the cluster could
 //! become inconsistent. So a folder is created explicitly, before the first start. A copied folder is refused: the disk
-//! stores the folder's inode and the id of the computer. An older state in the same folder is found by other nodes; see
-//! `progress`.
+//! stores the folder's inode and the id of the computer. A damaged, missing or older file is found by the other files, and
+//! an older state of the whole folder by other nodes; see `progress`.
 
 use crate::Error;
 use crate::disk::{Disk, OUTDATED, sync_folder};
-use crate::journal::Journal;
+use crate::journal::{self, Journal};
 use crate::progress::Progress;
 use interregnum_core::{DiskImage, DiskPlace, Life, NodeId, NodePart, ProcessId};
 use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
+use std::{io, thread};
 
 /// The owner of a data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,8 +36,8 @@ pub struct DataFolder {
     pub(crate) disk: Disk,
     pub(crate) journal: Journal,
     pub(crate) progress: Arc<Progress>,
-    /// The lock, released when the file is closed.
-    pub(crate) lock: File,
+    /// The locks, released when the files are closed. That of the folder itself holds even if the lock file is deleted.
+    pub(crate) lock: Vec<File>,
 }
 
 const DISK_FILE: &str = "disk.redb";
@@ -77,7 +78,7 @@ impl DataFolder {
     ) -> Result<(), Error> {
         fs::create_dir_all(path).map_err(Error::with_path(path))?;
         let disk_file = path.join(DISK_FILE);
-        if disk_file.exists() {
+        if Self::exists(path) {
             let path = path.display();
             return Err(Error::new(format!("{path}: this folder already contains a node")));
         }
@@ -96,6 +97,7 @@ impl DataFolder {
             ("folder", inode(path)?),
             ("starts", 0),
         ];
+        journal::mark(&path.join(JOURNAL_FILE)).raise(0);
         Disk::create(&new_file, records, &info)?;
         fs::rename(&new_file, &disk_file).map_err(Error::with_path(&disk_file))?;
         sync_folder(path)
@@ -105,54 +107,59 @@ impl DataFolder {
     #[must_use]
     pub fn exists(path: &Path) -> bool {
         // A folder that cannot be read may contain one.
-        path.join(DISK_FILE).try_exists().unwrap_or(true)
+        [DISK_FILE, JOURNAL_FILE].iter().any(|file| path.join(file).try_exists().unwrap_or(true))
+    }
+
+    /// Reads all that a start reads, and returns the owner. It changes nothing, and works while the node runs.
+    ///
+    /// # Errors
+    /// Like [`Self::open`].
+    pub fn check(path: &Path) -> Result<Identity, Error> {
+        // A running node may commit between the reads of two files.
+        for _ in 0..2 {
+            if let Ok(identity) = verify(path) {
+                return Ok(identity);
+            }
+            thread::sleep(Duration::from_millis(50));
+        }
+        verify(path)
+    }
+
+    /// Returns the free bytes that a start needs: it writes both files anew, and commits.
+    #[must_use]
+    pub fn room_for_start(path: &Path) -> u64 {
+        fs::metadata(path.join(DISK_FILE)).map_or(0, |file| file.len())
+            + 2 * journal::FILE_BYTES as u64
     }
 
     /// Opens the folder of a node before it starts, and counts the start.
     ///
     /// # Errors
-    /// If the folder contains no node, if the node is running, or if the folder is a copy or outdated.
+    /// If the folder contains no node, if the node is running, or if the folder is damaged, a copy or outdated.
     pub fn open(path: &Path) -> Result<Self, Error> {
-        let disk_file = path.join(DISK_FILE);
-        if !disk_file.exists() {
-            let path = path.display();
-            return Err(Error::new(format!(
-                "{path}: this folder contains no node; create it first, but never again for a node that has run before"
-            )));
-        }
+        require_node(path)?;
         let lock = path.join(LOCK_FILE);
-        let lock = File::create(&lock).map_err(Error::with_path(&lock))?;
-        if lock.try_lock().is_err() {
+        let mut lock = vec![File::create(&lock).map_err(Error::with_path(&lock))?];
+        lock.extend(File::open(path));
+        let is_taken = |file: &File| matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock));
+        if lock[0].try_lock().is_err() || lock[1..].iter().any(is_taken) {
             return Err(Error::new(format!("{}: this node is already running", path.display())));
         }
+        let identity = verify(path)?;
         // An earlier start may have ended with a disk error.
-        replace_with_copy(&disk_file, &path.join(NEW_DISK_FILE))?;
+        let (disk_file, copy) = (path.join(DISK_FILE), path.join(NEW_DISK_FILE));
+        replace_with_copy(&disk_file, &copy).inspect_err(|_| drop(fs::remove_file(&copy)))?;
         sync_folder(path)?;
         let disk = Disk::open(&disk_file)?;
+        let starts = disk.node_info("starts")? + 1;
         // Releases without a journal would lose the changes in it. They refuse the folder, because the first start moves
         // its inode from `folder` to `inode`.
-        let stored_inode = disk.node_info("folder")?.max(disk.node_info("inode")?);
-        if (disk.node_info("computer")?, stored_inode) != (computer_id(), inode(path)?) {
-            return Err(Error::new(format!(
-                "{}: this folder is a copy; a node that starts from a copy could break promises made after it was \
-                 taken",
-                path.display()
-            )));
-        }
-        if disk.node_info(OUTDATED)? != 0 {
-            return Err(Error::outdated(path));
-        }
-        let starts = disk.node_info("starts")? + 1;
-        let info = [("starts", starts), ("folder", 0), ("inode", stored_inode)];
+        let info = [("starts", starts), ("folder", 0), ("inode", inode(path)?)];
         let (journal, progress) = disk.recover(&path.join(JOURNAL_FILE), &info)?;
         sync_folder(path)?;
-        let [_, _, _, _, _, _, node, part] = disk.node_info("process")?.to_be_bytes();
         Ok(Self {
             path: path.to_owned(),
-            identity: Identity {
-                cluster: disk.node_info("cluster")?,
-                process: ProcessId { node: NodeId(node), part: NodePart(part) },
-            },
+            identity,
             life: Life(u32::try_from(starts).map_err(Error::new)?),
             image: disk.image()?,
             progress: Arc::new(progress),
@@ -174,6 +181,34 @@ impl DataFolder {
     pub const fn life(&self) -> Life {
         self.life
     }
+}
+
+fn require_node(path: &Path) -> Result<(), Error> {
+    let reason = "this folder contains no node; create it first, but never again for a node that has run before";
+    DataFolder::exists(path).then_some(()).ok_or_else(|| Error::damaged(path, reason))
+}
+
+/// Recovers a copy of the node's data in memory, and returns its owner.
+fn verify(path: &Path) -> Result<Identity, Error> {
+    require_node(path)?;
+    let (disk_file, journal_file) = (path.join(DISK_FILE), path.join(JOURNAL_FILE));
+    let min_changes = journal::mark(&journal_file).read();
+    let disk = Disk::in_memory(&fs::read(&disk_file).map_err(Error::of_needed(&disk_file))?)
+        .map_err(|error| Error::damaged(&disk_file, format!("this file is damaged ({error})")))?;
+    let stored_inode = disk.node_info("folder")?.max(disk.node_info("inode")?);
+    if (disk.node_info("computer")?, stored_inode) != (computer_id(), inode(path)?) {
+        let reason = "this folder is a copy; a node that starts from a copy could break promises made after it was taken";
+        return Err(Error::damaged(path, reason));
+    }
+    if disk.node_info(OUTDATED)? != 0 {
+        return Err(Error::outdated(path));
+    }
+    drop(disk.replay(&journal_file, min_changes)?);
+    let [_, _, _, _, _, _, node, part] = disk.node_info("process")?.to_be_bytes();
+    Ok(Identity {
+        cluster: disk.node_info("cluster")?,
+        process: ProcessId { node: NodeId(node), part: NodePart(part) },
+    })
 }
 
 /// Returns true if a node runs in the folder.

@@ -3,9 +3,9 @@
 //!
 //! The file has a fixed size, so a sync changes no metadata. Each entry begins on a page of its own, so a torn write cannot
 //! damage an earlier one. An entry is valid only if it has the journal's id, which is stored in the database and changes
-//! with each commit.
+//! with each commit. The first entry of each id has no changes: it tells a new journal from a destroyed one.
 
-use crate::Error;
+use crate::{Error, HighWaterMark};
 use interregnum_core::encoded::checksum;
 use std::fs::{self, File};
 use std::io::{self, Seek as _, SeekFrom, Write as _};
@@ -15,12 +15,16 @@ const PAGE_BYTES: usize = 4 << 10;
 const PAGE_COUNT: usize = 256;
 /// The id, the length and the checksum before each entry.
 const HEADER_BYTES: usize = 16;
+pub(crate) const FILE_BYTES: usize = PAGE_COUNT * PAGE_BYTES;
+/// An encoded empty list.
+const FIRST_ENTRY: &[u8] = &[0];
 
 #[derive(Debug)]
 pub(crate) struct Journal {
     file: File,
-    id: u64,
+    pub(crate) id: u64,
     next_page: usize,
+    pub(crate) mark: HighWaterMark,
 }
 
 /// Returns the number of pages for an entry of this length.
@@ -48,7 +52,21 @@ pub(crate) fn entries(bytes: &[u8], id: u64) -> Option<Vec<&[u8]>> {
         entries.push(entry);
     }
     let has_gap = (page..PAGE_COUNT).any(|later| entry_at(bytes, id, later).is_some());
-    (bytes.len() == PAGE_COUNT * PAGE_BYTES && !has_gap).then_some(entries)
+    (bytes.len() == FILE_BYTES && !has_gap).then_some(entries)
+}
+
+/// Returns the id of the first whole entry.
+pub(crate) fn first_id(bytes: &[u8]) -> Option<u64> {
+    bytes.chunks(PAGE_BYTES).enumerate().find_map(|(page, content)| {
+        let id = u64::from_le_bytes(*content.first_chunk()?);
+        // A page of zeros would pass for an empty entry with the id 0.
+        (id != 0 && entry_at(bytes, id, page).is_some()).then_some(id)
+    })
+}
+
+/// Returns the count of changes that the database and the journal at `path` have had together.
+pub(crate) fn mark(path: &Path) -> HighWaterMark {
+    HighWaterMark::at(path.with_extension("count"))
 }
 
 impl Journal {
@@ -59,11 +77,12 @@ impl Journal {
             let mut file = File::create(&new_path)?;
             // After one large write, Linux would cache the file in larger units and write these as a whole.
             (0..PAGE_COUNT).try_for_each(|_| file.write_all(&[0; PAGE_BYTES]))?;
-            file.sync_all()?;
+            let mut journal = Self { file, id, next_page: 0, mark: mark(path) };
+            journal.restart(id)?;
             fs::rename(&new_path, path)?;
-            io::Result::Ok(Self { file, id, next_page: 0 })
+            io::Result::Ok(journal)
         };
-        create().map_err(Error::with_path(path))
+        create().inspect_err(|_| drop(fs::remove_file(&new_path))).map_err(Error::with_path(path))
     }
 
     /// Makes an entry durable. Returns false if it does not fit.
@@ -80,8 +99,9 @@ impl Journal {
     }
 
     /// Begins again on the first page, after the database has committed all entries together with this id.
-    pub(crate) const fn restart(&mut self, id: u64) {
+    pub(crate) fn restart(&mut self, id: u64) -> io::Result<()> {
         (self.id, self.next_page) = (id, 0);
+        self.append(FIRST_ENTRY).map(drop)
     }
 }
 
@@ -103,8 +123,9 @@ mod tests {
             let mut journal = Journal::create(&path, 1).unwrap();
             (0..20).for_each(|_| assert!(journal.append(b"committed since").unwrap()));
             prop_assert!(!journal.append(&vec![0; (PAGE_COUNT - 20) * PAGE_BYTES]).unwrap());
-            journal.restart(2);
+            journal.restart(2).unwrap();
             written.iter().for_each(|entry| assert!(journal.append(entry).unwrap()));
+            let written = [vec![FIRST_ENTRY.to_vec()], written].concat();
             let mut bytes = fs::read(&path).unwrap();
             prop_assert_eq!(entries(&bytes, 2).unwrap(), &written[..]);
 

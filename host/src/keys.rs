@@ -35,6 +35,12 @@ impl Keys {
         self.0.iter().all(|key| key.0 != [0; 32])
     }
 
+    /// Returns true if nodes with these keys and nodes with `others` accept each other's connections.
+    #[must_use]
+    pub fn work_with(&self, others: &Self) -> bool {
+        self.0.contains(&others.0[0]) && others.0.contains(&self.0[0])
+    }
+
     /// Creates a file with a new key. Only its owner can read it.
     ///
     /// # Errors

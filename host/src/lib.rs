@@ -7,9 +7,9 @@
 //! | --- | --- |
 //! | `folder` | the data folder of a node: identity, lock, number of starts |
 //! | `disk`, `journal` | store records; they are durable after a sync |
-//! | `progress` | finds nodes whose disks have gone back in time |
+//! | `progress`, `high_water` | find nodes and files that have gone back in time |
 //! | `keys`, `secure` | the secret keys of a cluster, and encrypted connections |
-//! | `links`, `peers`, `address`, `listener`, `counters` | outgoing and incoming connections |
+//! | `links`, `peers`, `names`, `listener`, `counters` | outgoing and incoming connections |
 //! | `node` | the main loop: passes inputs to the machine and carries out its effects |
 //! | `control` | lets the program around a node give it inputs and follow its steps |
 //! | `local` | a process without disk and connections, whose owner passes its notices on |
@@ -24,7 +24,6 @@
 
 #![forbid(unsafe_code)]
 
-mod address;
 mod client;
 mod clock;
 mod control;
@@ -33,11 +32,13 @@ mod disk;
 mod error;
 mod faults;
 mod folder;
+mod high_water;
 mod journal;
 mod keys;
 mod links;
 mod listener;
 mod local;
+pub mod names;
 mod node;
 mod peers;
 mod progress;
@@ -54,6 +55,7 @@ pub use counters::ConnectionCounters;
 pub use error::Error;
 pub use faults::{ClockFaults, DiskFault, DiskOperation, LinkEffect, LinkFault, NodeFaults};
 pub use folder::{DataFolder, Identity};
+pub use high_water::HighWaterMark;
 pub use keys::{Key, Keys};
 pub use listener::answer_calls;
 pub use local::LocalProcess;

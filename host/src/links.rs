@@ -2,20 +2,23 @@
 //!
 //! Each process connects to the others and uses these connections only to send. If a connection breaks, its messages
 //! are lost. While a process cannot be reached, messages to it are dropped. Machines must expect lost messages anyway.
+//!
+//! A host name may move to another node, so the right receiver confirms a connection again and again. Each new connection,
+//! and each one without confirmations, leads to a look-up.
 
-use crate::address::Address;
 use crate::counters::ConnectionCounters;
 use crate::keys::Keys;
+use crate::names;
 use crate::progress::{Progress, Report};
 use crate::secure::{self, Reader, Timeouts, Writer};
 use interregnum_core::encoded::{decode, encode};
 use interregnum_core::{Life, NodePart, ProcessId};
 use serde::{Deserialize, Serialize};
 use std::net::{SocketAddr, TcpStream};
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{io, iter};
 
 /// The most frames that wait for a connection. Further ones are dropped.
@@ -29,6 +32,9 @@ const BATCH_BYTES: usize = 256 << 10;
 const CONTROL_PREFIX: [u8; 20] = [u8::MAX; 20];
 
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The shortest time between two frames [`Control::Heard`].
+pub(crate) const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The first frame of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +64,8 @@ pub(crate) enum Control {
     Outdated,
     /// The first frame after [`Hello`], if the sender's cluster can change its members.
     Route(Route),
+    /// The receiver is the one that the route names, and reads its frames. Earlier releases do not send it.
+    Heard,
 }
 
 /// The two ends of a connection. A new node may have the address of a removed one, and may not know the sender yet.
@@ -112,6 +120,9 @@ struct Connection {
     /// The thread ends when the connection breaks.
     reading: JoinHandle<()>,
     last_report: Option<Report>,
+    address: SocketAddr,
+    /// The time of the first frame that was sent after the receiver's last one.
+    unconfirmed_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Drop for Connection {
@@ -124,23 +135,40 @@ impl Link {
     /// Returns a queue whose frames a new thread sends to the address. The thread ends when the queue is dropped.
     pub(crate) fn open(self, address: String) -> SyncSender<Vec<u8>> {
         let (frame_sender, queued_frames) = sync_channel(MAX_QUEUED_FRAMES);
-        thread::spawn(move || self.send_all(Address::new(address), &queued_frames));
+        thread::spawn(move || self.send_all(&address, &queued_frames));
         frame_sender
     }
 
     /// Connects whenever frames wait and there is no connection. If that fails they are dropped, because old messages would
     /// only delay new ones.
-    fn send_all(&self, mut address: Address, queue: &Receiver<Vec<u8>>) {
+    fn send_all(&self, name: &str, queue: &Receiver<Vec<u8>>) {
         let mut connection: Option<Connection> = None;
+        let mut doubted = None;
         for frames in batches(queue) {
-            let open = connection.take().filter(|connection| !connection.reading.is_finished());
-            connection = open.or_else(|| address.try_each(|address| self.connect(address).ok()));
+            let is_useless = |open: &mut Connection| {
+                open.reading.is_finished() || self.may_have_moved(name, open)
+            };
+            doubted = connection.take_if(is_useless).map(|open| open.address).or(doubted);
+            connection = connection.or_else(|| {
+                let mut addresses = names::resolve(name, Duration::ZERO).ok()?;
+                addresses.sort_by_key(|address| Some(*address) == doubted);
+                addresses.into_iter().find_map(|address| self.connect(address).ok())
+            });
             connection.take_if(|connection| self.send(connection, &frames).is_err());
             if connection.is_none() {
                 self.counters.add_dropped_frames(frames.len());
                 thread::sleep(RETRY_INTERVAL);
             }
         }
+    }
+
+    /// Returns true if the receiver does not confirm the frames, and its name has another address.
+    fn may_have_moved(&self, name: &str, connection: &Connection) -> bool {
+        let Ok(mut since) = connection.unconfirmed_since.lock() else { return true };
+        let silence = since.get_or_insert_with(Instant::now).elapsed();
+        self.route.is_some()
+            && silence > CONFIRMATION_INTERVAL + self.timeouts.acknowledgement * 4
+            && names::resolve(name, Duration::ZERO).is_ok_and(|known| known != [connection.address])
     }
 
     fn connect(&self, address: SocketAddr) -> io::Result<Connection> {
@@ -154,9 +182,15 @@ impl Link {
             writer.add_frame(&Control::Starts(progress.starts.clone()).to_frame());
         }
         self.counters.add_opened_connection();
-        let on_frame = Arc::clone(&self.on_frame);
-        let reading = thread::spawn(move || frames_of(reader).for_each(|frame| on_frame(&frame)));
-        Ok(Connection { writer, reading, last_report: None })
+        let unconfirmed_since = Arc::new(Mutex::new(None));
+        let (on_frame, since) = (Arc::clone(&self.on_frame), Arc::clone(&unconfirmed_since));
+        let reading = thread::spawn(move || {
+            for frame in frames_of(reader) {
+                since.lock().into_iter().for_each(|mut since| *since = None);
+                on_frame(&frame);
+            }
+        });
+        Ok(Connection { writer, reading, last_report: None, address, unconfirmed_since })
     }
 
     fn send(&self, connection: &mut Connection, frames: &[Vec<u8>]) -> io::Result<()> {

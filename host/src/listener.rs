@@ -4,25 +4,26 @@
 //! limited: if there are too many, the oldest one is closed. With the right key, authentication takes only
 //! milliseconds.
 
-use crate::Error;
 use crate::counters::ConnectionCounters;
 use crate::disk::Completion;
 use crate::folder::Identity;
 use crate::keys::Keys;
 use crate::links::{
-    Control, Hello, Peer, RETRY_INTERVAL, Route, batches, decode_frame, encode_frame, frames_of,
-    send_frames,
+    CONFIRMATION_INTERVAL, Control, Hello, Peer, RETRY_INTERVAL, Route, batches, decode_frame,
+    encode_frame, frames_of, send_frames,
 };
 use crate::progress::{Progress, Report, Reports};
 use crate::secure::{self, Reader, Timeouts, Writer};
+use crate::{Error, names};
 use interregnum_core::encoded::decode;
 use interregnum_core::{CallId, Life, NodeId, NodePart, ProcessId};
 use std::collections::VecDeque;
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
+use std::time::{Duration, Instant};
 
 /// The most open connections. Further ones are refused.
 const MAX_CONNECTIONS: usize = 1_024;
@@ -137,9 +138,39 @@ fn check_keys(address: SocketAddr, keys: &Keys) -> Result<(), Error> {
 
 impl Listener {
     /// Accepts connections in a new thread, and passes on their messages and calls.
-    pub(crate) fn start(self, socket: TcpListener) -> Result<(), Error> {
-        check_keys(socket.local_addr().map_err(Error::new)?, &self.keys)?;
-        let listener = Arc::new(self);
+    pub(crate) fn start(self, socket: TcpListener, own_name: Option<String>) -> Result<(), Error> {
+        let (listener, address) = (Arc::new(self), socket.local_addr().map_err(Error::new)?);
+        check_keys(address, &listener.keys)?;
+        listener.accept_all(socket);
+        let is_name = |text: &String| text.parse::<SocketAddr>().is_err();
+        if let Some(name) = own_name
+            .filter(is_name)
+            .filter(|_| !address.ip().is_loopback() && !address.ip().is_unspecified())
+        {
+            thread::spawn(move || listener.follow_name(&name, address));
+        }
+        Ok(())
+    }
+
+    /// Listens at the new address of this node's name whenever the computer has moved. Never returns.
+    fn follow_name(self: &Arc<Self>, name: &str, first: SocketAddr) {
+        let mut bound = vec![first];
+        loop {
+            thread::sleep(Duration::from_millis(500));
+            let mut own = names::last_addresses(name).unwrap_or_default();
+            own.retain(|address| UdpSocket::bind((address.ip(), 0)).is_ok());
+            if !own.iter().any(|address| bound.contains(address)) {
+                names::refresh(name);
+                if let Ok(socket) = TcpListener::bind(&own[..]) {
+                    bound.extend(socket.local_addr());
+                    self.accept_all(socket);
+                }
+            }
+        }
+    }
+
+    fn accept_all(self: &Arc<Self>, socket: TcpListener) {
+        let listener = Arc::clone(self);
         thread::spawn(move || {
             for stream in socket.incoming() {
                 match stream {
@@ -149,7 +180,6 @@ impl Listener {
                 }
             }
         });
-        Ok(())
     }
 
     fn accept(self: &Arc<Self>, stream: TcpStream) {
@@ -218,7 +248,12 @@ impl Listener {
         to_event: impl Fn(u64, Vec<u8>) -> NodeEvent,
     ) {
         let mut frames = frames_of(reader);
+        let mut confirm_at = None;
         while let Some(frame) = frames.next() {
+            if confirm_at.is_some_and(|at| at <= Instant::now()) {
+                confirm_at = Some(Instant::now() + CONFIRMATION_INTERVAL);
+                let _ = send_frames(&mut writer, &[Control::Heard.to_frame()]);
+            }
             match (Control::from_frame(&frame), decode_frame(&frame)) {
                 (Some(Control::Starts(starts)), _) if self.progress.is_outdated(from, &starts) => {
                     self.counters.add_refused_connection();
@@ -227,10 +262,11 @@ impl Listener {
                     return frames.for_each(drop);
                 }
                 (Some(Control::Route(route)), _) if route.receiver != self.identity.process => {
-                    // After closing the connection, the sender would open one for each message.
+                    // After closing the connection, the sender would open one for each message. It notices the silence.
                     return frames.for_each(drop);
                 }
                 (Some(Control::Route(Route { sender_address: address, .. })), _) => {
+                    confirm_at = Some(Instant::now());
                     let _ = self.events.send(NodeEvent::Connected { from, address });
                 }
                 (Some(Control::Report(report)), _) => self.progress.keep(from, report),

@@ -116,8 +116,8 @@ impl Node {
         })
     }
 
-    /// Sets the addresses of other processes, such as `a.example.org:7400`. A name is looked up for the first connection, and
-    /// again while its process cannot be reached.
+    /// Sets the addresses of other processes, such as `a.example.org:7400`. A name is looked up again for each connection; see
+    /// [`names`](crate::names).
     #[must_use]
     pub fn with_host_names(mut self, names: impl IntoIterator<Item = (ProcessId, String)>) -> Self {
         self.addresses.extend(names);
@@ -184,7 +184,8 @@ impl Node {
             open_connections: 0.into(),
             unauthenticated: Default::default(),
         };
-        listener.start(self.listener.try_clone().map_err(Error::new)?)?;
+        listener
+            .start(self.listener.try_clone().map_err(Error::new)?, self.reply_address.clone())?;
         let events = self.event_sender.clone();
         let on_frame = Arc::new(move |frame: &[u8]| {
             if let Some(Control::Outdated) = Control::from_frame(frame) {

@@ -1,8 +1,13 @@
 //! The addresses of nodes: an IP address or a host name, with a port.
 
+use interregnum_host::names;
 use nix::ifaddrs::getifaddrs;
-use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::Duration;
+
+/// The time after which a command uses the addresses that a service of this computer has stored.
+const LOOKUP_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Checks an address, and returns it in one spelling.
 pub(crate) fn parse(text: &str) -> Result<String, String> {
@@ -32,7 +37,7 @@ pub(crate) fn parse(text: &str) -> Result<String, String> {
 
 /// Looks an address up. The result is empty if its name is unknown.
 pub(crate) fn resolve(address: &str) -> Vec<SocketAddr> {
-    address.to_socket_addrs().map_or(Vec::new(), Iterator::collect)
+    names::resolve(address, LOOKUP_PATIENCE).unwrap_or_default()
 }
 
 /// Returns true if this computer has the address. Binding to it proves nothing, because `ip_nonlocal_bind` allows all.
@@ -45,7 +50,12 @@ pub(crate) fn is_own(address: &SocketAddr) -> bool {
     address.ip().is_loopback() || own.any(|own| own == address.ip())
 }
 
-/// Returns true if something accepts a connection at the address within a second.
+/// Returns true if something accepts a connection at the address. Packets may be lost, so silence leads to further attempts.
 pub(crate) fn accepts(address: &str) -> bool {
-    resolve(address).iter().any(|at| TcpStream::connect_timeout(at, Duration::from_secs(1)).is_ok())
+    let attempt = |at| match TcpStream::connect_timeout(at, Duration::from_secs(1)) {
+        Err(error) if error.kind() == ErrorKind::TimedOut => None,
+        result => Some(result.is_ok()),
+    };
+    let addresses = resolve(address);
+    addresses.iter().any(|at| (0..4).find_map(|_| attempt(at)) == Some(true))
 }

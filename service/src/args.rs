@@ -80,6 +80,9 @@ pub(crate) struct MembersArgs {
     /// All future members, such as a,b,d=10.0.0.4:7400; nodes that `regent status` shows need no address
     #[arg(value_delimiter = ',', value_name = "NAME[=ADDRESS]", value_parser = parse_wanted)]
     pub(crate) nodes: Vec<WantedNode>,
+    /// Change nothing; print the steps, the programs that would stop, and the failures that the cluster survives
+    #[arg(long, requires = "nodes")]
+    pub(crate) dry_run: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -120,6 +123,9 @@ pub(crate) struct ServeArgs {
     /// Create no cgroups; processes that leave the program's process group are then not killed
     #[arg(long)]
     pub(crate) no_cgroups: bool,
+    /// Only read everything that a start reads, and report what would prevent it; the service may run
+    #[arg(long)]
+    pub(crate) check: bool,
 }
 
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,8 @@
 //! | `cluster.toml`, `key` | the settings and the secret, which all computers share |
 //! | `d.joined` | the address of node `d`, if it is on this computer and no founder |
 //! | `a.sock` | the local socket of node `a` |
-//! | `a/programs.json` | the node's programs, and the members after a change |
+//! | `a/programs.json` | the node's programs, the members after a change, and the last addresses of host names |
+//! | `a/programs.count` | the number of times that this file was saved |
 //! | `a/generation-0/` | the node's copy of the log, and its recording |
 //! | `a/generation-0/p2/` | the recordings of the programs that had the number 2 |
 
@@ -14,7 +15,7 @@ use crate::exit::Failure;
 use crate::settings::{KEY_FILE, Member, Settings, node_address, parse_name};
 use interregnum_core::encoded::checksum;
 use interregnum_core::{NodeId, NodePart, ProcessId};
-use interregnum_host::{Identity, Keys};
+use interregnum_host::{Identity, Keys, names};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
@@ -22,6 +23,7 @@ use std::io::{self, Write as _};
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 pub(crate) const SETTINGS_FILE: &str = "cluster.toml";
 const JOINED_ENDING: &str = ".joined";
@@ -99,7 +101,15 @@ impl Cluster {
         let is_loopback = |address: &SocketAddr| address.ip().is_loopback();
         let is_remote =
             |other: &Member| address::resolve(&other.address).iter().any(|at| !is_loopback(at));
-        match address::resolve(text).into_iter().filter(address::is_own).min_by_key(is_loopback) {
+        let own = |patience| {
+            names::resolve(text, patience)
+                .ok()?
+                .into_iter()
+                .filter(address::is_own)
+                .min_by_key(is_loopback)
+        };
+        // A restart must be quick, so it waits for the name server only if the last address is gone.
+        match own(Duration::from_millis(50)).or_else(|| own(names::LONGEST_LOOKUP)) {
             // Debian gives the computer's own name the address 127.0.1.1.
             Some(own) if is_loopback(&own) && self.settings.nodes.iter().any(is_remote) => {
                 Err(Failure::usage(format!(
@@ -107,9 +117,12 @@ impl Cluster {
                 )))
             }
             Some(own) => Ok(own),
-            None => Err(Failure::failed(format!(
-                "node {name} cannot listen at {text}: the name is unknown, or has no address of this computer"
-            ))),
+            None => Err(Failure::failed(match names::last_addresses(text) {
+                Ok(_) => format!(
+                    "node {name} cannot listen at {text}: the name has no address of this computer"
+                ),
+                Err(error) => format!("node {name} cannot listen: {error}"),
+            })),
         }
     }
 
@@ -131,11 +144,27 @@ impl Cluster {
         if parse_name(name).is_err() || !path.exists() {
             return Ok(None);
         }
-        let text = fs::read_to_string(&path).map_err(Failure::of_file(&path))?;
-        let JoinedFile { cluster, address } = toml::from_str(&text).map_err(|error| {
-            Failure::usage(format!("{}: {}", path.display(), error.to_string().trim()))
-        })?;
+        let bytes = fs::read(&path).map_err(Failure::of_file(&path))?;
+        let JoinedFile { cluster, address } =
+            toml::from_slice(&bytes).map_err(|error| self.lacks_joined(name, error.message()))?;
         Ok((cluster == self.settings.id).then(|| Member { name: name.to_owned(), address }))
+    }
+
+    pub(crate) fn lacks_joined(&self, name: &str, reason: &str) -> Failure {
+        let path = self.joined_file(name);
+        Failure::usage(format!(
+            "{}: {reason}; `regent join {name}=ADDRESS` writes this file again, and keeps the node's data",
+            path.display()
+        ))
+    }
+
+    /// Returns the steps that replace a node whose data is lost or must not be used.
+    pub(crate) fn replacement_steps(&self, Member { name, address }: &Member) -> String {
+        let folder = self.node_folder(name);
+        format!(
+            "stop its service, delete {}, run `regent join {name}={address}`, start the service, and run `regent members` with all nodes",
+            folder.display()
+        )
     }
 
     /// Returns a founder, or a node that has joined on this computer.

@@ -11,10 +11,10 @@ use crate::protocol::PeerRequest;
 use crate::roster::{KnownNode, Roster};
 use crate::settings::{KEY_FILE, Member, Settings, default_term};
 use crate::{address, log, peers};
-use interregnum_core::NodeId;
 use interregnum_core::leadership::RoleName;
 use interregnum_core::paxos::eras::DiskNumber;
-use interregnum_host::{DataFolder, Keys, random_number};
+use interregnum_core::{NodeId, Span};
+use interregnum_host::{DataFolder, Keys, names, random_number};
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
@@ -75,7 +75,7 @@ fn first_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> 
     let mut paths = [cluster.folder.join(SETTINGS_FILE)].into_iter().chain(node_folders);
     match paths.find(|path| path.exists()) {
         Some(path) => Err(Failure::usage(format!(
-            "{} exists; choose another folder with `--dir`, or found that cluster anew with `--again`",
+            "{} exists; choose another folder with `--dir`, or change the nodes of that cluster with `regent members`",
             path.display()
         ))),
         None => Ok(cluster),
@@ -118,12 +118,19 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
 fn require_stopped(cluster: &Cluster, roster: &Roster) -> Result<(), Failure> {
     let (members, removed): (Vec<_>, Vec<_>) =
         roster.nodes.values().partition(|node| node.is_member);
-    let mut running = members.into_iter().find(|node| address::accepts(&node.address));
+    members.iter().for_each(|node| names::refresh(&node.address));
+    let mut running = members.iter().copied().find(|node| address::accepts(&node.address));
     if running.is_none() && !removed.is_empty() {
         let addresses = removed.iter().map(|node| &*node.address);
         let reports =
-            peers::ask_addresses((cluster, &cluster.keys()?), addresses, &PeerRequest::Report);
+            peers::ask_addresses((cluster, &cluster.keys()?), addresses, &PeerRequest::Report)
+                .reports;
         running = removed.into_iter().rfind(|node| reports.contains_key(&node.address));
+    }
+    for KnownNode { name, address, .. } in members {
+        if let Err(error) = names::last_addresses(address) {
+            log::note(format!("warning: node {name} may still run, and must be stopped: {error}"));
+        }
     }
     running.map_or(Ok(()), |KnownNode { name, address, .. }| {
         Err(Failure::failed(format!(
@@ -144,6 +151,16 @@ pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
     cluster.keys().map_err(without_files)?;
     let folder = cluster.log_folder(name);
     if DataFolder::exists(&folder) {
+        let has_joined = DataFolder::check(&folder).is_ok_and(|own| {
+            own.cluster == cluster.number() && own.process.node.0 >= cluster.founder_count()
+        });
+        if has_joined && !matches!(cluster.joined(name), Ok(Some(_))) {
+            cluster.write_joined(spare)?;
+            log::result(format!(
+                "Restored {name}.joined. Start the node with `regent serve --node {name}`."
+            ));
+            return Ok(exit::SUCCESS);
+        }
         return Err(Failure::usage(format!(
             "{}: node {name} has data here, so it needs no `join`. Only if it was removed, or that data is damaged or from a \
              backup, stop its service and delete this folder first",
@@ -153,6 +170,8 @@ pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
     if !is_own_address(address) {
         log::note(format!("warning: {address} is no address of this computer yet"));
     }
+    create_node_folder(&cluster, name)?;
+    cluster.write_joined(spare)?;
     let has_data = |node: &Member| cluster.log_folder(&node.name).exists();
     if let Some(other) =
         cluster.local_nodes()?.into_iter().find(|node| node.name != *name && has_data(node))
@@ -163,8 +182,6 @@ pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
             other.name
         ));
     }
-    create_node_folder(&cluster, name)?;
-    cluster.write_joined(spare)?;
     // The socket of a predecessor would hide that this node is a spare.
     let _ = fs::remove_file(cluster.socket(name));
     log::result(format!(
@@ -172,14 +189,6 @@ pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
          members, among them {name}={address}; without a list, it prints the present ones."
     ));
     Ok(exit::SUCCESS)
-}
-
-/// Returns the steps that bring a node back whose data is lost.
-pub(crate) fn replacement_steps(Member { name, address }: &Member) -> String {
-    format!(
-        "run `regent join {name}={address}`, start the service, and run `regent members` with all nodes. If no majority is \
-         left, found the cluster anew with `regent init --again`"
-    )
 }
 
 /// Creates the folder of a founder, unless another node knows that it has run before.
@@ -195,13 +204,24 @@ fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
     if folder.exists() || cluster.joined(name)?.is_some() {
         return Err(Failure::usage(format!("{}: this node exists already", folder.display())));
     }
+    let has_run = Failure::failed(format!(
+        "node {name} has run before, and with an empty folder it would break its promises to the others; {}",
+        cluster.replacement_steps(&cluster.find(name)?)
+    ));
     if let Some(file) = ProgramFile::find(&cluster.node_folder(name))? {
         let Settings { generation, earlier_term, .. } = cluster.settings;
-        if file.generation > generation || file.longest_term > earlier_term.unwrap_or_default() {
+        if file.generation == generation && file.longest_term > Span::ZERO {
+            return Err(has_run);
+        } else if file.generation > generation {
             return Err(Failure::failed(format!(
-                "node {name} has run generation {} with a term of {}, and {SETTINGS_FILE} does not allow for that; stop all \
-                 services, and run `regent init --again` on this computer",
-                file.generation, file.longest_term
+                "node {name} has run generation {}, so this {SETTINGS_FILE} is outdated; copy the newest one",
+                file.generation
+            )));
+        } else if file.longest_term > earlier_term.unwrap_or_default() {
+            return Err(Failure::failed(format!(
+                "node {name} has run with a term of {}, and this generation does not wait for that; stop all services, and \
+                 run `regent init --again` on this computer",
+                file.longest_term
             )));
         }
     }
@@ -211,18 +231,16 @@ fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
         .iter()
         .filter(|other| other.name != name)
         .map(|other| &*other.address);
-    let reports = peers::ask_addresses((cluster, &cluster.keys()?), others, &PeerRequest::Report);
+    let answers = peers::ask_addresses((cluster, &cluster.keys()?), others, &PeerRequest::Report);
+    let (reports, reasons) = (&answers.reports, answers.reasons());
     if reports.values().any(|report| report.known_nodes.contains(&node)) {
-        return Err(Failure::failed(format!(
-            "node {name} has run before, and with an empty folder it would break its promises to the others; {}",
-            replacement_steps(&cluster.find(name)?)
-        )));
+        return Err(has_run);
     }
     create_node(cluster, name, node)?;
     // A single founder may have been joined by nodes that the settings do not name.
     if reports.is_empty() || reports.len() + 1 < cluster.settings.nodes.len() {
         log::note(format!(
-            "warning: not all nodes answer, so none may remember node {name}. If it has run in this generation and lost \
+            "warning: not all nodes answer, so none may remember node {name}{reasons}. If it has run in this generation and lost \
              its data, do not start it; delete its folder, and run `regent join`"
         ));
     }

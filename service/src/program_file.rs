@@ -7,9 +7,12 @@ use crate::procfs::ProcessStart;
 use crate::protocol::DrainOrder;
 use crate::roster::Roster;
 use interregnum_core::{Life, Span};
+use interregnum_host::HighWaterMark;
+use interregnum_host::names::{self, KnownNames};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 const NAME: &str = "programs.json";
@@ -19,6 +22,12 @@ const NAME: &str = "programs.json";
 pub(crate) struct ProgramFile {
     #[serde(skip)]
     path: PathBuf,
+    /// The number of times that the file was saved. An older file would give out a life again.
+    #[serde(default)]
+    save_count: u64,
+    /// The last addresses of host names, for a start while the name server is down.
+    #[serde(default)]
+    pub(crate) names: KnownNames,
     /// The last generation that has outwaited its predecessor on this node.
     pub(crate) generation: u32,
     /// The longest term of any node that this one has seen. `init --again` must wait for it, even if the settings have
@@ -66,11 +75,12 @@ impl ProgramFile {
         node_folder.join(NAME).exists().then(|| Self::read(node_folder)).transpose()
     }
 
-    /// Returns the newest nodes that any node of this computer knows.
+    /// Returns the newest nodes that any node of this computer knows, and remembers the addresses of their names.
     pub(crate) fn newest_roster(cluster: &Cluster) -> Result<Roster, Failure> {
         let mut newest = Roster::of_founders(cluster);
         for node in cluster.local_nodes()? {
             let file = Self::find(&cluster.node_folder(&node.name))?;
+            file.iter().for_each(|file| names::remember(&file.names));
             // The settings may be older than the node.
             let is_later =
                 file.as_ref().is_some_and(|file| file.generation > cluster.settings.generation);
@@ -84,13 +94,35 @@ impl ProgramFile {
 
     pub(crate) fn read(node_folder: &Path) -> Result<Self, Failure> {
         let path = node_folder.join(NAME);
-        let text = fs::read(&path).map_err(Failure::of_file(&path))?;
-        let file: Self = serde_json::from_slice(&text).map_err(Failure::of_file(&path))?;
+        let damaged = |reason: &str| {
+            Failure::failed(format!(
+                "{}: this file is {reason}. Replace the node: stop its service, delete {}, run `regent join NAME=ADDRESS`, start \
+                 the service, and run `regent members` with all nodes",
+                path.display(),
+                node_folder.display()
+            ))
+        };
+        let min_count = mark(&path).read();
+        let text = fs::read(&path).map_err(|error| match error.kind() {
+            ErrorKind::NotFound => damaged("missing"),
+            _ => Failure::of_file(&path)(error),
+        })?;
+        let file: Self = serde_json::from_slice(&text)
+            .map_err(|error| damaged(&format!("damaged ({error})")))?;
+        if file.save_count < min_count {
+            return Err(damaged("older than the one that the node has last saved"));
+        }
         Ok(Self { path, ..file })
     }
 
-    pub(crate) fn save(&self) -> Result<(), Failure> {
-        let text = serde_json::to_string(self).map_err(Failure::of_file(&self.path))?;
-        write_whole(&self.path, &text, 0o600)
+    pub(crate) fn save(mut self) -> Result<(), Failure> {
+        let mark = mark(&self.path);
+        self.save_count = self.save_count.max(mark.read()) + 1;
+        let text = serde_json::to_string(&self).map_err(Failure::of_file(&self.path))?;
+        write_whole(&self.path, &text, 0o600).map(|()| mark.raise(self.save_count))
     }
+}
+
+fn mark(path: &Path) -> HighWaterMark {
+    HighWaterMark::at(path.with_extension("count"))
 }

@@ -10,6 +10,7 @@ use interregnum_core::{Life, LocalTime, NodeId, NodePart, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
 
 /// The reason why a free role has no leader.
 pub(crate) const UNWANTED: &str = "no program wants the role";
@@ -43,9 +44,12 @@ pub(crate) enum Request {
     Enter {
         ticket: Ticket,
     },
-    /// With `asks_nodes`, the answer includes what only the other services know, and may take a second.
+    /// With `asks_nodes`, the answer includes what only the other services know, and may take a second. With
+    /// `checks_data`, this node reads all its data to tell if it can restart.
     Status {
         asks_nodes: bool,
+        #[serde(default)]
+        checks_data: bool,
     },
     Watch {
         role: String,
@@ -57,6 +61,8 @@ pub(crate) enum Request {
     Drain {
         node: String,
         is_drained: bool,
+        /// The start of the command by the wall clock, so that its repeated requests give one order.
+        issued_at_ms: Option<u64>,
     },
 }
 
@@ -65,6 +71,10 @@ pub(crate) enum Request {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Response {
     Accepted,
+    /// The request is carried out, although some nodes have failed.
+    Warned {
+        warnings: Vec<String>,
+    },
     Refused {
         reason: String,
     },
@@ -237,7 +247,7 @@ pub(crate) enum PeerRequest {
     KeepOrders(BTreeMap<String, DrainOrder>),
     /// The sender waits for `regent members`.
     Spare(Spare),
-    /// Asks the receiver to try these nodes, once for each number. A later report has the result.
+    /// Asks the receiver to try these nodes, once for each number. The answer to a repetition has the result.
     Probe {
         number: u64,
         nodes: Vec<Member>,
@@ -269,8 +279,10 @@ pub(crate) struct MemberReport {
     /// `None` until the node knows of a change.
     pub(crate) roster: Option<Roster>,
     pub(crate) spares: Vec<Spare>,
-    /// The number of the last finished probe, and the nodes that did not answer it.
+    /// The number of the requested probe once it has finished, and the nodes that did not answer it.
     pub(crate) probe: Option<(u64, Vec<Member>)>,
+    /// The reason for the first of these, unless it is only silent.
+    pub(crate) probe_error: Option<String>,
 }
 
 /// The result of a `regent drain`. The greater of two orders holds.
@@ -278,6 +290,11 @@ pub(crate) struct MemberReport {
 pub(crate) struct DrainOrder {
     pub(crate) version: u64,
     pub(crate) is_drained: bool,
+}
+
+/// Returns the reading of the wall clock, by which orders that do not know of each other are ranked.
+pub(crate) fn wall_clock_ms() -> u64 {
+    u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(0)
 }
 
 /// The state of a node that is not in the replicated table.
@@ -292,6 +309,19 @@ pub(crate) struct NodeReport {
     pub(crate) drain_orders: Option<BTreeMap<String, DrainOrder>>,
     /// `None` from a release that cannot change the members.
     pub(crate) member: Option<MemberReport>,
+    /// The reason why the service would not start again.
+    pub(crate) start_obstacle: Option<String>,
+    /// `None` without a majority, and from earlier releases.
+    pub(crate) table: Option<TableReport>,
+}
+
+/// A member's knowledge of the other nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct TableReport {
+    /// The members that renew their sessions.
+    pub(crate) renewing: Vec<NodeId>,
+    /// The node that has each role.
+    pub(crate) holders: BTreeMap<String, NodeId>,
 }
 
 impl NodeReport {

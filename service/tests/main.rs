@@ -2,8 +2,10 @@
 
 #![cfg(target_os = "linux")]
 
+mod bad_days;
 mod containers;
 mod cron;
+mod damage;
 mod founding;
 mod leading;
 mod maintenance;

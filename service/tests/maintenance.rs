@@ -96,7 +96,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
     (0..10).for_each(|_| drop(cluster.succeed(0, &["lead", "other", "--", "true"])));
     cluster.services[2] = None;
     (0..2).for_each(|node| cluster.serve(node, &[]));
-    let refusal = "must not run again. Stop all services, and found the cluster anew";
+    let refusal = "must not run again. Replace the node";
     cluster.await_text("a.log", refusal);
     assert_eq!(cluster.services[0].as_mut().unwrap().exit_code(), Some(1));
     cluster.services[1] = None;

@@ -12,18 +12,10 @@ fn names(status: &Value, list: &str) -> Vec<String> {
     nodes.map(|node| node["name"].as_str().unwrap().to_owned()).collect()
 }
 
-fn epoch(cluster: &Cluster, node: usize) -> u64 {
-    let output = cluster.succeed(
-        node,
-        &["lead", "other", "--timeout", "1m", "--", "sh", "-c", "echo $REGENT_EPOCH"],
-    );
-    output.trim().parse().unwrap()
-}
-
 #[test]
 fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     let mut cluster = Cluster::start("2s");
-    let first = epoch(&cluster, 2);
+    let first = cluster.next_epoch(2);
     cluster.fail(2, &["join", &cluster.list(&[2])], 2, "node c has data here");
     cluster.join(2, &[]);
     let status = cluster.await_status(0, "the spare", |status| {
@@ -40,7 +32,7 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     let status = cluster.await_status(0, "any status", |_| true);
     assert!(status["member_changes"] == 1 && names(&status, "spares").is_empty(), "{status}");
     cluster.kill_computer(0);
-    assert!(epoch(&cluster, 2) > first);
+    assert!(cluster.next_epoch(2) > first);
 
     // With its second new disk, node c is a spare again, and must not make a majority with node b.
     cluster.services[2] = None;
@@ -50,7 +42,7 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     assert_eq!(cluster.run(1, &["status"]).status.code(), Some(1));
     cluster.serve(0, &[]);
     cluster.succeed(1, &["members", "a,b,c"]);
-    assert!(epoch(&cluster, 2) > first + 1);
+    assert!(cluster.next_epoch(2) > first + 1);
 }
 
 #[test]
@@ -110,7 +102,7 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
         });
     };
     await_metric("\nregent_spares 1\n");
-    let first = epoch(&cluster, 0);
+    let first = cluster.next_epoch(0);
     ["a", "b", "c"].into_iter().for_each(|name| drop(cluster.succeed(0, &["drain", name])));
 
     // The founders answer the command, but cannot agree until the spare is stopped.
@@ -130,7 +122,7 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
     cluster.serve(3, &[]);
     assert_eq!(cluster.succeed(3, &["members", "d"]), "The members are d, of which 0 may fail.\n");
     cluster.services[0] = None;
-    assert!(epoch(&cluster, 3) > first);
+    assert!(cluster.next_epoch(3) > first);
 }
 
 #[test]
@@ -187,7 +179,7 @@ fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
     cluster.join(3, &[]);
     cluster.set_members(&[3]);
     cluster.await_text("a.log", "node a was removed");
-    let first = epoch(&cluster, 3);
+    let first = cluster.next_epoch(3);
     [0, 2].into_iter().for_each(|node| cluster.services[node] = None);
     let again = ["init", "--again", "--nodes", &cluster.list(&[0])];
     cluster.fail(0, &again, 1, "node d still runs");
@@ -199,7 +191,7 @@ fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
     // A node that has joined can found the next generation, and others can join that.
     cluster.succeed(3, &["init", "--again", "--nodes", &cluster.list(&[3])]);
     cluster.serve(3, &[]);
-    assert!(epoch(&cluster, 3) > first + u64::from(u32::MAX) / 2);
+    assert!(cluster.next_epoch(3) > first + u64::from(u32::MAX) / 2);
     fs::copy(cluster.path("d/cluster.toml"), cluster.path("a/cluster.toml")).unwrap();
     cluster.succeed(0, &["join", &cluster.list(&[0])]);
     cluster.serve(0, &[]);
@@ -234,7 +226,7 @@ fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     cluster.succeed(0, &["members", &format!("a,b,c,d={new}")]);
     assert!(cluster.succeed(0, &["members"]).ends_with(&format!("d={new}\n")));
     cluster.services[2] = None;
-    assert!(epoch(&cluster, 3) > 0);
+    assert!(cluster.next_epoch(3) > 0);
 }
 
 #[test]
@@ -293,4 +285,47 @@ fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
     cluster.join(2, &[]);
     cluster.set_members(&[0, 1, 2]);
     assert_ne!(cluster.succeed(2, &lead), old);
+}
+
+#[test]
+fn of_two_commands_at_once_the_loser_names_the_winner() {
+    let mut cluster = Cluster::start("2s");
+    [3, 4].into_iter().for_each(|node| cluster.join(node, &[]));
+    cluster.await_status(0, "the spares", |status| names(status, "spares").len() == 2);
+    let commands =
+        ["a,b,c,d", "a,b,c,e"].map(|list| cluster.spawn(0, &["members", list], "members.log"));
+    let mut codes = commands.map(|mut command| command.exit_code());
+    codes.sort_unstable();
+    assert_eq!(codes, [Some(0), Some(1)]);
+    let members = cluster.succeed(0, &["members"]);
+    cluster.await_text(
+        "members.log",
+        &format!("another change came first, and the members are {}", members.trim()),
+    );
+}
+
+#[test]
+fn a_dry_run_describes_a_change_and_makes_none() {
+    let mut cluster = Cluster::start("2s");
+    cluster.join(3, &[]);
+    let _lead = cluster.spawn(2, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    cluster.await_text("lead.log", "leads");
+    let refused = cluster.run(3, &["members", "--dry-run", &cluster.list(&[0, 1, 3])]);
+    assert!(
+        text(&refused.stdout).contains("Programs that would stop: job on node c."),
+        "{refused:?}"
+    );
+    assert!(refused.status.code() == Some(1) && text(&refused.stderr).contains("regent drain c"));
+    cluster.services[1] = None;
+    let plan = cluster.succeed(3, &["members", "--dry-run", "a,c,d"]);
+    for line in [
+        "1. The spare d gets an id",
+        "4. Node b can be switched off",
+        "would stop: none",
+        "0 during the change, 1 after it",
+    ] {
+        assert!(plan.contains(line), "{plan}");
+    }
+    assert_eq!(cluster.succeed(0, &["members"]), cluster.list(&[0, 1, 2]) + "\n");
+    assert!(!cluster.path("d/d/generation-0").exists());
 }

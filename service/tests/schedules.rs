@@ -193,7 +193,7 @@ fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
     cluster.lead_everywhere();
     cluster.kill_computer(2);
     fs::remove_dir_all(cluster.path("c/c")).unwrap();
-    cluster.fail(2, &["serve"], 2, "regent init --again");
+    cluster.fail(2, &["serve"], 2, "run `regent join c=");
     cluster.fail(2, &["init"], 1, "node c has run before");
     cluster.services[1] = None;
     cluster.await_status(0, "no majority", |status| status["has_majority"] == false);

@@ -2,6 +2,8 @@
 //!
 //! `REGENT_TRIALS` sets the number of trials, and `REGENT_SEED` chooses other faults.
 
+mod bad_days;
+
 use crate::support::{Cluster, REGENT, Start, is_running, number_in, signal, wait_for};
 use interregnum_core::encoded::ProcessRng;
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};

@@ -1,4 +1,5 @@
-//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the previous release.
+//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the release with fixed members, and `REGENT_WITH_MEMBERS` that of
+//! the first one that could change them.
 
 use crate::replacements::replace_under_kills;
 use crate::support::{Cluster, REGENT, ROLE, is_running, number_in};
@@ -29,7 +30,7 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
     old.serve_all(&[]);
     lead_behind(&old, REGENT, "upgrade the service");
     drop(old);
-    let mut cluster = replace_all_services(Path::new(&previous));
+    let mut cluster = replace_all_services(Path::new(&previous), false);
     lead_behind(&cluster, &previous, "`regent lead` must be upgraded");
     // That release would not read the journal.
     (cluster.services[0], cluster.binary) = (None, previous.into());
@@ -67,19 +68,31 @@ fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
 }
 
 #[test]
+#[ignore = "needs REGENT_PREVIOUS"]
+fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded() {
+    let previous = env::var("REGENT_WITH_MEMBERS").expect("REGENT_WITH_MEMBERS is not set");
+    replace_all_services(Path::new(&previous), true);
+}
+
+#[test]
 #[ignore = "needs cgroup v2"]
 fn a_program_runs_on_while_all_services_are_restarted() {
-    replace_all_services(Path::new(REGENT));
+    replace_all_services(Path::new(REGENT), false);
 }
 
 /// Starts a cluster with the command `previous`, and replaces its services one by one with those of this version.
-fn replace_all_services(previous: &Path) -> Cluster {
+fn replace_all_services(previous: &Path, replaces_c: bool) -> Cluster {
     let mut cluster = Cluster::found(previous, &["--term", "4s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
+    if replaces_c {
+        cluster.join(2, &[]);
+        cluster.set_members(&[0, 1, 2]);
+    }
     let first = cluster.lead_everywhere();
     cluster.binary = REGENT.into();
     for node in 0..3 {
+        cluster.succeed(node, &["serve", "--check"]);
         cluster.succeed(node, &["status", "--wait-restartable", "--timeout", "1m"]);
         cluster.serve(node, &[]);
     }

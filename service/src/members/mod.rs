@@ -4,22 +4,24 @@
 //! repeated, and the log accepts a change only in the era that it names. The checks in `survey` keep the cluster available;
 //! its safety does not depend on them.
 
+mod dry_run;
 mod survey;
 
 use crate::args::MembersArgs;
 use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
+use crate::peers::Answers;
 use crate::program_file::ProgramFile;
 use crate::protocol::PeerRequest;
 use crate::roster::Roster;
 use crate::settings::Member;
-use crate::socket::RETRY_INTERVAL;
 use interregnum_core::paxos::eras::{self, DiskNumber, Stop};
 use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_host::{now, random_number};
 use std::collections::BTreeMap;
 use std::thread;
+use std::time::Duration;
 use survey::{Obstacle, Survey};
 
 /// The longest wait for a node that may just have been started.
@@ -30,7 +32,7 @@ type Members = BTreeMap<NodeId, eras::Member>;
 pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let (keys, roster) = (cluster.keys()?, ProgramFile::newest_roster(&cluster)?);
-    let mut survey = Survey { sender: (&cluster, &keys), roster, reports: BTreeMap::new() };
+    let mut survey = Survey { sender: (&cluster, &keys), roster, answers: Answers::default() };
     if args.nodes.is_empty() {
         repeat(STARTING_TIME, || survey.explore(&[]))?;
         if !survey.roster.is_complete {
@@ -41,25 +43,34 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
         log::result(&survey.roster);
         return Ok(exit::SUCCESS);
     }
-    let unchanged = |failure: Failure| {
-        Failure::new(failure.code, format!("this command changed nothing: {}", failure.message))
-    };
     // The members may not know of a spare on this computer.
     let local_nodes = cluster.local_nodes()?;
     let given = args.nodes.iter().filter_map(|node| node.address.as_deref());
     let given: Vec<_> = given.chain(addresses(&local_nodes)).collect();
-    let future =
-        repeat(STARTING_TIME, || survey.explore(&given).and_then(|()| survey.check(&args.nodes)))
-            .map_err(unchanged)?;
-    let before = survey.roster.clone();
-    let members = prepare(&mut survey, &future).map_err(unchanged)?;
+    repeat(STARTING_TIME, || survey.explore(&given)).map_err(unchanged)?;
+    let first_era = survey.roster.era;
+    let future = check(&mut survey, args, &given)
+        .map_err(|failure| blame_rival(&mut survey, first_era, &[], unchanged(failure)))?;
+    if args.dry_run {
+        repeat(STARTING_TIME, || probe(&mut survey, &future)).map_err(unchanged)?;
+        log::result("The change is possible. This was a dry run, so nothing has changed.");
+        return Ok(exit::SUCCESS);
+    }
+    let (before, differences) = (survey.roster.clone(), survey.differences(&future));
     // The log may first need a new leader.
     let patience = STARTING_TIME + cluster.settings.term;
-    if !has_members(&before, &members) {
-        log::note(format!("changing the members: {}", describe_change(&before, &members)));
-        repeat(patience, || request_change(&mut survey, Stop::new(before.era, members.clone())))?;
-        log::note("the change is decided; waiting for the new members");
-    }
+    let decided = prepare(&mut survey, &future).map_err(unchanged).and_then(|members| {
+        if !has_members(&before, &members) {
+            log::note(format!("changing the members: {differences}"));
+            repeat(patience, || {
+                request_change(&mut survey, Stop::new(before.era, members.clone()))
+            })?;
+            log::note("the change is decided; waiting for the new members");
+        }
+        Ok(members)
+    });
+    let members =
+        decided.map_err(|failure| blame_rival(&mut survey, before.era, &future, failure))?;
     await_completion(&mut survey, (&future, &members), patience)?;
     log::result(format!(
         "The members are {}, of which {} may fail.",
@@ -72,29 +83,79 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
             log::result(format!("Node {name} at {address} is removed, and can be switched off."));
         }
     }
-    let orders = survey.reports.values().filter_map(|report| report.drain_orders.as_ref());
-    for Member { name, address } in &future {
-        if orders
-            .clone()
-            .filter_map(|orders| orders.get(name))
-            .max()
-            .is_some_and(|order| order.is_drained)
-        {
-            log::result(format!(
-                "Node {name} at {address} is drained, until `regent drain {name} --undo`."
-            ));
-        }
+    for Member { name, address } in future.iter().filter(|node| survey.is_drained(&node.name)) {
+        log::result(format!(
+            "Node {name} at {address} is drained, until `regent drain {name} --undo`."
+        ));
     }
     Ok(exit::SUCCESS)
+}
+
+fn unchanged(failure: Failure) -> Failure {
+    Failure::new(failure.code, format!("this command changed nothing: {}", failure.message))
+}
+
+/// Returns the future members, once a change to them is safe. A dry run describes the change even if it would stop programs.
+fn check(
+    survey: &mut Survey<'_>,
+    args: &MembersArgs,
+    given: &[&str],
+) -> Result<Vec<Member>, Failure> {
+    // The members notice after 0.3 terms that a node has died.
+    let (started_at, patience) =
+        (now(), STARTING_TIME + survey.sender.0.settings.term.mul_div_floor(1, 2));
+    let (mut is_fresh, mut description) = (true, None);
+    let future = repeat(patience, || {
+        if !std::mem::take(&mut is_fresh) {
+            survey.explore(given)?;
+        }
+        let has_waited = now().since(started_at) > STARTING_TIME;
+        let future = survey.check(&args.nodes).map_err(|obstacle| match obstacle {
+            Obstacle::Passing(reason) if has_waited => Obstacle::Lasting(Failure::failed(reason)),
+            obstacle => obstacle,
+        })?;
+        description = args.dry_run.then(|| dry_run::describe(survey, &future));
+        survey.check_leaving(&future, has_waited).and(Ok(future))
+    });
+    if let Some(text) = description {
+        log::result(text);
+    }
+    future
+}
+
+/// Replaces a failure by its cause, if other members than the `future` ones have followed those of `era` meanwhile.
+fn blame_rival(survey: &mut Survey<'_>, era: u64, future: &[Member], failure: Failure) -> Failure {
+    let _ = survey.explore(&Vec::from_iter(addresses(future)));
+    let roster = &survey.roster;
+    let outcome = match roster.era - era {
+        0 => return failure,
+        _ if survey.differences(future).is_empty()
+            && roster.members().len() as usize == future.len() =>
+        {
+            "the change is decided at last"
+        }
+        1 => "another change came first",
+        _ => "several changes were made meanwhile, perhaps also this one",
+    };
+    let unfit = future.iter().find_map(|node| match survey.check_node(node) {
+        Err(Obstacle::Lasting(failure)) => Some(format!(". But {}", failure.message)),
+        _ => None,
+    });
+    Failure::failed(format!(
+        "{outcome}, and the members are {roster}; repeat the command if it still applies{}",
+        unfit.unwrap_or_default()
+    ))
 }
 
 /// Repeats a step until it succeeds, meets a lasting obstacle, or has taken this long.
 fn repeat<T>(patience: Span, mut step: impl FnMut() -> Result<T, Obstacle>) -> Result<T, Failure> {
     let give_up_at = now().after(patience);
+    let mut pause = Duration::from_millis(25);
     loop {
+        pause = (pause * 2).min(Duration::from_millis(400));
         match step() {
             Ok(result) => return Ok(result),
-            Err(Obstacle::Passing(_)) if now() < give_up_at => thread::sleep(RETRY_INTERVAL),
+            Err(Obstacle::Passing(_)) if now() < give_up_at => thread::sleep(pause),
             Err(Obstacle::Passing(reason)) => return Err(Failure::failed(reason)),
             Err(Obstacle::Lasting(failure)) => return Err(failure),
         }
@@ -109,24 +170,11 @@ fn addresses(nodes: &[Member]) -> impl Iterator<Item = &str> {
     nodes.iter().map(|node| &*node.address)
 }
 
-fn describe_change(before: &Roster, members: &Members) -> String {
-    let removed = before.members().iter().filter(|id| !members.contains_key(id));
-    let removed = removed.map(|id| format!("{}={} leaves", before.name(id), before.address(id)));
-    let changed = members.iter().filter(|(id, node)| before.address(**id) != node.address);
-    let changed = changed.map(|(id, eras::Member { name, address, .. })| {
-        match before.nodes.contains_key(id) {
-            true => format!("{name} moves to {address}"),
-            false => format!("{name}={address} joins"),
-        }
-    });
-    removed.chain(changed).collect::<Vec<_>>().join(", ")
-}
-
 /// Fails if the newest known members are other ones. An earlier, interrupted command may still take effect.
 fn require_members(roster: &Roster, members: &Members) -> Result<(), Obstacle> {
     has_members(roster, members).then_some(()).ok_or_else(|| {
         Obstacle::Lasting(Failure::failed(format!(
-            "another change came first, and the members are {roster}; repeat the command if it still applies"
+            "the members were as wanted, but another change has followed, and now they are {roster}"
         )))
     })
 }
@@ -179,27 +227,27 @@ fn admit(
     repeat(STARTING_TIME, || {
         survey.ask([&*spare.address].into_iter(), &request);
         let own = survey.member_report(spare).and_then(|report| report.id);
-        own.ok_or_else(|| {
-            Obstacle::Passing(format!(
-                "node {} has not started with its id; see its log",
-                spare.name
-            ))
-        })
+        own.ok_or_else(|| survey.error_of(spare, "has not started with its id; see its log"))
     })
 }
 
 /// Asks each future member to try all of them, and waits for the results.
 fn probe(survey: &mut Survey<'_>, future: &[Member]) -> Result<(), Obstacle> {
     let number = random_number().map_err(|error| Obstacle::Lasting(error.into()))?;
-    let unreached = repeat(STARTING_TIME, || {
+    // Each node may first wait for its name server.
+    let unreached = repeat(STARTING_TIME.times(4), || {
         survey.ask(addresses(future), &PeerRequest::Probe { number, nodes: future.to_vec() });
         let result = |node: &Member| {
-            match survey.member_report(node).and_then(|report| report.probe.as_ref()) {
-            Some((finished, silent)) if *finished == number => Ok(silent.first().map(|Member { name, address }| {
-                format!("node {} does not reach node {name} at {address}; check that address and the firewalls", node.name)
-            })),
-            _ => Err(Obstacle::Passing(format!("node {} does not answer any more", node.name))),
-        }
+            let report = survey.member_report(node);
+            let report = report.ok_or_else(|| survey.error_of(node, "does not answer any more"))?;
+            let finished = report.probe.as_ref().filter(|(finished, _)| *finished == number);
+            let (_, silent) =
+                finished.ok_or_else(|| survey.error_of(node, "is still trying the others"))?;
+            let why =
+                report.probe_error.as_deref().unwrap_or("check that address and the firewalls");
+            Ok(silent.first().map(|Member { name, address }| {
+                format!("node {} does not reach node {name} at {address}; {why}", node.name)
+            }))
         };
         future.iter().map(result).collect::<Result<Vec<_>, _>>()
     });
@@ -240,7 +288,7 @@ fn await_completion(
             survey.member_report(node).is_some_and(|report| report.entered_era >= Some(era))
         };
         let works = |node: &&Member| {
-            has_entered(node) && survey.reports[&node.address].has_majority == Some(true)
+            has_entered(node) && survey.answers.reports[&node.address].has_majority == Some(true)
         };
         entered = future.iter().filter(has_entered).count().max(entered);
         let absent: Vec<_> = future.iter().filter(|node| !works(node)).cloned().collect();

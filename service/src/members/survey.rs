@@ -3,13 +3,13 @@
 use crate::args::WantedNode;
 use crate::cluster::{Cluster, SETTINGS_FILE, suggestion};
 use crate::exit::Failure;
-use crate::peers;
-use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare};
+use crate::peers::{self, Answers};
+use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare, TableReport};
 use crate::roster::Roster;
 use crate::settings::{Member, check_members};
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_host::Keys;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The reason why a step cannot be taken.
 pub(super) enum Obstacle {
@@ -23,7 +23,7 @@ pub(super) struct Survey<'c> {
     /// The newest nodes that any answer has named.
     pub(super) roster: Roster,
     /// The answers to the last request, by address.
-    pub(super) reports: BTreeMap<String, NodeReport>,
+    pub(super) answers: Answers<String>,
 }
 
 impl Survey<'_> {
@@ -32,13 +32,13 @@ impl Survey<'_> {
         addresses: impl Iterator<Item = &'a str>,
         request: &PeerRequest,
     ) {
-        self.reports = peers::ask_addresses(self.sender, addresses, request);
-        self.reports.values().for_each(|report| self.roster.adopt(report.roster()));
+        self.answers = peers::ask_addresses(self.sender, addresses, request);
+        self.answers.reports.values().for_each(|report| self.roster.adopt(report.roster()));
     }
 
     /// Asks these addresses and the members, and then the members and spares that their answers name.
     pub(super) fn explore(&mut self, given: &[&str]) -> Result<(), Obstacle> {
-        let (mut asked, mut reports) = (BTreeSet::new(), BTreeMap::new());
+        let (mut asked, mut all) = (BTreeSet::new(), Answers::default());
         loop {
             let spares = self.spares().map(|spare| spare.node.address.clone());
             let known = self
@@ -51,11 +51,15 @@ impl Survey<'_> {
                 break;
             }
             self.ask(new.iter().map(String::as_str), &PeerRequest::Report);
-            reports.extend(self.reports.clone());
+            all.reports.extend(self.answers.reports.clone());
+            all.errors.append(&mut self.answers.errors);
         }
-        self.reports = reports;
+        self.answers = all;
         match self.answering_members().is_empty() {
             false => Ok(()),
+            true if !self.answers.errors.is_empty() => {
+                Err(Obstacle::Passing(format!("no member is reached{}", self.answers.reasons())))
+            }
             true => Err(Obstacle::Passing(format!(
                 "none of {} answers: they are down, or their key or {SETTINGS_FILE} differs. If they were replaced, add the \
                  address of a present member to its name in the list",
@@ -69,14 +73,20 @@ impl Survey<'_> {
     }
 
     fn spares(&self) -> impl Iterator<Item = &Spare> {
-        self.reports
+        self.answers
+            .reports
             .values()
             .filter_map(|report| report.member.as_ref())
             .flat_map(|member| &member.spares)
     }
 
     pub(super) fn member_report(&self, node: &Member) -> Option<&MemberReport> {
-        self.reports.get(&node.address)?.member.as_ref().filter(|report| report.name == node.name)
+        self.answers
+            .reports
+            .get(&node.address)?
+            .member
+            .as_ref()
+            .filter(|report| report.name == node.name)
     }
 
     /// Returns the answer of a known node, at whatever address. Only a founder can be too old to name its id.
@@ -86,14 +96,66 @@ impl Survey<'_> {
             Some(member) => member.id == Some((id, known.disk)),
             None => **address == known.address,
         };
-        self.reports.iter().find(is_it).map(|(_, report)| report)
+        self.answers.reports.iter().find(is_it).map(|(_, report)| report)
+    }
+
+    /// Returns the reason why a node has sent no report, or `silence` if none is known.
+    pub(super) fn error_of(&self, Member { name, address }: &Member, silence: &str) -> Obstacle {
+        Obstacle::Passing(match self.answers.errors.get(address) {
+            Some(error) => format!("node {name}: {error}"),
+            None => format!("node {name} {silence}"),
+        })
+    }
+
+    /// Returns the knowledge of the members that have a majority.
+    pub(super) fn tables(&self) -> impl Iterator<Item = &TableReport> {
+        self.roster.members().iter().filter_map(|node| self.report_of(node)?.table.as_ref())
+    }
+
+    /// Returns the members that answer, or that another member sees renew their sessions.
+    pub(super) fn running_members(&self) -> NodeSet {
+        let renewing = self.tables().flat_map(|table| &table.renewing).copied().collect();
+        self.answering_members().union(renewing).intersection(self.roster.members())
+    }
+
+    pub(super) fn is_drained(&self, name: &str) -> bool {
+        let orders = self
+            .answers
+            .reports
+            .values()
+            .filter_map(|report| report.drain_orders.as_ref()?.get(name));
+        orders.max().is_some_and(|order| order.is_drained)
+    }
+
+    /// Returns the members that are not among these future ones.
+    pub(super) fn leaving(&self, future: &[Member]) -> NodeSet {
+        let staying = future.iter().filter_map(|node| Some(self.member_report(node)?.id?.0));
+        self.roster.members().difference(staying.collect())
+    }
+
+    /// Lists the nodes that would leave, move and join.
+    pub(super) fn differences(&self, future: &[Member]) -> String {
+        let roster = &self.roster;
+        let removed = self
+            .leaving(future)
+            .iter()
+            .map(|id| format!("{}={} leaves", roster.name(id), roster.address(id)));
+        let changed = future.iter().filter_map(|node @ Member { name, address }| {
+            match self.member_report(node)?.id.and_then(|(id, _)| roster.nodes.get(&id)) {
+                Some(known) => {
+                    (known.address != *address).then(|| format!("{name} moves to {address}"))
+                }
+                None => Some(format!("{name}={address} joins")),
+            }
+        });
+        removed.chain(changed).collect::<Vec<_>>().join(", ")
     }
 
     fn answering_members(&self) -> NodeSet {
         self.roster.members().iter().filter(|node| self.report_of(*node).is_some()).collect()
     }
 
-    /// Returns the future members with their addresses, if a change to them is safe.
+    /// Returns the future members with their addresses, if they and a majority of the present ones answer.
     pub(super) fn check(&self, wanted: &[WantedNode]) -> Result<Vec<Member>, Obstacle> {
         let lasting = |text| Obstacle::Lasting(Failure::failed(text));
         let (roster, answering) = (&self.roster, self.answering_members());
@@ -112,13 +174,22 @@ impl Survey<'_> {
                 .iter()
                 .map(|node| roster.name(node))
                 .collect();
+            let advice = if !self.answers.errors.is_empty() {
+                self.answers.reasons()
+            } else if self.tables().next().is_some() {
+                ". A majority runs, so check the network between it and this computer".to_owned()
+            } else {
+                format!(
+                    ". Start them, and check that this computer's key and {SETTINGS_FILE} are exact copies of theirs. Only if \
+                     they are lost for good, found the cluster anew with `regent init --again`"
+                )
+            };
             return Err(Obstacle::Passing(format!(
-                "a change needs a majority of the present members, but there is no answer from {}. Start them, and check that \
-                 this computer's key and {SETTINGS_FILE} are exact copies of theirs. Only if they are lost for good, found the cluster anew with `regent init --again`",
+                "a change needs a majority of the present members, but there is no answer from {}{advice}",
                 silent.join(", ")
             )));
         }
-        let is_in_place = |node: &NodeId| self.reports.contains_key(roster.address(*node));
+        let is_in_place = |node: &NodeId| self.answers.reports.contains_key(roster.address(*node));
         let in_place: NodeSet = answering.iter().filter(is_in_place).collect();
         if roster.members().len() > 1 && !in_place.is_majority_of(roster.members()) {
             return Err(Obstacle::Passing(format!(
@@ -129,17 +200,44 @@ impl Survey<'_> {
             wanted.iter().map(|node| self.with_address(node)).collect::<Result<Vec<_>, _>>()?;
         check_members(&future).map_err(|text| Obstacle::Lasting(Failure::usage(text)))?;
         future.iter().try_for_each(|node| self.check_node(node))?;
-        let staying: NodeSet =
-            future.iter().filter_map(|node| Some(self.member_report(node)?.id?.0)).collect();
-        let is_active =
-            |node: &NodeId| self.report_of(*node).is_some_and(|report| !report.is_drained);
-        match answering.difference(staying).iter().find(is_active).map(|node| roster.name(node)) {
-            Some(name) => Err(lasting(format!(
-                "node {name} would be removed, and its programs killed; first run `regent drain {name}` on a member. The \
-                 list must name all nodes that are to stay"
-            ))),
-            None => Ok(future),
+        Ok(future)
+    }
+
+    /// Fails unless each node that would be removed is drained, or has stopped renewing its session. Members of earlier
+    /// releases do not tell that; with them, it is enough that the command `has_waited` in vain.
+    pub(super) fn check_leaving(
+        &self,
+        future: &[Member],
+        has_waited: bool,
+    ) -> Result<(), Obstacle> {
+        for node in self.leaving(future).iter() {
+            let name = self.roster.name(node);
+            let refusal = format!(
+                "node {name} would be removed, and its programs killed; first run `regent drain {name}` on a member. The list \
+                 must name all nodes that are to stay"
+            );
+            let leads =
+                self.tables().any(|table| table.holders.values().any(|holder| *holder == node));
+            let has_majority =
+                self.answers.reports.values().any(|report| report.has_majority == Some(true));
+            return Err(match self.report_of(node) {
+                Some(report) if !report.is_drained => Obstacle::Lasting(Failure::failed(refusal)),
+                None if self.tables().next().is_none() && !(has_waited && has_majority) => {
+                    Obstacle::Passing(format!(
+                        "node {name} does not answer, and no member has a majority to tell if it still runs; see `regent status`"
+                    ))
+                }
+                None if self.running_members().contains(node)
+                    && (leads || !self.is_drained(name)) =>
+                {
+                    Obstacle::Passing(format!(
+                        "{refusal}. It does not answer here, but it renews its term"
+                    ))
+                }
+                _ => continue,
+            });
         }
+        Ok(())
     }
 
     /// Returns the addresses of the spares with this name.
@@ -147,7 +245,7 @@ impl Survey<'_> {
         let is_spare = |report: &MemberReport| {
             report.id.is_none_or(|(id, _)| !self.roster.nodes.contains_key(&id))
         };
-        let answering = self.reports.iter().filter(move |(_, report)| {
+        let answering = self.answers.reports.iter().filter(move |(_, report)| {
             report.member.as_ref().is_some_and(|report| report.name == name && is_spare(report))
         });
         let reported = self.spares().filter(move |spare| spare.node.name == name);
@@ -176,19 +274,20 @@ impl Survey<'_> {
     }
 
     /// Fails unless a future member answers, and is a member or a spare with an unused id.
-    fn check_node(&self, node: &Member) -> Result<(), Obstacle> {
+    pub(super) fn check_node(&self, node: &Member) -> Result<(), Obstacle> {
         let Member { name, address } = node;
-        let Some(report) = self.reports.get(address).and_then(|report| report.member.as_ref())
+        let Some(report) =
+            self.answers.reports.get(address).and_then(|report| report.member.as_ref())
         else {
             let is_it = |report: &NodeReport| {
                 report.member.as_ref().is_some_and(|member| member.name == *name)
             };
-            let elsewhere = self.reports.iter().find(|(_, report)| is_it(report));
+            let elsewhere = self.answers.reports.iter().find(|(_, report)| is_it(report));
             let elsewhere = elsewhere.map_or(String::new(), |(other, _)| {
                 format!(", but a node of that name does at {other}")
             });
-            return Err(Obstacle::Passing(format!(
-                "node {name} does not answer at {address}{elsewhere}. Check the address, and that its service runs with the \
+            return Err(self.error_of(node, &format!(
+                "does not answer at {address}{elsewhere}. Check the address, and that its service runs with the \
                  cluster's key and {SETTINGS_FILE}; a new disk first needs `regent join`"
             )));
         };
@@ -196,7 +295,14 @@ impl Survey<'_> {
         let reason = match known {
             _ if report.name != *name => {
                 let text = format!("the node at {address} is named {}, not {name}", report.name);
-                return Err(Obstacle::Lasting(Failure::usage(text)));
+                // The host name of a member may just be moving.
+                let is_member =
+                    self.roster.find(name).is_ok_and(|id| self.roster.address(id) == address);
+                return Err(if is_member {
+                    Obstacle::Passing(text)
+                } else {
+                    Obstacle::Lasting(Failure::usage(text))
+                });
             }
             Some((known, disk)) if known.disk != disk => {
                 "has an id that another node has taken since"
@@ -222,7 +328,7 @@ impl Survey<'_> {
     /// Returns the ids that no node has, as far as the answers tell.
     pub(super) fn unused_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         let answering =
-            self.reports.values().filter_map(|report| Some(report.member.as_ref()?.id?.0));
+            self.answers.reports.values().filter_map(|report| Some(report.member.as_ref()?.id?.0));
         let taken: Vec<_> = answering.chain(self.spares().filter_map(|spare| spare.id)).collect();
         (self.roster.id_count()..NodeSet::CAPACITY)
             .map(NodeId)

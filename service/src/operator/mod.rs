@@ -14,7 +14,11 @@ use crate::protocol::{ClusterStatus, Request, Response};
 use crate::socket::LocalService;
 
 fn ask_status(service: &LocalService, asks_nodes: bool) -> Result<ClusterStatus, Failure> {
-    match service.ask(&Request::Status { asks_nodes })? {
+    status_for(service, &Request::Status { asks_nodes, checks_data: false })
+}
+
+fn status_for(service: &LocalService, request: &Request) -> Result<ClusterStatus, Failure> {
+    match service.ask(request)? {
         Response::Status(status) => Ok(status),
         _ => Err(Failure::failed("the service gave an unknown answer")),
     }

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, Place, unknown_node};
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use crate::protocol::{Request, Response, RoleStatus};
+use crate::protocol::{Request, Response, RoleStatus, wall_clock_ms};
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
@@ -64,6 +64,31 @@ pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
     )))
 }
 
+/// Repeats the order of a drain until the node follows it or is down.
+fn give_order(service: &LocalService, args: &DrainArgs, patience: Span) -> Result<(), Failure> {
+    let (node, issued_at_ms) = (args.target.clone(), Some(wall_clock_ms()));
+    let request = Request::Drain { node, is_drained: !args.undo, issued_at_ms };
+    let (give_up_at, mut is_noted) = (now().after(patience), false);
+    loop {
+        match service.ask(&request)? {
+            Response::Pending { reason } if now() > give_up_at => {
+                return Err(Failure::failed(reason));
+            }
+            Response::Pending { reason } => {
+                if !std::mem::replace(&mut is_noted, true) {
+                    log::note(format!("waiting, because {reason}"));
+                }
+                thread::sleep(RETRY_INTERVAL * 10);
+            }
+            Response::Warned { warnings } => {
+                warnings.iter().for_each(|warning| log::note(format!("warning: {warning}")));
+                return Ok(());
+            }
+            _ => return Ok(()),
+        }
+    }
+}
+
 pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let (service, target) = (LocalService::find(&cluster, place)?, &args.target);
@@ -71,18 +96,7 @@ pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     let is_there = |role: &RoleStatus| role.holder.as_ref() == Some(target);
     let mut led = ask_status(&service, false)?.roles;
     led.retain(is_there);
-    let request = Request::Drain { node: target.clone(), is_drained: !args.undo };
-    let (started_at, mut is_noted) = (now(), false);
-    while let Response::Pending { reason } = service.ask(&request)? {
-        if now().since(started_at) > patience(&cluster) {
-            return Err(Failure::failed(format!(
-                "{reason}; it follows the order at its next start"
-            )));
-        }
-        if !std::mem::replace(&mut is_noted, true) {
-            log::note(format!("waiting, because {reason}"));
-        }
-    }
+    give_order(&service, args, patience(&cluster))?;
     if args.undo {
         log::result(format!("Node {target} may lead again."));
         return Ok(exit::SUCCESS);

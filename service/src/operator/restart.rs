@@ -1,10 +1,10 @@
 //! `regent status --wait-restartable`.
 
-use super::ask_status;
+use super::status_for;
 use crate::election::{beat, duration};
 use crate::exit::Failure;
 use crate::log;
-use crate::protocol::{ClusterStatus, NodeState};
+use crate::protocol::{ClusterStatus, NodeState, Request};
 use crate::socket::LocalService;
 use interregnum_core::Span;
 use interregnum_host::now;
@@ -19,7 +19,7 @@ pub(super) fn await_restartable(
     let (started_at, name) = (now(), &service.node_name);
     let (mut all_up_since, mut noted) = (now(), None);
     loop {
-        let status = ask_status(service, true);
+        let status = status_for(service, &Request::Status { asks_nodes: true, checks_data: true });
         let nodes = status.as_ref().map_or(&[][..], |status| &status.nodes);
         if nodes.is_empty() || nodes.iter().any(|node| node.state != NodeState::Up) {
             all_up_since = now();

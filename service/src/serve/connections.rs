@@ -2,6 +2,7 @@
 
 use super::clock_lag::ClockLag;
 use super::programs::Caller;
+use super::start;
 use super::state::{Shared, Watcher};
 use super::status::cluster_status;
 use crate::args::parse_role;
@@ -15,7 +16,6 @@ use interregnum_core::CallId;
 use interregnum_core::leadership::{Call, RoleName};
 use interregnum_host::now;
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
-use nix::unistd::Group;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{PermissionsExt as _, chown};
@@ -24,8 +24,6 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-/// The group of the socket if the settings name none, and if it exists.
-const DEFAULT_GROUP: &str = "regent";
 /// The most connections. Each needs two descriptors, and a process usually has 1,024.
 const MAX_CONNECTIONS: usize = 400;
 const STACK_BYTES: usize = 256 << 10;
@@ -59,10 +57,7 @@ pub(super) fn start(shared: Arc<Shared>) -> Result<(), Failure> {
 /// Creates the socket in the node's private folder, and moves it to its place once it has its group and mode.
 fn listen(shared: &Shared) -> Result<UnixListener, Failure> {
     let name = shared.cluster.settings.group.as_deref();
-    let group = Group::from_name(name.unwrap_or(DEFAULT_GROUP)).ok().flatten();
-    if let (Some(name), None) = (name, &group) {
-        return Err(Failure::usage(format!("this computer has no group `{name}` for the socket")));
-    }
+    let group = start::socket_group(&shared.cluster)?;
     let (new, path) = (
         shared.cluster.node_folder(&shared.own.name).join("new.sock"),
         shared.cluster.socket(&shared.own.name),
@@ -112,11 +107,13 @@ fn serve_connection(
             None
         }),
         Some(Request::Enter { ticket }) => enter_cgroup(shared, ticket, caller).map(accepted),
-        Some(Request::Status { asks_nodes }) => {
-            Ok(Some(Response::Status(cluster_status(shared, asks_nodes))))
+        Some(Request::Status { asks_nodes, checks_data }) => {
+            Ok(Some(Response::Status(cluster_status(shared, asks_nodes, checks_data))))
         }
         Some(Request::Move { role, to }) => move_role(shared, &role, &to, connection).map(accepted),
-        Some(Request::Drain { node, is_drained }) => shared.drain(&node, is_drained).map(Some),
+        Some(Request::Drain { node, is_drained, issued_at_ms }) => {
+            shared.drain(&node, is_drained, issued_at_ms).map(Some)
+        }
         _ => Err("this version of the service does not know the request".to_owned()),
     };
     let response = response.unwrap_or_else(|reason| Some(Response::Refused { reason }));

@@ -5,17 +5,17 @@
 
 use super::state::Shared;
 use crate::election::{beat, duration};
-use crate::protocol::{DrainOrder, NodeReport, NodeState, PeerRequest, Response};
-use crate::{log, peers};
+use crate::log;
+use crate::peers::{self, Answers, PeerError};
+use crate::protocol::{DrainOrder, NodeState, PeerRequest, Response, wall_clock_ms};
 use interregnum_core::leadership::SessionId;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_host::now;
 use std::collections::BTreeMap;
 use std::thread;
-use std::time::UNIX_EPOCH;
 
 impl Shared {
-    /// Stores the orders that are newer than the known ones, and follows that for this node.
+    /// Stores the orders that are newer than the known ones, and follows that for this node even if that fails.
     pub(super) fn keep_orders(&self, orders: BTreeMap<String, DrainOrder>) -> Result<(), String> {
         let (mut state, mut has_changed) = (self.lock(), false);
         let file = &mut state.programs.file;
@@ -31,18 +31,27 @@ impl Shared {
             }
         }
         self.publish(&mut state);
+        let must_save = has_changed || state.is_unsaved;
         drop(state);
-        if has_changed { self.save().map_err(|failure| failure.message) } else { Ok(()) }
+        if must_save { self.save().map_err(|failure| failure.message) } else { Ok(()) }
     }
 
     /// Returns an order that replaces the known one. The wall clock decides between orders that do not know of each other,
-    /// as when a node was drained while it was cut off.
-    pub(super) fn next_order(&self, name: &str, is_drained: bool) -> DrainOrder {
-        let known =
-            self.lock().programs.file.drain_orders.get(name).map_or(0, |known| known.version);
-        let millis =
-            u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(0);
-        DrainOrder { version: millis.max(known + 1), is_drained }
+    /// as when a node was drained while it was cut off. A repeated request of one command gets the same order.
+    pub(super) fn next_order(
+        &self,
+        name: &str,
+        is_drained: bool,
+        issued_at_ms: Option<u64>,
+    ) -> DrainOrder {
+        let issued_at = issued_at_ms.unwrap_or_else(wall_clock_ms);
+        match self.lock().programs.file.drain_orders.get(name) {
+            Some(known) if known.is_drained == is_drained && known.version >= issued_at => *known,
+            known => DrainOrder {
+                version: issued_at.max(known.map_or(0, |known| known.version + 1)),
+                is_drained,
+            },
+        }
     }
 
     /// Sends a request to each other node that may be up, and to `target`. Keeps the orders in the answers.
@@ -50,7 +59,7 @@ impl Shared {
         &self,
         target: Option<NodeId>,
         request: impl Fn(NodeId) -> PeerRequest,
-    ) -> Result<BTreeMap<NodeId, NodeReport>, String> {
+    ) -> Answers<NodeId> {
         // A node that has just opened its session may see those as down that have started together with it.
         let may_answer = |node: &NodeId| {
             target.is_none_or(|target| target == *node)
@@ -58,15 +67,16 @@ impl Shared {
         };
         let roster = self.roster();
         let nodes = roster.members().iter().filter(|node| *node != self.node).filter(may_answer);
-        let reports = peers::ask(self.sender(), &roster, nodes, request);
-        let mut orders = reports.values().filter_map(|report| report.drain_orders.clone());
-        orders.try_for_each(|orders| self.keep_orders(orders))?;
-        Ok(reports)
+        let answers = peers::ask(self.sender(), &roster, nodes, request);
+        let orders = answers.reports.values().filter_map(|report| report.drain_orders.clone());
+        // Their senders have stored them, and a failed save is logged and repeated.
+        orders.for_each(|orders| drop(self.keep_orders(orders)));
+        answers
     }
 
     /// Returns true if this node and those that have answered are a majority.
-    fn is_majority(&self, reports: &BTreeMap<NodeId, NodeReport>) -> bool {
-        let nodes: NodeSet = reports.keys().copied().chain([self.node]).collect();
+    fn is_majority(&self, answers: &Answers<NodeId>) -> bool {
+        let nodes: NodeSet = answers.reports.keys().copied().chain([self.node]).collect();
         nodes.is_majority_of(self.roster().members())
     }
 
@@ -80,8 +90,8 @@ impl Shared {
         while self.exclusion().is_none()
             && self.lock().table.open_session(self.node).is_some_and(|open| open.id == session)
         {
-            let reports = self.exchange_orders(None, |_| PeerRequest::Report);
-            let is_informed = reports.is_ok_and(|reports| self.is_majority(&reports));
+            let is_informed =
+                self.is_majority(&self.exchange_orders(None, |_| PeerRequest::Report));
             if is_informed || now().since(started_at) > term {
                 let mut state = self.lock();
                 state.informed_session = state.informed_session.max(Some(session));
@@ -94,36 +104,91 @@ impl Shared {
     }
 
     /// Carries out an operator's request.
-    pub(super) fn drain(&self, name: &str, is_drained: bool) -> Result<Response, String> {
+    pub(super) fn drain(
+        &self,
+        name: &str,
+        is_drained: bool,
+        issued_at_ms: Option<u64>,
+    ) -> Result<Response, String> {
         self.exclusion().map_or(Ok(()), Err)?;
         let target = self.roster().find(name).map_err(|failure| failure.message)?;
-        let reports = self.exchange_orders(Some(target), |_| PeerRequest::Report)?;
-        if target != self.node && !reports.contains_key(&target) && !self.is_majority(&reports) {
-            return Err(format!("neither node {name} nor a majority of the nodes answers"));
+        let answers = self.exchange_orders(Some(target), |_| PeerRequest::Report);
+        let is_absent = target != self.node && !answers.reports.contains_key(&target);
+        if is_absent && !self.is_majority(&answers) {
+            let reason = format!(
+                "neither node {name} nor a majority of the nodes answers{}",
+                answers.reasons()
+            );
+            // While the log grows, a majority runs, and only its answers were lost.
+            let has_majority = self.lock().table.has_majority(now());
+            return if has_majority { Ok(Response::Pending { reason }) } else { Err(reason) };
         }
-        let order = self.next_order(name, is_drained);
+        let order = self.next_order(name, is_drained, issued_at_ms);
         // An older service knows no versions. After its upgrade, a stored order could replace a later one. So none is
         // stored for it, unless there is one to replace.
-        let is_old = reports.get(&target).is_some_and(|report| report.drain_orders.is_none());
+        let is_old =
+            answers.reports.get(&target).is_some_and(|report| report.drain_orders.is_none());
         let is_stored = !is_old || self.lock().programs.file.drain_orders.contains_key(name);
         let orders = BTreeMap::from_iter(is_stored.then(|| (name.to_owned(), order)));
-        self.keep_orders(orders.clone())?;
-        let reports = self.exchange_orders(Some(target), |node| match node == target {
-            true => PeerRequest::Drain { is_drained, version: Some(order.version) },
-            false => PeerRequest::KeepOrders(orders.clone()),
-        })?;
-        if target == self.node || reports.contains_key(&target) {
-            Ok(Response::Accepted)
-        } else if !self.is_majority(&reports) {
-            Err(format!(
-                "node {name} does not answer, and no majority has stored the order; earlier releases cannot"
-            ))
-        } else if self.lock().table.node_state(target, now()) == NodeState::Down {
-            Ok(Response::Accepted)
-        } else {
-            Ok(Response::Pending {
-                reason: format!("node {name} does not answer, and its term is not over"),
-            })
+        let own_error = self.keep_orders(orders.clone()).err();
+        // An order with a name does no harm if the address has passed to another node.
+        let mut answers =
+            self.exchange_orders(Some(target), |node| match node == target && is_old {
+                true => PeerRequest::Drain { is_drained, version: Some(order.version) },
+                false => PeerRequest::KeepOrders(orders.clone()),
+            });
+        if is_absent && let Some(error) = answers.errors.get_mut(&target) {
+            // The words may be those of a spare at the node's address.
+            *error = PeerError::Unreached(error.to_string());
         }
+        match own_error {
+            Some(reason) => drop(answers.errors.insert(self.node, PeerError::Failed(reason))),
+            None => drop(answers.reports.insert(self.node, self.report())),
+        }
+        self.conclude_drain(target, is_drained, &answers)
+    }
+
+    /// `answers` are those to the order, including this node's.
+    fn conclude_drain(
+        &self,
+        target: NodeId,
+        is_drained: bool,
+        answers: &Answers<NodeId>,
+    ) -> Result<Response, String> {
+        let (name, reasons) = (self.name(target), answers.reasons());
+        let stored: NodeSet = answers.reports.keys().copied().collect();
+        let state = self.lock().table.node_state(target, now());
+        let obstacle = match (answers.reports.get(&target), answers.errors.get(&target)) {
+            (Some(report), _) if report.is_drained != is_drained => {
+                return Err(format!(
+                    "a later `regent drain` for node {name} has replaced this order"
+                ));
+            }
+            (Some(_), _) => None,
+            (_, Some(PeerError::Failed(reason))) => {
+                let effect = if is_drained { "is drained" } else { "may lead again" };
+                return Err(format!(
+                    "node {name} {effect}, but could not store the order: {reason}"
+                ));
+            }
+            _ if !stored.is_majority_of(self.roster().members()) => {
+                Some("no majority has stored the order")
+            }
+            _ if state == NodeState::Down => None,
+            _ if state == NodeState::Up => {
+                Some("it still renews its term; it follows the order from its next session on")
+            }
+            _ => Some("its term is not over; it follows the order at its next start"),
+        };
+        let warning = |(node, error): (&NodeId, _)| {
+            format!("node {} has not stored the order: {error}", self.name(*node))
+        };
+        Ok(match obstacle {
+            Some(obstacle) => Response::Pending {
+                reason: format!("node {name} does not answer, and {obstacle}{reasons}"),
+            },
+            None if answers.errors.is_empty() => Response::Accepted,
+            None => Response::Warned { warnings: answers.errors.iter().map(warning).collect() },
+        })
     }
 }

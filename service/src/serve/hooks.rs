@@ -3,9 +3,9 @@
 use super::kill_time::KillTimeFile;
 use super::state::Shared;
 use crate::election::{Notice, Process, Record, beat, duration, idle_sync_interval};
+use crate::peers;
 use crate::protocol::Response;
 use crate::roster::Roster;
-use crate::{log, peers};
 use interregnum_core::consensus::LogEntry;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
 use interregnum_core::leadership::{self, Change, Command, SessionId};
@@ -102,7 +102,7 @@ impl NodeHooks for Hooks<'_> {
         if longest_term > state.programs.file.longest_term {
             state.programs.file.longest_term = longest_term;
             drop(state);
-            self.shared.save().unwrap_or_else(|failure| log::event(failure.message));
+            let _ = self.shared.save();
         }
     }
 }

@@ -69,7 +69,7 @@ impl Shared {
         }
         self.publish(&mut state);
         drop(state);
-        self.save().unwrap_or_else(|failure| log::event(failure.message));
+        let _ = self.save();
         Some(roster)
     }
 
@@ -114,7 +114,7 @@ impl Shared {
             entered_era: state.membership.entered_era,
             roster: state.programs.file.roster.clone(),
             spares: self.spares(state),
-            probe: self.probe.result(),
+            ..MemberReport::default()
         }
     }
 }

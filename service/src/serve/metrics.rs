@@ -84,7 +84,7 @@ fn label(name: &str, value: &str) -> String {
 }
 
 fn metrics(shared: &Shared, counters: &ConnectionCounters) -> String {
-    let status = cluster_status(shared, false);
+    let status = cluster_status(shared, false, false);
     let (change_count, is_drained, program_count) = {
         let mut state = shared.lock();
         (state.change_count, state.programs.is_drained(), state.programs.iter_mut().count())

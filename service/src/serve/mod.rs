@@ -2,6 +2,7 @@
 //!
 //! | module | holds |
 //! | --- | --- |
+//! | `start` | all that a start needs, for the start itself and for the checks before a restart |
 //! | `state`, `hooks` | the state that all threads share, and the hooks by which the election's main loop updates it |
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
 //! | `programs`, `kill_time` | the node's `regent lead` processes |
@@ -21,6 +22,7 @@ mod metrics;
 mod probe;
 mod programs;
 mod spare;
+mod start;
 mod state;
 mod status;
 mod table;
@@ -28,17 +30,16 @@ mod table;
 use crate::args::ServeArgs;
 use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::election::{Election, duration, heartbeat};
-use crate::exit::{Failure, Outcome};
-use crate::init::replacement_steps;
+use crate::exit::{self, Failure, Outcome};
 use crate::program_file::ProgramFile;
 use crate::protocol::Spare;
 use crate::roster::Roster;
-use crate::settings::{Member, Settings};
+use crate::settings::Settings;
 use crate::{address, log};
 use hooks::Hooks;
 use interregnum_core::ProcessId;
 use interregnum_core::leadership::RoleName;
-use interregnum_host::{ClusterSettings, ConnectionCounters, DataFolder, Node, now};
+use interregnum_host::{ClusterSettings, ConnectionCounters, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
 use state::Shared;
@@ -49,13 +50,20 @@ use std::time::Duration;
 pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     end_on_panic();
     let cluster = Cluster::read(place)?;
-    let own = own_node(&cluster, place)?;
-    let (keys, name) = (cluster.keys()?, own.name.clone());
+    let own = start::own_node(&cluster, place)?;
+    let (keys, name) = (start::check_files(&cluster, &own)?, own.name.clone());
     let address = cluster.listening_address(&own)?;
-    if cluster.joined(&name)?.is_some() && !DataFolder::exists(&cluster.log_folder(&name)) {
+    if args.check {
+        start::check_room(&cluster, &own)?;
+        [address].into_iter().chain(args.metrics).try_for_each(start::check_address)?;
+        start::check_data(&cluster, &own)?;
+        log::result(format!("Node {name} can start, and would listen at {address}."));
+        return Ok(exit::SUCCESS);
+    }
+    if start::is_without_id(&cluster, &own)? {
         spare::await_id((&cluster, &keys), &own, address)?;
     }
-    let folder = open_folder(&cluster, &own)?;
+    let folder = start::open_data(&cluster, &own)?;
     let (node, life) = (folder.identity().process.node, folder.life());
     let election =
         Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
@@ -83,9 +91,20 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     log::event(format!("node {name} listens at {address}, with a term of {}", election.term));
     shared.exclusion().into_iter().for_each(log::event);
     await_earlier_generation(&shared)?;
-    let (roster, counters) = (shared.roster(), host.connection_counters());
+    start_chores(&shared, host.connection_counters());
+    let mut hooks = Hooks { shared: &shared, kill_time, session: None };
+    let reason = host
+        .run_with(&mut hooks)
+        .map_err(|error| start::with_remedy(&shared.cluster, &shared.own, &error))?;
+    Err(Failure::failed(format!("node {name} stops: {reason}")))
+}
+
+/// Starts the threads that the election does not wait for.
+fn start_chores(shared: &Arc<Shared>, counters: Arc<ConnectionCounters>) {
+    let (roster, node, saver) = (shared.roster(), shared.node, Arc::clone(shared));
+    thread::spawn(move || saver.keep_file_current());
     thread::spawn(move || report_connection_problems(&roster, &counters));
-    let waiting = Arc::clone(&shared);
+    let waiting = Arc::clone(shared);
     thread::spawn(move || {
         let (spare, roster) =
             (Spare { node: waiting.own.clone(), id: Some(node) }, Roster::clone(&waiting.roster()));
@@ -93,15 +112,6 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
             !waiting.roster().nodes.contains_key(&node)
         });
     });
-    let mut hooks = Hooks { shared: &shared, kill_time, session: None };
-    let reason = host.run_with(&mut hooks).map_err(with_remedy)?;
-    Err(Failure::failed(format!("node {name} stops: {reason}")))
-}
-
-/// An outdated node may have broken promises before it was found, so replacing it is not enough.
-fn with_remedy(error: interregnum_host::Error) -> Failure {
-    let remedy = ". Stop all services, and found the cluster anew with `regent init --again`";
-    Failure::failed(format!("{error}{}", if error.is_outdated() { remedy } else { "" }))
 }
 
 /// Makes a panic of any thread end the process. Without the thread that kills programs, the node must not renew its session.
@@ -134,56 +144,6 @@ fn report_connection_problems(roster: &Roster, counters: &ConnectionCounters) {
             thread::sleep(Duration::from_secs(60));
         }
     }
-}
-
-fn own_node(cluster: &Cluster, place: &Place) -> Result<Member, Failure> {
-    let mut nodes = cluster.local_nodes()?;
-    if nodes.len() > 1 {
-        // A replaced node leaves its list of programs behind.
-        nodes.retain(|node| {
-            cluster.log_folder(&node.name).exists()
-                || cluster.joined(&node.name).is_ok_and(|joined| joined.is_some())
-        });
-    }
-    match (&place.node, &nodes[..]) {
-        (Some(name), _) => cluster.find(name),
-        (None, [node]) => Ok(node.clone()),
-        (None, []) => Err(Failure::usage(format!(
-            "{} has no data folder; create one with `regent init --node NAME` for a founder that has never run, and else with \
-             `regent join NAME=ADDRESS`",
-            cluster.folder.display()
-        ))),
-        (None, nodes) => {
-            let names: Vec<_> = nodes.iter().map(|node| &*node.name).collect();
-            Err(Failure::usage(format!("expected `--node` with one of: {}", names.join(", "))))
-        }
-    }
-}
-
-fn open_folder(cluster: &Cluster, own: &Member) -> Result<DataFolder, Failure> {
-    let (path, name) = (cluster.log_folder(&own.name), &own.name);
-    if path.try_exists().is_ok_and(|exists| !exists) {
-        return Err(Failure::usage(format!(
-            "{}: no such folder. If node {name} has never run, create it with `regent init --node {name}`. If its data is \
-             lost, {}",
-            path.display(),
-            replacement_steps(own)
-        )));
-    }
-    let folder = DataFolder::open(&path).map_err(with_remedy)?;
-    let node = folder.identity().process.node;
-    let fits = match cluster.settings.nodes.get(node.index()) {
-        Some(founder) => founder.name == *name,
-        None => cluster.joined(name)?.is_some(),
-    };
-    if !fits || folder.identity() != cluster.identity(node) {
-        return Err(Failure::usage(format!(
-            "{}: this folder does not fit {SETTINGS_FILE}; only `regent init --again` may change the id, and the names and \
-             order of the nodes",
-            path.display()
-        )));
-    }
-    Ok(folder)
 }
 
 /// Waits at the first start of a generation until the programs of the earlier one have been killed. Its services were

@@ -2,49 +2,51 @@
 
 use crate::cluster::Cluster;
 use crate::peers;
-use crate::protocol::PeerRequest;
+use crate::protocol::{MemberReport, PeerRequest};
 use crate::settings::Member;
 use interregnum_host::Keys;
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
 
-/// The nodes that did not answer, once that is known.
-type Silent = Arc<OnceLock<Vec<Member>>>;
+/// The most probes that are remembered. Several commands may run at once.
+const MAX_PROBES: usize = 64;
 
-/// The latest probe, with its number.
+/// The nodes that did not answer and the error of the first one, once they are known.
+type Silent = Arc<OnceLock<(Vec<Member>, Option<String>)>>;
+
+/// The latest probes, with their numbers.
 #[derive(Default)]
-pub(super) struct Probe(Mutex<Option<(u64, Silent)>>);
+pub(super) struct Probes(Mutex<VecDeque<(u64, Silent)>>);
 
-impl Probe {
-    /// Starts a probe, unless the latest one has this number.
-    pub(super) fn start(
+impl Probes {
+    /// Starts the probe with this number, or adds its result to `report`.
+    pub(super) fn answer(
         &self,
         (cluster, keys): (&Cluster, &Keys),
         number: u64,
         mut nodes: Vec<Member>,
+        report: &mut MemberReport,
     ) {
         let mut latest = self.0.lock().expect("a panic ends the process");
-        if latest.as_ref().is_some_and(|(known, _)| *known == number) {
+        if let Some((_, silent)) = latest.iter().find(|(known, _)| *known == number) {
+            if let Some((nodes, error)) = silent.get().cloned() {
+                (report.probe, report.probe_error) = (Some((number, nodes)), error);
+            }
             return;
         }
         let (cluster, keys, silent) = (cluster.clone(), keys.clone(), Silent::default());
-        *latest = Some((number, Arc::clone(&silent)));
+        latest.push_front((number, Arc::clone(&silent)));
+        latest.truncate(MAX_PROBES);
         thread::spawn(move || {
             let addresses = nodes.iter().map(|node| &*node.address);
-            let reports = peers::ask_addresses((&cluster, &keys), addresses, &PeerRequest::Report);
+            let answers = peers::ask_addresses((&cluster, &keys), addresses, &PeerRequest::Report);
             // An address such as 127.0.0.1 leads to another node on each computer.
-            let name_at = |address| Some(&reports.get(address)?.member.as_ref()?.name);
-            nodes = nodes
-                .iter()
-                .filter(|node| name_at(&node.address) != Some(&node.name))
-                .cloned()
-                .collect();
-            silent.set(nodes)
+            let name_at =
+                |address: &str| Some(&answers.reports.get(address)?.member.as_ref()?.name);
+            nodes.retain(|node| name_at(&node.address) != Some(&node.name));
+            let error = nodes.first().and_then(|node| answers.errors.get(&node.address));
+            silent.set((nodes, error.map(ToString::to_string)))
         });
-    }
-
-    pub(super) fn result(&self) -> Option<(u64, Vec<Member>)> {
-        let latest = self.0.lock().expect("a panic ends the process");
-        latest.as_ref().and_then(|(number, silent)| Some((*number, silent.get()?.clone())))
     }
 }

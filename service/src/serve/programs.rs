@@ -116,6 +116,8 @@ impl Programs {
             if has_moved && stored.process.take().is_some() {
                 (stored.user, stored.cgroup) = (NO_USER, Err("the service has moved".to_owned()));
             }
+            // A damaged file may give any time.
+            let kill_at = kill_at.min(now().after(stored.term));
             programs
                 .insert(*part, Program::new(&stored.role, Some(kill_at).filter(|_| !has_moved)));
             stored.term = stored.term.max(term);

@@ -3,7 +3,7 @@
 //! That command chooses its id. Without one it has no data folder, and only answers requests. With one it runs the election
 //! like any node, and the log lets it in once a change has named it.
 
-use super::probe::Probe;
+use super::probe::Probes;
 use crate::cluster::Cluster;
 use crate::election::duration;
 use crate::exit::Failure;
@@ -28,27 +28,26 @@ pub(super) fn await_id(
     address: SocketAddr,
 ) -> Result<(), Failure> {
     let ((cluster, keys), name) = (sender, &own.name);
-    let (probe, roster, has_ended) =
-        (Probe::default(), ProgramFile::newest_roster(cluster)?, AtomicBool::new(false));
+    let (probes, roster, has_ended) =
+        (Probes::default(), ProgramFile::newest_roster(cluster)?, AtomicBool::new(false));
     let _ = fs::remove_file(cluster.socket(name));
     let answer = |call: &[u8]| {
         let mut result = None;
         let reply = peers::answer(call, |request| {
+            let mut member = MemberReport { name: name.clone(), ..MemberReport::default() };
             match request {
                 PeerRequest::Report => {}
-                PeerRequest::Probe { number, nodes } => probe.start(sender, number, nodes),
+                PeerRequest::Probe { number, nodes } => {
+                    probes.answer(sender, number, nodes, &mut member)
+                }
                 PeerRequest::Admit { id, roster }
                     if (roster.id_count()..NodeSet::CAPACITY).contains(&id.0) =>
                 {
-                    result = Some(create(cluster, name, id, roster));
+                    create(cluster, name, id, roster).map_err(|failure| failure.message)?;
+                    result = Some(());
                 }
                 _ => return Err(format!("node {name} is a spare")),
             }
-            let member = MemberReport {
-                name: name.clone(),
-                probe: probe.result(),
-                ..MemberReport::default()
-            };
             let version = env!("CARGO_PKG_VERSION").to_owned();
             Ok(NodeReport { version, member: Some(member), ..NodeReport::default() })
         });
@@ -62,7 +61,7 @@ pub(super) fn await_id(
         let result = answer_calls(address, cluster.number(), keys.clone(), answer);
         has_ended.store(true, Relaxed);
         reminder.thread().unpark();
-        result?
+        Ok(result?)
     })
 }
 
@@ -86,10 +85,11 @@ pub(super) fn remind_members(
     let (request, mut is_warned) = (PeerRequest::Spare(spare), false);
     while waits() {
         let addresses = roster.members().iter().map(|node| roster.address(node));
-        let reports = peers::ask_addresses(sender, addresses, &request);
+        let answers = peers::ask_addresses(sender, addresses, &request);
+        let (reports, reasons) = (&answers.reports, answers.reasons());
         if reports.is_empty() && !std::mem::replace(&mut is_warned, true) {
             log::event(format!(
-                "none of {roster} answers. Unless they were replaced, they are down or not upgraded, or this computer's key or \
+                "none of {roster} answers{reasons}. Unless they were replaced, they are down or not upgraded, or this computer's key or \
                  cluster.toml differs"
             ));
         }

@@ -4,26 +4,29 @@
 //! The thread that kills programs needs it, too. So no thread may hold it while it waits for a disk or for the log.
 
 use super::membership::Membership;
-use super::probe::Probe;
+use super::probe::Probes;
 use super::programs::Programs;
+use super::start;
 use super::table::{Cause, Table, Transition, patience};
 use crate::cluster::Cluster;
 use crate::election::{duration, public_epoch};
 use crate::exit::Failure;
 use crate::log;
 use crate::protocol::{
-    Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, UNWANTED,
+    Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, TableReport,
+    UNWANTED,
 };
 use crate::roster::Roster;
 use crate::settings::Member;
 use crate::socket::Sender;
 use interregnum_core::leadership::{self, RoleName, SessionId};
 use interregnum_core::{Life, LocalTime, NodeId, NodePart, ProcessId};
-use interregnum_host::{Keys, NodeControl, now};
+use interregnum_host::{Keys, NodeControl, names, now};
 use std::collections::BTreeMap;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
+use std::time::Duration;
 
 pub(super) struct Shared {
     pub(super) cluster: Cluster,
@@ -33,7 +36,7 @@ pub(super) struct Shared {
     pub(super) keys: Keys,
     pub(super) control: NodeControl,
     pub(super) roster: Mutex<Arc<Roster>>,
-    pub(super) probe: Probe,
+    probes: Probes,
     state: Mutex<State>,
     /// The time at which the content of the programs' file was taken for the last save. It is locked during a save.
     saved_at: Mutex<LocalTime>,
@@ -43,6 +46,8 @@ pub(super) struct Shared {
 
 pub(super) struct State {
     pub(super) programs: Programs,
+    /// True if the last save of the programs' file has failed.
+    pub(super) is_unsaved: bool,
     pub(super) table: Table,
     pub(super) membership: Membership,
     /// The connections of `regent watch`, by their numbers.
@@ -77,6 +82,7 @@ impl Shared {
         let roster = programs.file.roster.clone().unwrap_or_else(|| Roster::of_founders(&cluster));
         let state = Mutex::new(State {
             programs,
+            is_unsaved: false,
             table: Table::new(cluster.settings.term),
             membership: Membership::default(),
             watchers: BTreeMap::new(),
@@ -94,7 +100,7 @@ impl Shared {
             keys,
             control,
             roster: Mutex::new(Arc::new(roster)),
-            probe: Probe::default(),
+            probes: Probes::default(),
             state,
             saved_at: Mutex::default(),
             wake_supervisor: Condvar::new(),
@@ -115,17 +121,45 @@ impl Shared {
         self.exclusion().unwrap_or_else(|| format!("node {} has no majority", self.own.name))
     }
 
-    /// Makes all earlier changes of the programs' file durable. Threads that wait together share one sync.
+    /// Makes all earlier changes of the programs' file durable. Threads that wait together share one sync. A failure is
+    /// logged once, and [`Self::keep_file_current`] tries again.
     pub(super) fn save(&self) -> Result<(), Failure> {
         let asked_at = now();
         let mut saved_at = self.saved_at.lock().expect("a panic ends the process");
         if *saved_at <= asked_at {
             let taken_at = now();
             let file = self.lock().programs.file.clone();
-            file.save()?;
+            let saved = file.save();
+            let had_failed = std::mem::replace(&mut self.lock().is_unsaved, saved.is_err());
+            if let (Err(failure), false) = (&saved, had_failed) {
+                log::event(&failure.message);
+            }
+            saved?;
             *saved_at = taken_at;
         }
         Ok(())
+    }
+
+    /// Saves new addresses of host names, and repeats a save that has failed. Never returns.
+    pub(super) fn keep_file_current(&self) {
+        loop {
+            thread::sleep(Duration::from_secs(1));
+            let (known, mut state) = (names::known(), self.lock());
+            let is_current = !state.is_unsaved && state.programs.file.names == known;
+            state.programs.file.names = known;
+            drop(state);
+            if !is_current {
+                let _ = self.save();
+            }
+        }
+    }
+
+    /// Returns the reason why this service would not start again, or would not reach the others then.
+    pub(super) fn start_obstacle(&self, checks_data: bool) -> Option<String> {
+        let keys = (self.roster().members().len() > 1).then_some(&self.keys);
+        start::check_restart(&self.cluster, &self.own, keys, checks_data)
+            .err()
+            .map(|failure| failure.message)
     }
 
     /// Kills programs when it is due, and tells the election of those that have ended. Never returns.
@@ -282,23 +316,52 @@ impl Shared {
         }
     }
 
-    /// Answers a request of this node's operator or of another service.
+    /// Answers a request of another service, or of `regent members`.
     pub(super) fn answer_peer(&self, request: PeerRequest) -> Result<NodeReport, String> {
         match request {
-            PeerRequest::Report | PeerRequest::Admit { .. } => {}
+            PeerRequest::Report => {
+                return Ok(NodeReport {
+                    start_obstacle: self.start_obstacle(false),
+                    ..self.report()
+                });
+            }
+            PeerRequest::Admit { .. } => {}
             PeerRequest::Spare(spare) => self.note_spare(spare),
-            PeerRequest::Probe { number, nodes } => self.probe.start(self.sender(), number, nodes),
+            PeerRequest::Probe { number, nodes } => {
+                let mut report = self.report();
+                self.probes.answer(
+                    self.sender(),
+                    number,
+                    nodes,
+                    report.member.get_or_insert_default(),
+                );
+                return Ok(report);
+            }
             PeerRequest::Change(stop) => self.request_change(stop),
             PeerRequest::KeepOrders(orders) => self.keep_orders(orders)?,
             PeerRequest::Drain { is_drained, version } => {
                 let name = &self.own.name;
                 let order = version.map(|version| DrainOrder { version, is_drained });
-                let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
+                let order = order.unwrap_or_else(|| self.next_order(name, is_drained, None));
                 self.keep_orders([(name.to_owned(), order)].into())?;
             }
         }
+        Ok(self.report())
+    }
+
+    pub(super) fn report(&self) -> NodeReport {
         let state = self.lock();
-        Ok(NodeReport {
+        let is_renewing = |node: &NodeId| state.table.node_state(*node, now()) == NodeState::Up;
+        let holders = state
+            .table
+            .roles
+            .iter()
+            .filter_map(|(name, role)| Some((name.to_string(), role.holder?.client.node)));
+        let table = state.table.has_majority(now()).then(|| TableReport {
+            renewing: self.roster().members().iter().filter(is_renewing).collect(),
+            holders: holders.collect(),
+        });
+        NodeReport {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             is_drained: state.programs.is_drained(),
             known_nodes: state.table.known_nodes(),
@@ -306,6 +369,8 @@ impl Shared {
             has_majority: Some(state.table.has_majority(now())),
             drain_orders: Some(state.programs.file.drain_orders.clone()),
             member: Some(self.member_report(&state)),
-        })
+            start_obstacle: None,
+            table,
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::state::Shared;
 use super::table::{RoleSummary, Table};
 use crate::election::public_epoch;
 use crate::log::rounded;
-use crate::peers;
+use crate::peers::{self, Answers};
 use crate::protocol::{
     ClusterStatus, NodeReport, NodeState, NodeStatus, PeerRequest, RoleStatus, UNWANTED,
 };
@@ -18,7 +18,11 @@ const fn millis(span: Span) -> u64 {
 }
 
 /// Returns the status. With `asks_nodes`, it includes the reports of the other nodes that may be up.
-pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus {
+pub(super) fn cluster_status(
+    shared: &Shared,
+    asks_nodes: bool,
+    checks_data: bool,
+) -> ClusterStatus {
     let (cluster, roster) = (&shared.cluster, shared.roster());
     let may_answer = |node: &NodeId| {
         let state = shared.lock().table.node_state(*node, now());
@@ -27,15 +31,17 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         asks_nodes && *node != shared.node && may_be_up
     };
     let asked = roster.members().iter().filter(may_answer);
-    let mut reports = peers::ask(shared.sender(), &roster, asked, |_| PeerRequest::Report);
-    reports.extend(shared.answer_peer(PeerRequest::Report).map(|own| (shared.node, own)));
+    let mut answers = peers::ask(shared.sender(), &roster, asked, |_| PeerRequest::Report);
+    let start_obstacle = asks_nodes.then(|| shared.start_obstacle(checks_data)).flatten();
+    answers.reports.insert(shared.node, NodeReport { start_obstacle, ..shared.report() });
+    let reports = &answers.reports;
     let state = shared.lock();
     let table = &state.table;
     let is_outside = shared.exclusion().is_some();
     let node_status = |node| {
         let (name, report) = (roster.name(node), reports.get(&node));
         let order = state.programs.file.drain_orders.get(name).map(|order| order.is_drained);
-        let obstacle = restart_obstacle(shared, table, &reports, node);
+        let obstacle = restart_obstacle(shared, table, &answers, node);
         let without_cgroup = |report: &NodeReport| {
             report.programs.iter().filter(|program| program.has_cgroup == Some(false)).count()
         };
@@ -63,9 +69,7 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
         spares: shared.spares(&state).into_iter().map(|spare| spare.node).collect(),
         changing_to: shared.future_members(&state),
         member_changes: roster.era,
-        roles: roles
-            .map(|(name, role)| role_status(shared, table, &reports, *name, role))
-            .collect(),
+        roles: roles.map(|(name, role)| role_status(shared, table, reports, *name, role)).collect(),
     }
 }
 
@@ -73,10 +77,13 @@ pub(super) fn cluster_status(shared: &Shared, asks_nodes: bool) -> ClusterStatus
 fn restart_obstacle(
     shared: &Shared,
     table: &Table,
-    reports: &BTreeMap<NodeId, NodeReport>,
+    Answers { reports, errors }: &Answers<NodeId>,
     node: NodeId,
 ) -> Option<String> {
     let (roster, now) = (shared.roster(), now());
+    if let Some(obstacle) = reports.get(&node).and_then(|report| report.start_obstacle.as_ref()) {
+        return Some(obstacle.split_whitespace().collect::<Vec<_>>().join(" "));
+    }
     if !table.has_majority(now) || shared.exclusion().is_some() {
         return Some(shared.lack_of_majority());
     }
@@ -99,7 +106,8 @@ fn restart_obstacle(
         return None;
     }
     if let Some(absent) = running.iter().find(|node| !is_back(node)) {
-        return Some(format!("node {} is starting, or does not answer", roster.name(*absent)));
+        let silent = || format!("node {} is starting, or does not answer", roster.name(*absent));
+        return Some(errors.get(absent).map_or_else(silent, ToString::to_string));
     }
     // One or two nodes lose their majority in any restart, and programs outlast that if it is short.
     if let Some(first) = down.first().filter(|_| running.len() - 1 <= down.len() + 1) {

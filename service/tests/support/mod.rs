@@ -1,6 +1,7 @@
 //! A cluster of real processes. Each node has a folder and a cgroup of its own, like a computer.
 
 mod links;
+mod name_server;
 mod network;
 mod process;
 
@@ -122,37 +123,69 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Founds a cluster with these options of `regent init`. No service runs yet.
     pub(crate) fn found(binary: &Path, options: &[&str]) -> Self {
-        Self::found_with(binary, options, None)
+        Self::found_with(binary, options, false)
     }
 
     /// Founds a cluster whose nodes have network namespaces.
     pub(crate) fn found_on_network(options: &[&str]) -> Self {
-        Self::found_with(Path::new(REGENT), options, Some(Network::new()))
+        Self::found_with(Path::new(REGENT), options, true)
+    }
+
+    /// Starts a cluster whose nodes have network namespaces and host names. Computer `d` has only the two files.
+    pub(crate) fn start_with_names(term: &str) -> Self {
+        let mut cluster = Self::found_on_network(&["--term", term]);
+        for (node, name) in NODES.iter().enumerate() {
+            cluster.edit_settings(
+                0,
+                &cluster.addresses[node].ip().to_string(),
+                &format!("{name}.test"),
+            );
+        }
+        COMPUTERS.iter().for_each(|name| cluster.copy_settings(name));
+        cluster.serve_all(&[]);
+        cluster
+    }
+
+    pub(crate) fn fill_disk(&self, node: usize) {
+        assert!(self.network.is_some(), "only a node with a namespace has a disk of its own");
+        fs::write(self.path(COMPUTERS[node]).join("filler"), vec![1; 17 << 20]).unwrap_err();
+    }
+
+    pub(crate) fn free_disk(&self, node: usize) {
+        let _ = fs::remove_file(self.path(COMPUTERS[node]).join("filler"));
+    }
+
+    /// Runs a short job on a node, and returns its epoch.
+    #[track_caller]
+    pub(crate) fn next_epoch(&self, node: usize) -> u64 {
+        let job = ["lead", "other", "--timeout", "1m", "--", "printenv", "REGENT_EPOCH"];
+        self.succeed(node, &job).trim().parse().unwrap()
     }
 
     pub(crate) fn network(&self) -> &Network {
         self.network.as_ref().unwrap()
     }
 
-    fn found_with(binary: &Path, options: &[&str], network: Option<Network>) -> Self {
+    fn found_with(binary: &Path, options: &[&str], has_network: bool) -> Self {
         static COUNT: AtomicU8 = AtomicU8::new(0);
         // Each cluster has loopback addresses of its own, so that ports never collide.
         let (number, pid) = (COUNT.fetch_add(1, Relaxed), std::process::id());
         let loopback = [127, u8::try_from(pid % 250 + 1).unwrap(), number];
-        let [a, b, c] = if network.is_some() { [10, 0, 0] } else { loopback };
+        let [a, b, c] = if has_network { [10, 0, 0] } else { loopback };
         let addresses =
             [1, 2, 3, 4, 5, 6].map(|host| (Ipv4Addr::new(a, b, c, host), 17_400).into());
+        let folder = tempfile::tempdir().unwrap();
+        COMPUTERS.iter().for_each(|name| fs::create_dir(folder.path().join(name)).unwrap());
         let cluster = Self {
             services: Default::default(),
             leads: Default::default(),
             binary: binary.to_owned(),
             links: Links::default(),
             addresses,
-            network,
+            network: has_network.then(|| Network::new(folder.path())),
             cgroup: create_cgroup(&format!("regent-test-{pid}-{number}")),
-            folder: tempfile::tempdir().unwrap(),
+            folder,
         };
-        COMPUTERS.iter().for_each(|name| fs::create_dir(cluster.path(name)).unwrap());
         cluster.succeed(0, &[&["init", "--nodes", &cluster.list(&[0, 1, 2])], options].concat());
         cluster.distribute();
         cluster
@@ -224,7 +257,8 @@ impl Cluster {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        let path = self.folder.path().join(name);
+        self.network.as_ref().map_or(path.clone(), |network| network.inside(&path))
     }
 
     pub(crate) fn read(&self, name: &str) -> String {
