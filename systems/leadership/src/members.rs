@@ -2,7 +2,7 @@
 
 use crate::process::Process;
 use interregnum_core::paxos::eras::Record;
-use interregnum_core::{Layers, NodeId, NodeSet};
+use interregnum_core::{Layered, Layers, NodeId, NodeSet, Volume};
 use interregnum_sim::cluster::event::Event;
 use litemap::LiteMap;
 
@@ -12,7 +12,8 @@ pub(super) struct Members {
     /// The members of the newest era that any node has begun to enter.
     pub(super) nodes: NodeSet,
     newest_era: u64,
-    eras: LiteMap<NodeId, u64>,
+    /// The era of the log on each volume. If a power failure destroys an era record, its node goes on with the other volume.
+    eras: LiteMap<(NodeId, Volume), u64>,
 }
 
 impl Members {
@@ -26,7 +27,8 @@ impl Members {
         else {
             return false;
         };
-        self.eras.insert(process.node, record.era.number);
+        let volume = Process::outward(Volume::Local(record.volume));
+        self.eras.insert((process.node, volume), record.era.number);
         let is_newer = record.era.number > self.newest_era;
         if is_newer {
             (self.newest_era, self.nodes) = (record.era.number, record.era.members);
@@ -34,7 +36,7 @@ impl Members {
         is_newer
     }
 
-    pub(super) fn era_of(&self, node: NodeId) -> u64 {
-        self.eras.get(&node).copied().unwrap_or(0)
+    pub(super) fn era_of(&self, node: NodeId, volume: Volume) -> u64 {
+        self.eras.get(&(node, volume)).copied().unwrap_or(0)
     }
 }

@@ -138,13 +138,13 @@ impl RoleTableCheck {
     }
 
     /// Records an entry that a node accepts, or has heard to be chosen.
-    fn on_record(&mut self, node: NodeId, record: &paxos::Record<Stoppable<Roles<Planted>>>) {
+    fn on_record(&mut self, era: u64, record: &paxos::Record<Stoppable<Roles<Planted>>>) {
         let (slot, is_chosen, ballot, entry) = match record {
             paxos::Record::Accepted { slot, ballot, entry } => (*slot, false, *ballot, entry),
             paxos::Record::Chosen { slot, entry } => (*slot, true, Ballot::NONE, entry),
             _ => return,
         };
-        let rank = Rank { era: self.healthy.members.era_of(node), is_chosen, ballot };
+        let rank = Rank { era, is_chosen, ballot };
         if slot > self.applied && self.entries.get(&slot).is_none_or(|known| known.0 < rank) {
             self.entries.insert(slot, (rank, change_in(entry)));
         }
@@ -471,10 +471,8 @@ impl CheckRule<Process> for RoleTableCheck {
             | Event::DiskDone { process, ticket: Layers::Lower(_), .. } => {
                 self.unjudged_step = Some((process.node, EventName::of(event, view.now())));
             }
-            Event::Written {
-                process, record: Layers::Lower(eras::Record::Log(record)), ..
-            } => {
-                self.on_record(process.node, record);
+            Event::Written { process, at, record: Layers::Lower(eras::Record::Log(record)) } => {
+                self.on_record(self.healthy.members.era_of(process.node, at.volume), record);
             }
             Event::Notified { from, notice: Layers::Upper(Notice::Status(status)), .. } => {
                 self.on_status(self.client_of(from), status, view, judge);

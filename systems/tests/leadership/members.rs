@@ -5,6 +5,11 @@ use interregnum_sim::run::verdict::Verdict;
 use serde_json::json;
 
 #[test]
+fn entries_belong_to_the_old_era_if_a_power_failure_destroys_the_record_of_the_new_one() {
+    held(&from_file(include_str!("lost-era-record.json")), 0xaa_54f9);
+}
+
+#[test]
 fn no_leader_is_owed_to_a_program_on_a_spare() {
     let fields = json!({
         "cluster": { "nodes": 4 }, "settings": { "library": true }, "duration": "5s",
