@@ -147,6 +147,14 @@ impl Disk {
         disk.node_info(JOURNAL_ID).and(Ok(disk))
     }
 
+    /// Returns true if a file begins with the header of redb, and is long enough for the pages that it counts.
+    pub(crate) fn fits_header(header: &[u8; 32], length: u64) -> bool {
+        let [page_bytes, region_pages, full_regions, further_pages] =
+            [3, 5, 6, 7].map(|word| u128::from(u32::from_le_bytes(header.as_chunks().0[word])));
+        header.starts_with(b"redb")
+            && (full_regions * region_pages + further_pages) * page_bytes < length.into()
+    }
+
     pub(crate) fn node_info(&self, name: &str) -> Result<u64, Error> {
         let table = self.0.begin_read()?.open_table(NODE_INFO)?;
         Ok(table.get(name)?.map_or(0, |value| value.value()))

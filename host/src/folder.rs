@@ -125,10 +125,22 @@ impl DataFolder {
         verify(path)
     }
 
+    /// Reads only the lengths and headers of the files of a running node, which is quick.
+    ///
+    /// # Errors
+    /// If a file is missing, zeroed or cut short.
+    pub fn check_headers(path: &Path) -> Result<(), Error> {
+        check_header(&path.join(DISK_FILE), Disk::fits_header)?;
+        check_header(&path.join(JOURNAL_FILE), |header, length| {
+            *header != [0; 32] && length == journal::FILE_BYTES as u64
+        })
+    }
+
     /// Returns the free bytes that a start needs: it writes both files anew, and commits.
     #[must_use]
     pub fn room_for_start(path: &Path) -> u64 {
-        fs::metadata(path.join(DISK_FILE)).map_or(0, |file| file.len())
+        // A node that is not created yet needs room for a new database and its copy.
+        fs::metadata(path.join(DISK_FILE)).map_or(2 << 20, |file| file.len())
             + 2 * journal::FILE_BYTES as u64
     }
 
@@ -152,9 +164,9 @@ impl DataFolder {
         sync_folder(path)?;
         let disk = Disk::open(&disk_file)?;
         let starts = disk.node_info("starts")? + 1;
-        // Releases without a journal would lose the changes in it. They refuse the folder, because the first start moves
-        // its inode from `folder` to `inode`.
-        let info = [("starts", starts), ("folder", 0), ("inode", inode(path)?)];
+        // Earlier releases would ignore the journal, or write files that look damaged. They refuse the folder, because
+        // they look for its inode in `folder` or `inode`.
+        let info = [("starts", starts), ("folder", 0), ("inode", 0), ("place", inode(path)?)];
         let (journal, progress) = disk.recover(&path.join(JOURNAL_FILE), &info)?;
         sync_folder(path)?;
         Ok(Self {
@@ -188,6 +200,13 @@ fn require_node(path: &Path) -> Result<(), Error> {
     DataFolder::exists(path).then_some(()).ok_or_else(|| Error::damaged(path, reason))
 }
 
+fn check_header(path: &Path, fits: fn(&[u8; 32], u64) -> bool) -> Result<(), Error> {
+    let (mut file, mut header) = (File::open(path).map_err(Error::of_needed(path))?, [0; 32]);
+    let is_whole = io::Read::read_exact(&mut file, &mut header).is_ok()
+        && fits(&header, file.metadata().map_err(Error::with_path(path))?.len());
+    is_whole.then_some(()).ok_or_else(|| Error::damaged(path, "this file is damaged"))
+}
+
 /// Recovers a copy of the node's data in memory, and returns its owner.
 fn verify(path: &Path) -> Result<Identity, Error> {
     require_node(path)?;
@@ -195,7 +214,8 @@ fn verify(path: &Path) -> Result<Identity, Error> {
     let min_changes = journal::mark(&journal_file).read();
     let disk = Disk::in_memory(&fs::read(&disk_file).map_err(Error::of_needed(&disk_file))?)
         .map_err(|error| Error::damaged(&disk_file, format!("this file is damaged ({error})")))?;
-    let stored_inode = disk.node_info("folder")?.max(disk.node_info("inode")?);
+    let stored_inode =
+        disk.node_info("folder")?.max(disk.node_info("inode")?).max(disk.node_info("place")?);
     if (disk.node_info("computer")?, stored_inode) != (computer_id(), inode(path)?) {
         let reason = "this folder is a copy; a node that starts from a copy could break promises made after it was taken";
         return Err(Error::damaged(path, reason));

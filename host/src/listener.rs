@@ -152,11 +152,15 @@ impl Listener {
         Ok(())
     }
 
-    /// Listens at the new address of this node's name whenever the computer has moved. Never returns.
+    /// Listens at the new address of this node's name whenever that has moved. Never returns.
     fn follow_name(self: &Arc<Self>, name: &str, first: SocketAddr) {
         let mut bound = vec![first];
-        loop {
+        for round in (0..6).cycle() {
             thread::sleep(Duration::from_millis(500));
+            // The computer may keep the old address, so only a look-up shows the move.
+            if round == 0 {
+                names::refresh(name);
+            }
             let mut own = names::last_addresses(name).unwrap_or_default();
             own.retain(|address| UdpSocket::bind((address.ip(), 0)).is_ok());
             if !own.iter().any(|address| bound.contains(address)) {

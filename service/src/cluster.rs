@@ -6,7 +6,7 @@
 //! | `d.joined` | the address of node `d`, if it is on this computer and no founder |
 //! | `a.sock` | the local socket of node `a` |
 //! | `a/programs.json` | the node's programs, the members after a change, and the last addresses of host names |
-//! | `a/programs.count` | the number of times that this file was saved |
+//! | `a/programs.count` | a number that grows with each save of that file |
 //! | `a/generation-0/` | the node's copy of the log, and its recording |
 //! | `a/generation-0/p2/` | the recordings of the programs that had the number 2 |
 
@@ -26,6 +26,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub(crate) const SETTINGS_FILE: &str = "cluster.toml";
+pub(crate) const PROGRAMS_FILE: &str = "programs.json";
+const COPY_ADVICE: &str = "if the file is lost or damaged, copy it from another member";
 const JOINED_ENDING: &str = ".joined";
 const DEFAULT_FOLDER: &str = "/var/lib/regent";
 /// The size at which the recordings of one process end.
@@ -62,19 +64,30 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn read(place: &Place) -> Result<Self, Failure> {
-        let default = if Path::new(SETTINGS_FILE).exists() { "." } else { DEFAULT_FOLDER };
-        let folder = place.dir.as_deref().unwrap_or(Path::new(default));
+        let has_settings = |folder: &Path| folder.join(SETTINGS_FILE).exists();
+        let has_data = |folder: &Path| {
+            let mut files = fs::read_dir(folder).into_iter().flatten().flatten();
+            files.any(|file| file.path().join(PROGRAMS_FILE).exists())
+        };
+        let [here, default] = [".", DEFAULT_FOLDER].map(Path::new);
+        let is_here = || has_settings(here) || !has_settings(default) && has_data(here);
+        let folder = place.dir.as_deref().unwrap_or_else(|| if is_here() { here } else { default });
         let folder = std::path::absolute(folder).map_err(Failure::of_file(folder))?;
         let path = folder.join(SETTINGS_FILE);
         let with_path = |error| Failure::usage(format!("{}: {error}", path.display()));
+        let with_advice = |error: &str| with_path(format!("{}; {COPY_ADVICE}", error.trim()));
         let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound if has_data(&folder) => with_advice("no such file"),
             io::ErrorKind::NotFound => with_path(
                 "no such file; name the cluster's folder with `--dir`, or found one with `regent init --nodes`".to_owned(),
             ),
-            _ => with_path(error.to_string()),
+            _ => with_advice(&error.to_string()),
         })?;
-        let settings =
-            Settings::parse(&text).map_err(|error| with_path(error.trim().to_owned()))?;
+        // The parser's error would quote them.
+        if text.contains(|found: char| found.is_ascii_control() && !found.is_whitespace()) {
+            return Err(with_advice("found bytes that are no text"));
+        }
+        let settings = Settings::parse(&text).map_err(|error| with_advice(&error))?;
         Ok(Self { folder, settings })
     }
 
@@ -205,7 +218,8 @@ impl Cluster {
     }
 
     pub(crate) fn keys(&self) -> Result<Keys, Failure> {
-        Keys::read(&self.folder.join(KEY_FILE)).map_err(Failure::usage)
+        Keys::read(&self.folder.join(KEY_FILE))
+            .map_err(|error| Failure::usage(format!("{error}; {COPY_ADVICE}")))
     }
 
     pub(crate) fn socket(&self, name: &str) -> PathBuf {

@@ -88,7 +88,7 @@ fn next_generation(place: &Place, args: &InitArgs) -> Result<Cluster, Failure> {
     // The settings may be older than the nodes, or edited since the nodes last ran.
     let (mut generation, mut longest_term) = (cluster.settings.generation, cluster.settings.term);
     for node in cluster.local_nodes()? {
-        if let Some(file) = ProgramFile::find(&cluster.node_folder(&node.name))? {
+        if let Some(file) = ProgramFile::find(&cluster, &node)? {
             generation = generation.max(file.generation);
             longest_term = longest_term.max(file.longest_term);
         }
@@ -171,6 +171,10 @@ pub(crate) fn join(place: &Place, JoinArgs { spare }: &JoinArgs) -> Outcome {
         log::note(format!("warning: {address} is no address of this computer yet"));
     }
     create_node_folder(&cluster, name)?;
+    let mut file = ProgramFile::read(&cluster, spare)?;
+    if std::mem::take(&mut file.has_had_id) {
+        file.save()?;
+    }
     cluster.write_joined(spare)?;
     let has_data = |node: &Member| cluster.log_folder(&node.name).exists();
     if let Some(other) =
@@ -204,11 +208,12 @@ fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
     if folder.exists() || cluster.joined(name)?.is_some() {
         return Err(Failure::usage(format!("{}: this node exists already", folder.display())));
     }
+    let own = cluster.find(name)?;
     let has_run = Failure::failed(format!(
-        "node {name} has run before, and with an empty folder it would break its promises to the others; {}",
-        cluster.replacement_steps(&cluster.find(name)?)
+        "node {name} has run before, and with an empty folder it would break its promises to the others. {}",
+        ProgramFile::remedy(cluster, &own)
     ));
-    if let Some(file) = ProgramFile::find(&cluster.node_folder(name))? {
+    if let Some(file) = ProgramFile::find(cluster, &own)? {
         let Settings { generation, earlier_term, .. } = cluster.settings;
         if file.generation == generation && file.longest_term > Span::ZERO {
             return Err(has_run);

@@ -1,11 +1,12 @@
 //! `programs.json`: the programs of a node, so that a restarted service finds them and their cgroups.
 
 use crate::cgroup::Cgroup;
-use crate::cluster::{Cluster, write_whole};
+use crate::cluster::{Cluster, PROGRAMS_FILE, write_whole};
 use crate::exit::Failure;
 use crate::procfs::ProcessStart;
 use crate::protocol::DrainOrder;
 use crate::roster::Roster;
+use crate::settings::Member;
 use interregnum_core::{Life, Span};
 use interregnum_host::HighWaterMark;
 use interregnum_host::names::{self, KnownNames};
@@ -15,16 +16,17 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-const NAME: &str = "programs.json";
-
 /// The content of the file. Like the messages, it may only gain fields with defaults.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ProgramFile {
     #[serde(skip)]
     path: PathBuf,
-    /// The number of times that the file was saved. An older file would give out a life again.
+    /// A number that grows with each save. An older file would give out a life again.
     #[serde(default)]
     save_count: u64,
+    /// True if the node has run with an id since its last `regent join`. Without its data, it is then no spare.
+    #[serde(default)]
+    pub(crate) has_had_id: bool,
     /// The last addresses of host names, for a start while the name server is down.
     #[serde(default)]
     pub(crate) names: KnownNames,
@@ -66,20 +68,22 @@ pub(crate) struct StoredProgram {
 impl ProgramFile {
     /// Creates the file. That of an earlier generation stays, because its programs may still run.
     pub(crate) fn create_if_missing(node_folder: &Path) -> Result<(), Failure> {
-        let path = node_folder.join(NAME);
-        if path.exists() { Ok(()) } else { Self { path, ..Self::default() }.save() }
+        let path = node_folder.join(PROGRAMS_FILE);
+        // This counts as no save, because an earlier release may still be the first to run the node.
+        let file = Self { save_count: mark(&path).read(), path, ..Self::default() };
+        if file.path.exists() { Ok(()) } else { file.write() }
     }
 
-    /// Returns the file if the folder has one.
-    pub(crate) fn find(node_folder: &Path) -> Result<Option<Self>, Failure> {
-        node_folder.join(NAME).exists().then(|| Self::read(node_folder)).transpose()
+    /// Returns the file if the node has one.
+    pub(crate) fn find(cluster: &Cluster, node: &Member) -> Result<Option<Self>, Failure> {
+        path_of(cluster, node).exists().then(|| Self::read(cluster, node)).transpose()
     }
 
     /// Returns the newest nodes that any node of this computer knows, and remembers the addresses of their names.
     pub(crate) fn newest_roster(cluster: &Cluster) -> Result<Roster, Failure> {
         let mut newest = Roster::of_founders(cluster);
         for node in cluster.local_nodes()? {
-            let file = Self::find(&cluster.node_folder(&node.name))?;
+            let file = Self::find(cluster, &node)?;
             file.iter().for_each(|file| names::remember(&file.names));
             // The settings may be older than the node.
             let is_later =
@@ -92,14 +96,26 @@ impl ProgramFile {
         Ok(newest)
     }
 
-    pub(crate) fn read(node_folder: &Path) -> Result<Self, Failure> {
-        let path = node_folder.join(NAME);
+    /// Returns the advice for a node whose copy of the log is lost. Of one or two members, none can be replaced.
+    pub(crate) fn remedy(cluster: &Cluster, node: &Member) -> String {
+        let Ok(file) = Self::read(cluster, node) else { return remedy_without_file(cluster, node) };
+        let roster = file.roster.filter(|roster| roster.cluster == cluster.number());
+        let roster = roster.unwrap_or_else(|| Roster::of_founders(cluster));
+        if roster.members().len() > 2 || roster.find(&node.name).is_err() {
+            return format!("Replace the node: {}", cluster.replacement_steps(node));
+        }
+        let nodes = if roster.era > 0 { format!(" --nodes {roster}") } else { String::new() };
+        format!(
+            "The members {roster} have no majority without this node, so stop all services, and run `regent init --again{nodes}`"
+        )
+    }
+
+    pub(crate) fn read(cluster: &Cluster, node: &Member) -> Result<Self, Failure> {
+        let path = path_of(cluster, node);
         let damaged = |reason: &str| {
-            Failure::failed(format!(
-                "{}: this file is {reason}. Replace the node: stop its service, delete {}, run `regent join NAME=ADDRESS`, start \
-                 the service, and run `regent members` with all nodes",
-                path.display(),
-                node_folder.display()
+            let remedy = remedy_without_file(cluster, node);
+            Failure::of_file(&path)(format!(
+                "this file is {reason}, and only a running service can save it again. {remedy}"
             ))
         };
         let min_count = mark(&path).read();
@@ -109,7 +125,7 @@ impl ProgramFile {
         })?;
         let file: Self = serde_json::from_slice(&text)
             .map_err(|error| damaged(&format!("damaged ({error})")))?;
-        if file.save_count < min_count {
+        if file.count() < min_count {
             return Err(damaged("older than the one that the node has last saved"));
         }
         Ok(Self { path, ..file })
@@ -117,10 +133,38 @@ impl ProgramFile {
 
     pub(crate) fn save(mut self) -> Result<(), Failure> {
         let mark = mark(&self.path);
-        self.save_count = self.save_count.max(mark.read()) + 1;
-        let text = serde_json::to_string(&self).map_err(Failure::of_file(&self.path))?;
-        write_whole(&self.path, &text, 0o600).map(|()| mark.raise(self.save_count))
+        self.save_count = self.count().max(mark.read()) + 1;
+        self.write().map(|()| mark.raise(self.save_count))
     }
+
+    /// Ranks the file of a later generation higher, even if an earlier release has written it without a count.
+    fn count(&self) -> u64 {
+        self.save_count.max(u64::from(self.generation) << 32)
+    }
+
+    fn write(&self) -> Result<(), Failure> {
+        let text = serde_json::to_string(self).map_err(Failure::of_file(&self.path))?;
+        write_whole(&self.path, &text, 0o600)
+    }
+}
+
+/// Returns the advice for a node that cannot tell how many members there are.
+fn remedy_without_file(cluster: &Cluster, node: &Member) -> String {
+    let otherwise = match cluster.founder_count() {
+        ..=2 => format!(
+            "stop all services, delete {}, and run `regent init --again`",
+            path_of(cluster, node).display()
+        ),
+        _ => "see \"After the loss of a majority\" in the manual".to_owned(),
+    };
+    format!(
+        "If the other members are a majority, replace the node: {}. Otherwise, {otherwise}",
+        cluster.replacement_steps(node)
+    )
+}
+
+fn path_of(cluster: &Cluster, node: &Member) -> PathBuf {
+    cluster.node_folder(&node.name).join(PROGRAMS_FILE)
 }
 
 fn mark(path: &Path) -> HighWaterMark {

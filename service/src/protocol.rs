@@ -61,8 +61,8 @@ pub(crate) enum Request {
     Drain {
         node: String,
         is_drained: bool,
-        /// The start of the command by the wall clock, so that its repeated requests give one order.
-        issued_at_ms: Option<u64>,
+        /// The order of the last [`Response::Pending`], so that a repeated request does not outrank a later command.
+        order: Option<DrainOrder>,
     },
 }
 
@@ -81,6 +81,7 @@ pub(crate) enum Response {
     /// The request is not complete yet, and must be repeated.
     Pending {
         reason: String,
+        order: Option<DrainOrder>,
     },
     Welcome(Welcome),
     /// The ticket is not valid any more. The `regent lead` must stop its program and join without it.

@@ -72,6 +72,11 @@ impl Roster {
         self.nodes.iter().filter(|(_, node)| node.is_member).map(|(id, _)| *id).collect()
     }
 
+    /// Returns true if this node is or was a member. Two commands at once may give two spares the same id.
+    pub(crate) fn has_admitted(&self, id: NodeId, name: &str) -> bool {
+        self.nodes.get(&id).is_some_and(|node| node.name == name)
+    }
+
     /// Returns the highest id plus one.
     pub(crate) fn id_count(&self) -> u8 {
         self.nodes.keys().last().map_or(0, |last| last.0 + 1)

@@ -1,5 +1,6 @@
 //! Host names that move, lost packets and full disks, with a network namespace for each node.
 
+use crate::damage::harm;
 use crate::support::{Cluster, Process, ROLE, text, wait_for};
 use std::fs;
 use std::time::Duration;
@@ -35,6 +36,9 @@ fn a_cluster_recovers_after_its_nodes_have_swapped_addresses() {
             cluster.await_all_up(node);
         }
     }
+    cluster.network().add_address(0, 9, Duration::ZERO);
+    let is_reached = || cluster.run(3, &["members", "--dry-run", "a,b,c"]).status.success();
+    wait_for("node a at its second address", || is_reached().then_some(()));
 }
 
 #[test]
@@ -98,6 +102,7 @@ fn a_restart_is_safe_only_if_the_service_can_start_again() {
         ("a/cluster.toml", settings.replace("term =", "trem ="), "unknown field `trem`", 2),
         ("a/cluster.toml", settings.replace("\"c\"", "\"x\""), "does not fit cluster.toml", 2),
         ("a/cluster.toml", settings.replace("a.test", "10.0.0.2"), "10.0.0.2:17400", 1),
+        ("a/cluster.toml", settings.replace("c.test", "d.test"), "answers only at c.test", 0),
     ] {
         let original = cluster.read(file);
         fs::write(cluster.path(file), content).unwrap();
@@ -111,13 +116,19 @@ fn a_restart_is_safe_only_if_the_service_can_start_again() {
     }
     cluster.succeed(0, &WAIT);
     assert!(cluster.succeed(0, &["serve", "--check"]).starts_with("Node a can start"));
-    fs::remove_file(cluster.path("a/a/generation-0/journal")).unwrap();
-    cluster.fail(
-        0,
-        &["status", "--wait-restartable", "--timeout", "1ms"],
-        1,
-        "journal: No such file",
-    );
+    // The database is checked first, so its damage hides that of the journal.
+    for (file, kind, obstacle) in [
+        ("journal", 0, "journal: this file is damaged"),
+        ("journal", 2, "journal: No such file"),
+        ("disk.redb", 1, "disk.redb: this file is damaged"),
+        ("disk.redb", 2, "disk.redb: No such file"),
+    ] {
+        // The service keeps writing to the file that it has opened, so only a copy stays as it was harmed.
+        let (path, copy) = (cluster.path("a/a/generation-0").join(file), cluster.path("a/copy"));
+        fs::copy(&path, &copy).and_then(|_| fs::rename(&copy, &path)).unwrap();
+        harm(&path, kind, &[]);
+        is_refused(obstacle);
+    }
 }
 
 #[test]
@@ -139,7 +150,13 @@ fn the_error_of_a_full_disk_reaches_the_operator() {
 
     cluster.join(3, &[]);
     cluster.fill_disk(3);
-    cluster.fail(0, &["members", &format!("a,b,c,{}", cluster.list(&[3]))], 1, "No space left");
+    let list = format!("a,b,c,{}", cluster.list(&[3]));
+    cluster.fail(0, &["members", "--dry-run", &list], 1, "no room for a start");
+    cluster.fail(0, &["members", &list], 1, "no room for a start");
+    cluster.free_disk(3);
+    cluster.succeed(3, &["serve", "--check"]);
+    fs::create_dir_all(cluster.path("d/d/generation-0/disk.new")).unwrap();
+    cluster.fail(0, &["members", &list], 1, "disk.new: Is a directory");
     // This order is repeated until the term of node c is over.
     cluster.services[2] = None;
     cluster.succeed(1, &["drain", "c", "--undo"]);

@@ -1,6 +1,6 @@
 //! Each file of a node is zeroed, cut short, deleted and replaced by its older self.
 
-use crate::support::{Cluster, text};
+use crate::support::{Cluster, REGENT, text};
 use std::fs;
 use std::path::Path;
 
@@ -84,7 +84,14 @@ fn a_node_that_has_joined_does_not_become_a_spare_by_damage() {
     let mut cluster = Cluster::start("2s");
     cluster.join(3, &[]);
     cluster.set_members(&[0, 1, 2, 3]);
+    let (data, aside) = (cluster.path("d/d/generation-0"), cluster.path("d/aside"));
+    fs::rename(&data, &aside).unwrap();
+    let loss = "no such folder. Node d has run, so its data is lost. Replace the node";
+    cluster.fail(3, &["status", "--wait-restartable", "--timeout", "1ms"], 1, loss);
     cluster.services[3] = None;
+    cluster.fail(3, &["serve", "--check"], 2, loss);
+    cluster.fail(3, &["serve"], 2, loss);
+    fs::rename(&aside, &data).unwrap();
     for kind in 0..3 {
         harm(&cluster.path("d/d.joined"), kind, &[]);
         cluster.fail(3, &["serve"], 2, "`regent join d=ADDRESS` writes this file again");
@@ -93,4 +100,43 @@ fn a_node_that_has_joined_does_not_become_a_spare_by_damage() {
     }
     fs::remove_file(cluster.path("d/d/generation-0/disk.redb")).unwrap();
     cluster.fail(3, &["serve"], 1, "disk.redb: No such file");
+}
+
+#[test]
+fn the_remedies_for_a_single_node_work() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1s"]);
+    cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
+    cluster.serve(0, &[]);
+    let mut last = cluster.next_epoch(0);
+    harm(&cluster.path("a/a/programs.json"), 0, &[]);
+    cluster.await_text("a/a/programs.json", "save_count");
+    for (file, advice) in [
+        ("a/a/generation-1/journal", "stop all services, and run `regent init --again`"),
+        ("a/a/programs.json", "programs.json, and run `regent init --again`"),
+    ] {
+        cluster.services[0] = None;
+        harm(&cluster.path(file), 0, &[]);
+        cluster.fail(0, &["serve"], 1, advice);
+        fs::remove_file(cluster.path(file)).unwrap();
+        cluster.succeed(0, &["init", "--again"]);
+        cluster.serve(0, &[]);
+        assert!(std::mem::replace(&mut last, cluster.next_epoch(0)) < last);
+    }
+}
+
+#[test]
+fn the_check_names_the_remedies_for_small_files() {
+    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    for (file, kind) in (0..3).flat_map(|kind| [("b/key", kind), ("b/cluster.toml", kind)]) {
+        harm(&cluster.path(file), kind, &[]);
+        let refusal = text(&cluster.run(1, &["serve", "--check", "--dir", "."]).stderr);
+        assert!(
+            refusal.contains(file) && refusal.contains("copy it from another member"),
+            "{refusal}"
+        );
+        assert!(!refusal.contains("regent init --nodes") && !refusal.contains('\0'), "{refusal:?}");
+        cluster.copy_settings("b");
+    }
+    fs::create_dir(cluster.path("b/b/kill-time")).unwrap();
+    cluster.fail(1, &["serve", "--check"], 1, "kill-time: Is a directory");
 }

@@ -1,6 +1,7 @@
 //! Restarts, changes of the key, backups, and the cost of an idle node.
 
 use crate::support::{Cluster, NODES, REGENT, ROLE, is_running};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -41,6 +42,15 @@ fn the_status_says_why_a_node_cannot_be_restarted() {
     cluster.succeed(0, &["status"]);
     let wait = ["status", "--wait-restartable", "--timeout", "100ms"];
     cluster.fail(0, &wait, 1, "node a cannot be restarted yet: node b is down");
+
+    cluster.succeed(1, &["serve", "--check"]);
+    let _other_program = TcpListener::bind(cluster.addresses[1]).unwrap();
+    cluster.fail(1, &["serve", "--check"], 1, "Address already in use");
+    let other_port = TcpListener::bind((cluster.addresses[0].ip(), 0)).unwrap();
+    let taken = other_port.local_addr().unwrap().to_string();
+    cluster.edit_settings(0, &cluster.addresses[0].to_string(), &taken);
+    cluster.fail(0, &["serve", "--check"], 1, "Address already in use");
+    cluster.fail(0, &wait, 1, "Address already in use");
 }
 
 #[test]
@@ -69,6 +79,20 @@ fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
     cluster.succeed(1, &["drain", "a", "--undo"]);
     cluster.serve(0, &[]);
     cluster.await_text("lead.log", "leads");
+}
+
+#[test]
+fn a_waiting_drain_does_not_outrank_a_later_undo() {
+    let mut cluster = Cluster::start("8s");
+    cluster.services[2] = None;
+    let mut drain = cluster.spawn(0, &["drain", "c"], "drain.log");
+    cluster.await_text("drain.log", "waiting, because node c does not answer");
+    drain.signal(nix::sys::signal::SIGSTOP);
+    cluster.succeed(1, &["drain", "c", "--undo"]);
+    drain.signal(nix::sys::signal::SIGCONT);
+    assert_eq!(drain.exit_code(), Some(1));
+    cluster.await_text("drain.log", "has replaced this order");
+    assert_eq!(cluster.await_status(0, "any status", |_| true)["nodes"][2]["drained"], false);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::time::Instant;
 
 fn names(status: &Value, list: &str) -> Vec<String> {
     let nodes = status[list].as_array().unwrap().iter();
@@ -37,6 +38,7 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     // With its second new disk, node c is a spare again, and must not make a majority with node b.
     cluster.services[2] = None;
     fs::remove_dir_all(cluster.path("c/c/generation-0")).unwrap();
+    cluster.succeed(2, &["join", &cluster.list(&[2])]);
     cluster.serve(2, &[]);
     cluster.fail(2, &["members", "b,c"], 1, "no answer from a, c");
     assert_eq!(cluster.run(1, &["status"]).status.code(), Some(1));
@@ -149,7 +151,8 @@ fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know(
 #[test]
 #[ignore = "needs cgroup v2"]
 fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_name() {
-    let mut cluster = Cluster::start("15s");
+    // The removal must fall between 0.4 terms of silence and the kill after 0.75 terms.
+    let mut cluster = Cluster::start("24s");
     cluster.require_cgroups();
     let first = cluster.lead_everywhere();
     let successor = format!("a={}", cluster.addresses[3]);
@@ -161,12 +164,16 @@ fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_nam
     cluster.await_text("d.log", "waits for `regent members`");
     cluster.fail(3, &["members", "a,b,c"], 2, &format!("or {successor}"));
     cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
-    let output = cluster.run(1, &["members", &format!("{successor},b,c")]);
-    assert!(text(&output.stdout).contains("is removed, and can be switched off"), "{output:?}");
+    let stopped_at = Instant::now();
+    let mut command = cluster.spawn(1, &["members", &format!("{successor},b,c")], "members.log");
+    cluster.await_text("b.log", "the members change to");
     assert!(is_running(first.main), "the change took most of a term");
     cluster.services[0].as_ref().unwrap().signal(SIGCONT);
     cluster.await_text("a.log", "node a was removed");
     assert_eq!(cluster.await_start_after(first.epoch).node, 1);
+    assert!(stopped_at.elapsed().as_secs() >= 18, "the removal has shortened the term");
+    assert_eq!(command.exit_code(), Some(0));
+    cluster.await_text("members.log", "is removed, and can be switched off");
     cluster.succeed(1, &["move", ROLE, "a"]);
     cluster.await_text("lead-d.log", "epoch 3");
     cluster.assert_one_at_a_time();
@@ -302,6 +309,12 @@ fn of_two_commands_at_once_the_loser_names_the_winner() {
         "members.log",
         &format!("another change came first, and the members are {}", members.trim()),
     );
+    // Both spares may have got the same id.
+    let loser = if members.contains("d=") { "e" } else { "d" };
+    cluster.await_status(0, "the other spare", |status| names(status, "spares") == [loser]);
+    let output = cluster.run(0, &["members", "a,b,c,d,e"]);
+    let remedy = format!("run `regent join {loser}=");
+    assert!(output.status.success() || text(&output.stderr).contains(&remedy), "{output:?}");
 }
 
 #[test]

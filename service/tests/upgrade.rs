@@ -71,7 +71,19 @@ fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
 #[ignore = "needs REGENT_PREVIOUS"]
 fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_MEMBERS").expect("REGENT_WITH_MEMBERS is not set");
-    replace_all_services(Path::new(&previous), true);
+    let mut cluster = replace_all_services(Path::new(&previous), true);
+    // That release would write files without their counts. It refuses the folder, and does it no harm.
+    (cluster.services, cluster.binary) = (Default::default(), previous.clone().into());
+    cluster.fail(0, &["serve"], 1, "this folder is a copy");
+    cluster.binary = REGENT.into();
+    cluster.succeed(0, &["serve", "--check"]);
+    // It may run a new generation, which can be upgraded again.
+    cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
+    for binary in [&previous, REGENT] {
+        cluster.binary = binary.into();
+        cluster.serve(0, &[]);
+        cluster.next_epoch(0);
+    }
 }
 
 #[test]

@@ -243,7 +243,7 @@ impl Survey<'_> {
     /// Returns the addresses of the spares with this name.
     fn spares_named<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s str> {
         let is_spare = |report: &MemberReport| {
-            report.id.is_none_or(|(id, _)| !self.roster.nodes.contains_key(&id))
+            report.id.is_none_or(|(id, _)| !self.roster.has_admitted(id, &report.name))
         };
         let answering = self.answers.reports.iter().filter(move |(_, report)| {
             report.member.as_ref().is_some_and(|report| report.name == name && is_spare(report))
@@ -273,7 +273,7 @@ impl Survey<'_> {
         Ok(Member { name: name.clone(), address: address.to_owned() })
     }
 
-    /// Fails unless a future member answers, and is a member or a spare with an unused id.
+    /// Fails unless a future member answers, and is a member or a spare that can start and has an unused id.
     pub(super) fn check_node(&self, node: &Member) -> Result<(), Obstacle> {
         let Member { name, address } = node;
         let Some(report) =
@@ -308,6 +308,14 @@ impl Survey<'_> {
                 "has an id that another node has taken since"
             }
             Some((known, _)) if !known.is_member => "was removed, and cannot return with its data",
+            None => {
+                let refuse =
+                    |text| Err(Obstacle::Lasting(Failure::failed(format!("node {name}: {text}"))));
+                return self.answers.reports[address]
+                    .start_obstacle
+                    .as_ref()
+                    .map_or(Ok(()), refuse);
+            }
             _ => return Ok(()),
         };
         Err(Obstacle::Lasting(Failure::failed(format!(

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, Place, unknown_node};
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use crate::protocol::{Request, Response, RoleStatus, wall_clock_ms};
+use crate::protocol::{Request, Response, RoleStatus};
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
@@ -66,15 +66,15 @@ pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
 
 /// Repeats the order of a drain until the node follows it or is down.
 fn give_order(service: &LocalService, args: &DrainArgs, patience: Span) -> Result<(), Failure> {
-    let (node, issued_at_ms) = (args.target.clone(), Some(wall_clock_ms()));
-    let request = Request::Drain { node, is_drained: !args.undo, issued_at_ms };
-    let (give_up_at, mut is_noted) = (now().after(patience), false);
+    let (give_up_at, mut is_noted, mut order) = (now().after(patience), false, None);
     loop {
+        let request = Request::Drain { node: args.target.clone(), is_drained: !args.undo, order };
         match service.ask(&request)? {
-            Response::Pending { reason } if now() > give_up_at => {
+            Response::Pending { reason, .. } if now() > give_up_at => {
                 return Err(Failure::failed(reason));
             }
-            Response::Pending { reason } => {
+            Response::Pending { reason, order: given } => {
+                order = given;
                 if !std::mem::replace(&mut is_noted, true) {
                     log::note(format!("waiting, because {reason}"));
                 }

@@ -111,8 +111,8 @@ fn serve_connection(
             Ok(Some(Response::Status(cluster_status(shared, asks_nodes, checks_data))))
         }
         Some(Request::Move { role, to }) => move_role(shared, &role, &to, connection).map(accepted),
-        Some(Request::Drain { node, is_drained, issued_at_ms }) => {
-            shared.drain(&node, is_drained, issued_at_ms).map(Some)
+        Some(Request::Drain { node, is_drained, order }) => {
+            shared.drain(&node, is_drained, order).map(Some)
         }
         _ => Err("this version of the service does not know the request".to_owned()),
     };

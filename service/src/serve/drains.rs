@@ -37,20 +37,20 @@ impl Shared {
     }
 
     /// Returns an order that replaces the known one. The wall clock decides between orders that do not know of each other,
-    /// as when a node was drained while it was cut off. A repeated request of one command gets the same order.
-    pub(super) fn next_order(
-        &self,
-        name: &str,
-        is_drained: bool,
-        issued_at_ms: Option<u64>,
-    ) -> DrainOrder {
-        let issued_at = issued_at_ms.unwrap_or_else(wall_clock_ms);
+    /// as when a node was drained while it was cut off.
+    pub(super) fn next_order(&self, name: &str, is_drained: bool) -> DrainOrder {
+        let lowest =
+            self.lock().programs.file.drain_orders.get(name).map_or(0, |known| known.version + 1);
+        DrainOrder { version: wall_clock_ms().max(lowest), is_drained }
+    }
+
+    /// Fails if a newer order says the opposite.
+    fn require_current(&self, name: &str, order: DrainOrder) -> Result<(), String> {
         match self.lock().programs.file.drain_orders.get(name) {
-            Some(known) if known.is_drained == is_drained && known.version >= issued_at => *known,
-            known => DrainOrder {
-                version: issued_at.max(known.map_or(0, |known| known.version + 1)),
-                is_drained,
-            },
+            Some(known) if *known > order && known.is_drained != order.is_drained => {
+                Err(replaced(name))
+            }
+            _ => Ok(()),
         }
     }
 
@@ -103,12 +103,12 @@ impl Shared {
         }
     }
 
-    /// Carries out an operator's request.
+    /// Carries out an operator's request. A repeated one has its `order` already.
     pub(super) fn drain(
         &self,
         name: &str,
         is_drained: bool,
-        issued_at_ms: Option<u64>,
+        order: Option<DrainOrder>,
     ) -> Result<Response, String> {
         self.exclusion().map_or(Ok(()), Err)?;
         let target = self.roster().find(name).map_err(|failure| failure.message)?;
@@ -121,9 +121,14 @@ impl Shared {
             );
             // While the log grows, a majority runs, and only its answers were lost.
             let has_majority = self.lock().table.has_majority(now());
-            return if has_majority { Ok(Response::Pending { reason }) } else { Err(reason) };
+            return if has_majority {
+                Ok(Response::Pending { reason, order })
+            } else {
+                Err(reason)
+            };
         }
-        let order = self.next_order(name, is_drained, issued_at_ms);
+        let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
+        self.require_current(name, order)?;
         // An older service knows no versions. After its upgrade, a stored order could replace a later one. So none is
         // stored for it, unless there is one to replace.
         let is_old =
@@ -145,25 +150,22 @@ impl Shared {
             Some(reason) => drop(answers.errors.insert(self.node, PeerError::Failed(reason))),
             None => drop(answers.reports.insert(self.node, self.report())),
         }
-        self.conclude_drain(target, is_drained, &answers)
+        self.require_current(name, order)?;
+        self.conclude_drain(target, order, &answers)
     }
 
     /// `answers` are those to the order, including this node's.
     fn conclude_drain(
         &self,
         target: NodeId,
-        is_drained: bool,
+        order @ DrainOrder { is_drained, .. }: DrainOrder,
         answers: &Answers<NodeId>,
     ) -> Result<Response, String> {
         let (name, reasons) = (self.name(target), answers.reasons());
         let stored: NodeSet = answers.reports.keys().copied().collect();
         let state = self.lock().table.node_state(target, now());
         let obstacle = match (answers.reports.get(&target), answers.errors.get(&target)) {
-            (Some(report), _) if report.is_drained != is_drained => {
-                return Err(format!(
-                    "a later `regent drain` for node {name} has replaced this order"
-                ));
-            }
+            (Some(report), _) if report.is_drained != is_drained => return Err(replaced(&name)),
             (Some(_), _) => None,
             (_, Some(PeerError::Failed(reason))) => {
                 let effect = if is_drained { "is drained" } else { "may lead again" };
@@ -186,9 +188,14 @@ impl Shared {
         Ok(match obstacle {
             Some(obstacle) => Response::Pending {
                 reason: format!("node {name} does not answer, and {obstacle}{reasons}"),
+                order: Some(order),
             },
             None if answers.errors.is_empty() => Response::Accepted,
             None => Response::Warned { warnings: answers.errors.iter().map(warning).collect() },
         })
     }
+}
+
+fn replaced(name: &str) -> String {
+    format!("a later `regent drain` for node {name} has replaced this order")
 }

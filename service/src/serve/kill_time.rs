@@ -8,6 +8,8 @@ use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
+const NAME: &str = "kill-time";
+
 pub(super) struct KillTimeFile {
     file: File,
     /// Zero if the file is new, so that programs are killed at once.
@@ -15,8 +17,19 @@ pub(super) struct KillTimeFile {
 }
 
 impl KillTimeFile {
+    /// Fails if the file exists and cannot be opened.
+    pub(super) fn check(node_folder: &Path) -> Result<(), Failure> {
+        let path = node_folder.join(NAME);
+        match OpenOptions::new().read(true).write(true).open(&path) {
+            Err(error) if path.symlink_metadata().is_ok() => Err(Failure::of_file(&path)(format!(
+                "{error}; the node starts if this file is deleted"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
     pub(super) fn open(node_folder: &Path) -> Result<Self, Failure> {
-        let path = node_folder.join("kill-time");
+        let path = node_folder.join(NAME);
         let file =
             OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
         let (file, mut bytes) = (file.map_err(Failure::of_file(&path))?, [0; 8]);

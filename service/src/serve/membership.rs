@@ -40,7 +40,7 @@ impl Shared {
     /// Returns the reason why this node cannot lead, if it is no member.
     pub(super) fn exclusion(&self) -> Option<String> {
         let name = &self.own.name;
-        match self.roster().nodes.get(&self.node) {
+        match self.roster().nodes.get(&self.node).filter(|own| own.name == *name) {
             Some(own) if own.is_member => None,
             Some(_) => Some(format!("node {name} was removed")),
             None => Some(format!("node {name} is a spare")),
@@ -60,7 +60,8 @@ impl Shared {
         state.programs.file.roster = Some(Roster::clone(&roster));
         let names = roster.member_names().join(", ");
         if roster.era > known.era {
-            (state.membership.spares, state.membership.request) = Default::default();
+            state.membership.request = None;
+            state.membership.spares.retain(|_, (spare, _)| roster.find(&spare.node.name).is_err());
             log::event(format!("the members change to {names}"));
             self.exclusion().into_iter().for_each(log::event);
         }
@@ -101,8 +102,9 @@ impl Shared {
     }
 
     pub(super) fn spares(&self, state: &State) -> Vec<Spare> {
-        let is_admitted =
-            |spare: &Spare| spare.id.is_some_and(|id| self.roster().nodes.contains_key(&id));
+        let is_admitted = |spare: &Spare| {
+            spare.id.is_some_and(|id| self.roster().has_admitted(id, &spare.node.name))
+        };
         let recent = state.membership.spares.values().filter(|(_, at)| now().since(*at) < MEMORY);
         recent.map(|(spare, _)| spare.clone()).filter(|spare| !is_admitted(spare)).collect()
     }

@@ -55,7 +55,7 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let address = cluster.listening_address(&own)?;
     if args.check {
         start::check_room(&cluster, &own)?;
-        [address].into_iter().chain(args.metrics).try_for_each(start::check_address)?;
+        start::check_ports((&cluster, &keys), &own, address, args.metrics)?;
         start::check_data(&cluster, &own)?;
         log::result(format!("Node {name} can start, and would listen at {address}."));
         return Ok(exit::SUCCESS);
@@ -76,7 +76,8 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let host = Node::new(election.machine::<RoleName>(), folder, settings)?
         .with_reply_address(own.address.clone())
         .with_round_trip(duration(heartbeat(election.term).min));
-    let mut file = ProgramFile::read(&cluster.node_folder(&name))?;
+    let mut file = ProgramFile::read(&cluster, &own)?;
+    file.has_had_id = true;
     file.roster.take_if(|roster| roster.cluster != cluster.number());
     let kill_time = KillTimeFile::open(&cluster.node_folder(&name))?;
     let programs = Programs::recover(file, kill_time.time, election.term, !args.no_cgroups);
@@ -109,7 +110,7 @@ fn start_chores(shared: &Arc<Shared>, counters: Arc<ConnectionCounters>) {
         let (spare, roster) =
             (Spare { node: waiting.own.clone(), id: Some(node) }, Roster::clone(&waiting.roster()));
         spare::remind_members(waiting.sender(), spare, roster, || {
-            !waiting.roster().nodes.contains_key(&node)
+            !waiting.roster().has_admitted(node, &waiting.own.name)
         });
     });
 }

@@ -4,6 +4,7 @@
 //! like any node, and the log lets it in once a change has named it.
 
 use super::probe::Probes;
+use super::start;
 use crate::cluster::Cluster;
 use crate::election::duration;
 use crate::exit::Failure;
@@ -43,13 +44,20 @@ pub(super) fn await_id(
                 PeerRequest::Admit { id, roster }
                     if (roster.id_count()..NodeSet::CAPACITY).contains(&id.0) =>
                 {
-                    create(cluster, name, id, roster).map_err(|failure| failure.message)?;
+                    create(cluster, own, id, roster).map_err(|failure| failure.message)?;
                     result = Some(());
                 }
                 _ => return Err(format!("node {name} is a spare")),
             }
             let version = env!("CARGO_PKG_VERSION").to_owned();
-            Ok(NodeReport { version, member: Some(member), ..NodeReport::default() })
+            let start_obstacle =
+                start::check_room(cluster, own).err().map(|failure| failure.message);
+            Ok(NodeReport {
+                version,
+                start_obstacle,
+                member: Some(member),
+                ..NodeReport::default()
+            })
         });
         (reply, result)
     };
@@ -65,13 +73,13 @@ pub(super) fn await_id(
     })
 }
 
-fn create(cluster: &Cluster, name: &str, id: NodeId, roster: Roster) -> Result<(), Failure> {
-    let mut file = ProgramFile::read(&cluster.node_folder(name))?;
+fn create(cluster: &Cluster, own: &Member, id: NodeId, roster: Roster) -> Result<(), Failure> {
+    let mut file = ProgramFile::read(cluster, own)?;
     // No change is chosen before the founders have waited for the earlier generation, so this node need not.
     (file.generation, file.roster) =
         (cluster.settings.generation, (roster.era > 0).then_some(roster));
     file.save()?;
-    init::create_node(cluster, name, id)
+    init::create_node(cluster, &own.name, id)
 }
 
 /// Tells the members of a spare for as long as it waits, so that their status shows it. It learns of later members from

@@ -1,14 +1,18 @@
 //! All that a start needs. `serve --check` and the status of a running service try the same, and change nothing.
 
+use super::kill_time::KillTimeFile;
 use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::exit::Failure;
 use crate::program_file::ProgramFile;
+use crate::protocol::{PeerRequest, Request, Response};
+use crate::roster::Roster;
 use crate::settings::{KEY_FILE, Member};
+use crate::{address, peers, socket};
 use interregnum_host::{DataFolder, Error, Identity, Keys, names};
 use nix::sys::statvfs::statvfs;
 use nix::unistd::{AccessFlags, Group, Uid, access};
 use std::fs;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::{SocketAddr, TcpListener, UdpSocket};
 
 /// The group of the socket if the settings name none, and if it exists.
 const DEFAULT_GROUP: &str = "regent";
@@ -52,7 +56,9 @@ pub(super) fn own_node(cluster: &Cluster, place: &Place) -> Result<Member, Failu
 
 /// Returns true for a spare that gets its data folder from `regent members`.
 pub(super) fn is_without_id(cluster: &Cluster, own: &Member) -> Result<bool, Failure> {
-    Ok(cluster.joined(&own.name)?.is_some() && !DataFolder::exists(&cluster.log_folder(&own.name)))
+    Ok(cluster.joined(&own.name)?.is_some()
+        && !DataFolder::exists(&cluster.log_folder(&own.name))
+        && !ProgramFile::read(cluster, own)?.has_had_id)
 }
 
 pub(super) fn socket_group(cluster: &Cluster) -> Result<Option<Group>, Failure> {
@@ -69,14 +75,22 @@ pub(super) fn socket_group(cluster: &Cluster) -> Result<Option<Group>, Failure> 
 pub(super) fn check_files(cluster: &Cluster, own: &Member) -> Result<Keys, Failure> {
     let (keys, path, name) = (cluster.keys()?, cluster.log_folder(&own.name), &own.name);
     if path.try_exists().is_ok_and(|exists| !exists) && !is_without_id(cluster, own)? {
+        let cause = match ProgramFile::read(cluster, own) {
+            Ok(file) if file.has_had_id && file.generation == cluster.settings.generation => {
+                format!("Node {name} has run, so")
+            }
+            _ => format!(
+                "If node {name} has never run, create it with `regent init --node {name}`. Otherwise"
+            ),
+        };
         return Err(Failure::usage(format!(
-            "{}: no such folder. If node {name} has never run, create it with `regent init --node {name}`. If its data is \
-             lost, {}",
+            "{}: no such folder. {cause} its data is lost. {}",
             path.display(),
-            cluster.replacement_steps(own)
+            ProgramFile::remedy(cluster, own)
         )));
     }
-    names::remember(&ProgramFile::read(&cluster.node_folder(name))?.names);
+    names::remember(&ProgramFile::read(cluster, own)?.names);
+    KillTimeFile::check(&cluster.node_folder(name))?;
     Ok(keys)
 }
 
@@ -103,13 +117,68 @@ pub(super) fn check_room(cluster: &Cluster, own: &Member) -> Result<(), Failure>
     Ok(())
 }
 
-/// Tries only the IP address, because the running service has the port.
-pub(super) fn check_address(address: SocketAddr) -> Result<(), Failure> {
+/// Tries to listen at an address. If the node's running service has the port, it tries only the IP address.
+fn check_address(address: SocketAddr, has_port: bool) -> Result<(), Failure> {
     let mut any_port = address;
     any_port.set_port(0);
-    UdpSocket::bind(any_port)
-        .map(drop)
-        .map_err(|error| Failure::failed(format!("{address}: {error}")))
+    let bound = if has_port {
+        UdpSocket::bind(any_port).map(drop)
+    } else {
+        TcpListener::bind(address).map(drop)
+    };
+    bound.map_err(|error| Failure::failed(format!("{address}: {error}")))
+}
+
+/// Tries the addresses of a node and of its metrics, from outside of its service, which may run.
+pub(super) fn check_ports(
+    sender: (&Cluster, &Keys),
+    own: &Member,
+    address: SocketAddr,
+    metrics: Option<SocketAddr>,
+) -> Result<(), Failure> {
+    let request = Request::Status { asks_nodes: false, checks_data: false };
+    let status = socket::ask(&sender.0.socket(&own.name), &request);
+    let is_listed = || {
+        let Ok(Response::Status(status)) = &status else { return false };
+        let listed = status.nodes.iter().find(|node| node.name == own.name);
+        listed.is_some_and(|node| address::resolve(&node.address).contains(&address))
+    };
+    // The status does not list the address of a spare, or of a node that has just moved.
+    let answers = || {
+        let text = address.to_string();
+        let answers = peers::ask_addresses(sender, [&*text].into_iter(), &PeerRequest::Report);
+        answers
+            .reports
+            .into_values()
+            .filter_map(|report| report.member)
+            .any(|node| node.name == own.name)
+    };
+    check_address(address, false).or_else(|_| check_address(address, is_listed() || answers()))?;
+    metrics.map_or(Ok(()), |metrics| check_address(metrics, status.is_ok()))
+}
+
+/// Describes an edited address of another founder, if that node answers only at its old one. It may take seconds.
+pub(super) fn wrong_address(
+    sender: (&Cluster, &Keys),
+    own: &Member,
+    roster: &Roster,
+) -> Option<String> {
+    let place = Place { dir: Some(sender.0.folder.clone()), node: None };
+    // After a change of the members, the log has the addresses.
+    let edited = Cluster::read(&place).ok().filter(|_| roster.era == 0)?.settings.nodes;
+    edited.iter().filter(|node| node.name != own.name).find_map(|Member { name, address }| {
+        let old = Some(roster.address(roster.find(name).ok()?)).filter(|old| old != address)?;
+        let reports =
+            peers::ask_addresses(sender, [old, address].into_iter(), &PeerRequest::Report).reports;
+        let is_at = |address: &str| {
+            reports
+                .get(address)
+                .is_some_and(|report| report.member.as_ref().is_none_or(|node| node.name == *name))
+        };
+        (is_at(old) && !is_at(address)).then(|| {
+            format!("{SETTINGS_FILE} has {address} for node {name}, which answers only at {old}")
+        })
+    })
 }
 
 /// Reads the node's whole copy of the log, and looks up the socket's group. Both may take long.
@@ -174,13 +243,18 @@ pub(super) fn check_restart(
         names::refresh(&next.address);
     }
     let addresses = names::last_addresses(&next.address)?.into_iter();
-    addresses.map(check_address).reduce(Result::or).transpose()?;
+    let held = names::last_addresses(&own.address).unwrap_or_default();
+    let check =
+        |address| check_address(address, next.address == own.address || held.contains(&address));
+    addresses.map(check).reduce(Result::or).transpose()?;
+    DataFolder::check_headers(&cluster.log_folder(&own.name))
+        .map_err(|error| with_remedy(&cluster, &next, &error))?;
     check_room(&cluster, &next)?;
     if checks_data { check_data(&cluster, &next) } else { Ok(()) }
 }
 
 pub(super) fn with_remedy(cluster: &Cluster, own: &Member, error: &Error) -> Failure {
-    let replace = format!("{error}. Replace the node: {}", cluster.replacement_steps(own));
+    let replace = format!("{error}. {}", ProgramFile::remedy(cluster, own));
     Failure::failed(match error {
         _ if error.is_damaged() => replace,
         _ if error.is_outdated() => format!(

@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::election::{duration, public_epoch};
 use crate::exit::Failure;
 use crate::log;
+use crate::program_file::ProgramFile;
 use crate::protocol::{
     Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, TableReport,
     UNWANTED,
@@ -48,6 +49,8 @@ pub(super) struct State {
     pub(super) programs: Programs,
     /// True if the last save of the programs' file has failed.
     pub(super) is_unsaved: bool,
+    /// The last result of [`start::wrong_address`], for which the election's main loop cannot wait.
+    wrong_address: Option<String>,
     pub(super) table: Table,
     pub(super) membership: Membership,
     /// The connections of `regent watch`, by their numbers.
@@ -83,6 +86,7 @@ impl Shared {
         let state = Mutex::new(State {
             programs,
             is_unsaved: false,
+            wrong_address: None,
             table: Table::new(cluster.settings.term),
             membership: Membership::default(),
             watchers: BTreeMap::new(),
@@ -140,7 +144,17 @@ impl Shared {
         Ok(())
     }
 
-    /// Saves new addresses of host names, and repeats a save that has failed. Never returns.
+    /// Saves the programs' file again if it is damaged.
+    fn repair_file(&self) -> Result<(), Failure> {
+        ProgramFile::read(&self.cluster, &self.own).map(drop).or_else(|_| self.save())
+    }
+
+    fn try_edited_addresses(&self) {
+        let found = start::wrong_address(self.sender(), &self.own, &self.roster());
+        self.lock().wrong_address = found;
+    }
+
+    /// Saves new addresses of host names, repeats a save that has failed, and notices damage and edits. Never returns.
     pub(super) fn keep_file_current(&self) {
         loop {
             thread::sleep(Duration::from_secs(1));
@@ -148,18 +162,21 @@ impl Shared {
             let is_current = !state.is_unsaved && state.programs.file.names == known;
             state.programs.file.names = known;
             drop(state);
-            if !is_current {
-                let _ = self.save();
-            }
+            let _ = if is_current { self.repair_file() } else { self.save() };
+            self.try_edited_addresses();
         }
     }
 
     /// Returns the reason why this service would not start again, or would not reach the others then.
     pub(super) fn start_obstacle(&self, checks_data: bool) -> Option<String> {
         let keys = (self.roster().members().len() > 1).then_some(&self.keys);
-        start::check_restart(&self.cluster, &self.own, keys, checks_data)
-            .err()
-            .map(|failure| failure.message)
+        if checks_data {
+            self.try_edited_addresses();
+        }
+        let checked = self
+            .repair_file()
+            .and_then(|()| start::check_restart(&self.cluster, &self.own, keys, checks_data));
+        checked.err().map(|failure| failure.message).or_else(|| self.lock().wrong_address.clone())
     }
 
     /// Kills programs when it is due, and tells the election of those that have ended. Never returns.
@@ -342,7 +359,7 @@ impl Shared {
             PeerRequest::Drain { is_drained, version } => {
                 let name = &self.own.name;
                 let order = version.map(|version| DrainOrder { version, is_drained });
-                let order = order.unwrap_or_else(|| self.next_order(name, is_drained, None));
+                let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
                 self.keep_orders([(name.to_owned(), order)].into())?;
             }
         }

@@ -159,7 +159,8 @@ impl Cluster {
     #[track_caller]
     pub(crate) fn next_epoch(&self, node: usize) -> u64 {
         let job = ["lead", "other", "--timeout", "1m", "--", "printenv", "REGENT_EPOCH"];
-        self.succeed(node, &job).trim().parse().unwrap()
+        // A job that loses its role before its end runs again.
+        self.succeed(node, &job).lines().last().unwrap().parse().unwrap()
     }
 
     pub(crate) fn network(&self) -> &Network {

@@ -102,6 +102,11 @@ impl Network {
     /// Moves a node to 10.0.0.`host`. For the time of `lag`, the others still get the old address for its name.
     pub(crate) fn set_address(&self, node: usize, host: u8, lag: Duration) {
         self.ip(node, "-4 address flush dev eth0");
+        self.add_address(node, host, lag);
+    }
+
+    /// Moves a node's name like [`Self::set_address`], but its computer keeps the old address.
+    pub(crate) fn add_address(&self, node: usize, host: u8, lag: Duration) {
         self.ip(node, &format!("address add 10.0.0.{host}/24 dev eth0"));
         (0..=BRIDGE).for_each(|other| self.ip(other, "neighbour flush all"));
         let entry = (Ipv4Addr::new(10, 0, 0, host), Instant::now() + lag);
