@@ -116,7 +116,7 @@ fn an_unreadable_first_era_record_does_no_harm() {
     let sound = with(&with(&planted, "mutant", json!(null)), "expect", json!({}));
     let prepared = prepare(&planted);
     let failing = (0..40).filter(|seed| prepared.run(*seed).is_failed()).take(3);
-    assert_eq!(failing.map(|seed| held(&sound, seed)).count(), 3);
+    assert_eq!(Vec::from_iter(failing.map(|seed| held(&sound, seed))).len(), 3);
 }
 
 #[test]

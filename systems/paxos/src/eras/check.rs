@@ -432,6 +432,8 @@ impl<A: App, R: Rules> Check<Eras<A, R>> for ErasCheck<A, R> {
         report: &mut Report,
     ) {
         match *event {
+            // In a search, an upper layer may have further nodes without a log.
+            _ if event.process().is_some_and(|it| it.node.index() >= self.disks.len()) => {}
             Event::Sent { from, message, .. } => {
                 self.on_sent(from.node, message, event, (view, report))
             }
