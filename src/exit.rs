@@ -21,7 +21,7 @@ pub enum Exit {
 
 impl Exit {
     /// The exit code of an interrupted command, unless its results are worse. Reports show the verdict of such results
-    /// as inconclusive, too: see `verdict` in `reports/src/summary.rs`, `audit.rs` and `compare.rs`.
+    /// as inconclusive, too: see `verdict` in `reports/src/results/summary.rs`, `audit.rs` and `compare.rs`.
     pub(crate) const INTERRUPTED: Self = Self::Inconclusive;
 
     /// Returns the exit code for a verdict. Without a verdict, nothing ran.

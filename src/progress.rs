@@ -79,6 +79,20 @@ impl StatusLine {
     }
 }
 
+impl Monitor for StatusLine {
+    fn is_cancelled(&self) -> bool {
+        is_interrupted()
+    }
+
+    fn finished(&self, _: &Outcome) {}
+
+    fn show_progress(&self, line: &str) {
+        if self.prints_lines || self.bar.is_some() {
+            self.suspend(|| drop(writeln!(std::io::stderr(), "{line}")));
+        }
+    }
+}
+
 /// The progress of all runs. A signal cancels them.
 pub(crate) struct RunProgress {
     pub(crate) line: StatusLine,
@@ -140,18 +154,6 @@ impl RunProgress {
         }
     }
 
-    /// On a terminal, shows `status` instead of the bar while `work` runs.
-    pub(crate) fn during<T>(&self, io: &Io, status: &str, work: impl FnOnce() -> T) -> T {
-        self.line.suspend(|| {
-            let status = io.stderr_style().printable(status);
-            let line = io.is_stderr_terminal().then(status_bar);
-            line.iter().for_each(|line| line.set_message(status.clone()));
-            let result = work();
-            line.iter().for_each(ProgressBar::finish_and_clear);
-            result
-        })
-    }
-
     /// Returns the progress as a line for a log.
     fn describe(&self, finished_runs: u64) -> String {
         let seconds = self.started.elapsed().as_secs().max(1);
@@ -169,6 +171,10 @@ impl RunProgress {
 impl Monitor for RunProgress {
     fn is_cancelled(&self) -> bool {
         is_interrupted()
+    }
+
+    fn show_progress(&self, line: &str) {
+        self.line.show_progress(line);
     }
 
     fn finished(&self, outcome: &Outcome) {

@@ -143,7 +143,8 @@ impl FromStr for Fingerprint {
 }
 
 /// Hashes a value by its `Debug` output, for types that do not implement [`StableHash`], such as those of other crates.
-/// This is slower than a real implementation, and values with equal `Debug` output have equal fingerprints.
+/// This is slower than a real implementation, and values with equal `Debug` output have equal fingerprints. The order of the
+/// items in a set or a map does not count, so the value may contain a `HashMap`. An `IndexMap` loses its order too.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HashedByDebug<T>(pub T);
 
@@ -155,7 +156,34 @@ impl<T: fmt::Debug> fmt::Debug for HashedByDebug<T> {
 
 impl<T: fmt::Debug> StableHash for HashedByDebug<T> {
     fn fold(&self, into: &mut FingerprintHasher) {
-        alloc::format!("{:?}", self.0).fold(into);
+        // For each open bracket: the hasher of the text before it, and for a set or a map the sum of its items.
+        let (mut open, mut item) = (Vec::new(), FingerprintHasher::new());
+        let (mut is_quoted, mut is_escaped) = (false, false);
+        let text = alloc::format!("{:?}", self.0).into_bytes();
+        for (at, &byte) in text.iter().enumerate() {
+            let is_char =
+                !is_quoted && text[..at].ends_with(b"'") && text[at + 1..].starts_with(b"'");
+            is_quoted ^= byte == b'"' && !is_escaped && !is_char;
+            is_escaped = byte == b'\\' && !is_escaped;
+            let sign = if is_quoted || is_char { b'"' } else { byte };
+            let is_named =
+                || text[..at].trim_ascii_end().last().is_some_and(u8::is_ascii_alphanumeric);
+            match (sign, open.last_mut()) {
+                (b'{' | b'[' | b'(', _) => open
+                    .push((core::mem::take(&mut item), (sign == b'{' && !is_named()).then_some(0))),
+                (b',' | b'}', Some((_, Some(sum)))) => {
+                    *sum = core::mem::take(&mut item).fingerprint().0.wrapping_add(*sum)
+                }
+                (b' ', _) if item == FingerprintHasher::new() => {}
+                _ => item.add_word(byte.into()),
+            }
+            if let Some((outer, sum)) = open.pop_if(|_| matches!(sign, b'}' | b']' | b')')) {
+                (core::mem::replace(&mut item, outer).fingerprint(), sum).fold(&mut item);
+            }
+        }
+        open.into_iter()
+            .chain([(item, None)])
+            .for_each(|(text, sum)| (text.fingerprint(), sum).fold(into));
     }
 }
 
@@ -350,5 +378,30 @@ mod tests {
         assert_eq!(fingerprint.to_string().parse(), Ok(fingerprint));
         assert!("12".parse::<Fingerprint>().is_err());
         assert!("+0000000000000000000000000000001".parse::<Fingerprint>().is_err());
+    }
+
+    #[test]
+    fn debug_output_is_hashed_without_the_order_of_sets_and_maps() {
+        let hash = |text: &str| Fingerprint::of(&HashedByDebug(format_args!("{text}")));
+        assert_eq!(
+            hash(r#"A { m: {"\"}": {1, 2}, "b": (3, 4)} }"#),
+            hash(r#"A { m: {"b": (3, 4), "\"}": {2, 1}} }"#)
+        );
+        assert_eq!(hash(r#"{'(', '"', 'a'}"#), hash(r#"{'a', '"', '('}"#));
+        assert_ne!(hash("Path {1, 2}"), hash("Path {2, 1}"));
+        let different = [
+            "{[1, 2]}",
+            "{[2, 1]}",
+            "{1: 2, 3: 4}",
+            "{1: 4, 3: 2}",
+            r#""{1, 2}""#,
+            r#""{2, 1}""#,
+            "a{",
+            "b{",
+            "}",
+            "{}",
+            "",
+        ];
+        assert_eq!(BTreeSet::from(different.map(hash)).len(), different.len());
     }
 }

@@ -10,6 +10,7 @@ use crate::{
     CallId, Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Effect, FingerprintHasher, Input,
     Machine, MachineData, Never, NodeSet, ProcessId, SlotContent, Span, StableHash, Volume, Window,
 };
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::{fmt, mem};
 
@@ -20,12 +21,22 @@ const SNAPSHOT_THRESHOLD: u64 = 32;
 const TIMER_DELAY: Span = Span::millis(5);
 
 /// The record of a machine with a [`Storage`]: `Stored<V>` for a value, `Stored<(), E>` for a log, `Stored<V, E>` for both.
-#[derive(Clone, PartialEq, Eq, StableHash)]
+#[derive(Clone, Eq, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Stored<V, E = Never> {
     change: Change<V, E>,
     /// All earlier slots were durable when this record was written.
     synced_below: u64,
+    /// The machine's own change, if a snapshot stands for it. Only traces read it.
+    #[stable_hash(skip)]
+    #[cfg_attr(feature = "serde", serde(skip, default = "Option::default"))]
+    replaced: Option<Box<Change<V, E>>>,
+}
+
+impl<V: PartialEq, E: PartialEq> PartialEq for Stored<V, E> {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.change, self.synced_below) == (&other.change, other.synced_below)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
@@ -39,7 +50,7 @@ enum Change<V, E> {
 
 impl<V: fmt::Debug, E: fmt::Debug> fmt::Debug for Stored<V, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.change.fmt(f)
+        self.replaced.as_deref().unwrap_or(&self.change).fmt(f)
     }
 }
 
@@ -229,12 +240,15 @@ where
         self.apply(change.clone());
         let needs_snapshot = self.next_slot - self.snapshot_slot
             >= SNAPSHOT_THRESHOLD + 2 * self.entries.len() as u64;
-        if needs_snapshot {
-            change = Change::Snapshot(self.value.clone(), self.entries.clone());
+        let replaced = needs_snapshot.then(|| {
             self.previous_snapshot_slot = mem::replace(&mut self.snapshot_slot, self.next_slot);
-        }
+            Box::new(mem::replace(
+                &mut change,
+                Change::Snapshot(self.value.clone(), self.entries.clone()),
+            ))
+        });
         let place = DiskPlace { volume: VOLUME, slot: DiskSlot(self.next_slot) };
-        cx.write(place, Stored { change, synced_below: self.synced_below });
+        cx.write(place, Stored { change, synced_below: self.synced_below, replaced });
         self.next_slot += 1;
         if needs_snapshot {
             // Old records are erased only after a sync, and the machine may never ask for one.
@@ -254,12 +268,17 @@ where
     }
 }
 
-/// Shows the value and the end of the log, because traces print a machine after each step.
+/// Shows the value and the log, as far as the machine has them.
 impl<M: Machine<Record: StoredRecord>> fmt::Debug for Storage<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.value.fmt(f)?;
-        let Some(last) = self.entries.last() else { return Ok(()) };
-        write!(f, " with {} entries up to {last:?}", self.entries.len())
+        if self.entries.is_empty() && size_of::<<M::Record as StoredRecord>::Entry>() == 0 {
+            return self.value.fmt(f);
+        }
+        let mut fields = f.debug_struct("Storage");
+        if size_of_val(&self.value) > 0 {
+            fields.field("value", &self.value);
+        }
+        fields.field("entries", &self.entries).finish()
     }
 }
 

@@ -3,9 +3,27 @@
 //! Each module here has the former names of the public module with the same name, which exports them again.
 
 pub(crate) mod root {
+    use crate::failure::limit::SearchLimit;
     use crate::*;
     use interregnum_core::renamed;
+    use interregnum_sim::campaign::shrink::ShrunkRun;
     use interregnum_sim::check::PropertyKind;
+    use interregnum_sim::run::monitor::Monitor;
+    use interregnum_sim::{registry::AnySystem, scenario::Scenario};
+
+    impl explanation::Explanation {
+        /// The last part of a [`failure::Investigation`], for a run that is already reduced and recorded.
+        #[must_use]
+        pub fn new(
+            of: (&dyn AnySystem, &Scenario),
+            run: &mut KeptRun,
+            shrunk: Option<&ShrunkRun>,
+            monitor: &dyn Monitor,
+        ) -> Self {
+            let limit = SearchLimit::new(monitor, run.outcome.seed, None);
+            Self::within(of, run, shrunk.filter(|_| of.1.chaos.is_some()), &limit)
+        }
+    }
 
     renamed! {
         type Kept = KeptRun;
@@ -75,6 +93,7 @@ pub(crate) mod audit {
     }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod compare {
     use crate::compare::{ComparisonResults, ComparisonRow, FailureReport};
     use interregnum_core::renamed;
@@ -90,6 +109,7 @@ pub(crate) mod compare {
     }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod diagnostic {
     use crate::diagnostic::{format_problems, format_warnings};
     use crate::terminal::TerminalStyle;
@@ -111,6 +131,7 @@ pub(crate) mod documents {
     renamed! { type File = ReportFile; }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod explore {
     use crate::explore::SearchedScenario;
     use interregnum_core::renamed;
@@ -183,6 +204,7 @@ pub(crate) mod json {
     }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod listing {
     use crate::listing::*;
     use crate::terminal::TerminalStyle;
@@ -198,6 +220,7 @@ pub(crate) mod listing {
     }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod junit {
     use crate::audit::AuditResults;
     use crate::json::CommandResults;
@@ -252,6 +275,7 @@ pub(crate) mod stored {
     renamed! { type Stored = StoredResults; }
 }
 
+#[cfg(feature = "command")]
 pub(crate) mod terminal {
     use crate::ScenarioSummary;
     use crate::terminal::{TerminalStyle, short_failure, short_summary};

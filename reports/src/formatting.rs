@@ -70,6 +70,10 @@ pub fn printable(c: char) -> char {
     }
 }
 
+pub(crate) fn printable_text(text: &str) -> String {
+    text.chars().map(printable).collect()
+}
+
 /// Quotes a path as an argument for bash or zsh. The result is one line of printable characters, whatever the bytes of
 /// the path are.
 #[must_use]
@@ -156,6 +160,11 @@ pub(crate) const fn highlight_text(kind: HighlightKind) -> &'static str {
 /// Returns the first `max_chars` characters of a text, or None if the text is not longer.
 pub(crate) fn shortened(text: &str, max_chars: usize) -> Option<&str> {
     text.char_indices().nth(max_chars).map(|(end, _)| &text[..end])
+}
+
+/// Returns a text with `…` in place of everything after `max_chars` characters.
+pub(crate) fn abridged(text: &str, max_chars: usize) -> String {
+    shortened(text, max_chars).map_or_else(|| text.to_owned(), |short| format!("{short}…"))
 }
 
 /// Formats a count with its noun in the singular or plural.

@@ -4,23 +4,21 @@ use super::{explore, start_threads};
 use crate::args::{AuditArgs, DEFAULT_MEMORY_MIB, ExploreArgs, Format, ResultFormat};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::io::Io;
-use crate::output::regression_store::{RegressionStore, shrink};
+use crate::output::regression_store::RegressionStore;
 use crate::output::{github_summary, report_folder};
 use crate::program::{Program, SOUND_OPTION};
 use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use interregnum_reports::audit::{AuditResults, AuditedBug};
-use interregnum_reports::explanation::Explanation;
-use interregnum_reports::{
-    KeptRun, ShrunkScenario, diagnostic, documents, github, junit, terminal,
-};
-use interregnum_sim::campaign::audit::{BugTrial, PrepareBugError, PreparedBug, try_planted_bug};
-use interregnum_sim::campaign::recording::{FailureRecording, record_failure};
+use interregnum_reports::diagnostic::format_problems;
+use interregnum_reports::failure::Investigation;
+use interregnum_reports::{documents, github, junit, terminal};
+use interregnum_sim::campaign::audit::{PrepareBugError, PreparedBug, try_planted_bug};
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::check::{BugExemption, PlantedBug};
 use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::run::verdict::Verdict;
 use interregnum_sim::scenario::nearest_name;
 use rayon::ThreadPool;
 use std::path::{Path, PathBuf};
@@ -122,22 +120,19 @@ fn choose_bugs<'p>(
     args: &AuditArgs,
     io: &mut Io,
 ) -> Result<ChosenBugs<'p>, CommandError> {
-    let systems: Vec<_> = program.registry.iter().collect();
-    if let Some(id) = &args.system
-        && program.registry.find(id).is_none()
-    {
-        return Err(unknown_name_error("system", id, systems.iter().map(|system| system.id())));
-    }
-    let is_chosen_system = |id: &str| args.system.as_deref().is_none_or(|system| system == id);
-    let systems: Vec<_> =
-        systems.into_iter().filter(|system| is_chosen_system(system.id())).collect();
+    let system_ids: Vec<_> = program.registry.iter().map(AnySystem::id).collect();
+    let unknown_system = |id| unknown_name_error("system", id, &system_ids);
+    let systems = match args.system.as_deref() {
+        Some(id) => vec![program.registry.find(id).ok_or_else(|| unknown_system(id))?],
+        None => program.registry.iter().collect(),
+    };
     let ids = |system: &&dyn AnySystem| {
         let exempt = system.exempt().iter().map(|exempt| exempt.id);
         system.mutants().iter().map(|bug| bug.id).chain(exempt).collect::<Vec<_>>()
     };
     let known: Vec<_> = systems.iter().flat_map(ids).collect();
     if let Some(id) = args.mutants.iter().find(|id| !known.contains(&id.as_str())) {
-        return Err(unknown_name_error("planted bug", id, known.iter().copied()));
+        return Err(unknown_name_error("planted bug", id, &known));
     }
     let is_chosen_bug =
         |id: &str| args.mutants.is_empty() || args.mutants.iter().any(|chosen| chosen == id);
@@ -148,10 +143,19 @@ fn choose_bugs<'p>(
             let prepared = match PreparedBug::new(&program.registry, bug) {
                 Ok(prepared) => Some(prepared),
                 Err(PrepareBugError::NoScenario) => None,
-                Err(reason) => {
+                Err(PrepareBugError::Unreadable(text, problems)) => {
+                    let style = io.stderr_style();
+                    io.print_note(&format_problems(style, bug.id, text.as_bytes(), &problems));
                     has_invalid = true;
-                    print_invalid_scenario(io, bug, &reason);
-                    None
+                    continue;
+                }
+                Err(PrepareBugError::PlantsAnother(other)) => {
+                    let (id, other) = (bug.id, other.as_deref().unwrap_or("nothing"));
+                    io.print_error(&format!(
+                        "{id}: its scenario plants {other}; its `mutant` must be {id}"
+                    ));
+                    has_invalid = true;
+                    continue;
                 }
             };
             candidates.push(Candidate { system, bug, prepared });
@@ -161,14 +165,9 @@ fn choose_bugs<'p>(
 }
 
 /// Returns the error for the unknown name of a system or a planted bug, with a hint.
-fn unknown_name_error<'k>(
-    kind: &str,
-    id: &str,
-    known: impl Iterator<Item = &'k str>,
-) -> CommandError {
+fn unknown_name_error(kind: &str, id: &str, known: &[&str]) -> CommandError {
     /// With more names than this, the error message gives only an example.
     const MAX_LISTED: usize = 24;
-    let known: Vec<_> = known.collect();
     let hint = match nearest_name(id, known.iter().copied()) {
         Some(near) => format!("did you mean `{near}`?"),
         None if known.len() > MAX_LISTED => format!(
@@ -179,24 +178,6 @@ fn unknown_name_error<'k>(
         None => format!("known: {}", known.join(", ")),
     };
     format!("unknown {kind} `{}`; {hint}", id.escape_debug()).into()
-}
-
-/// Prints why the scenario that a system brings for a planted bug cannot be used.
-fn print_invalid_scenario(io: &mut Io, bug: &PlantedBug, reason: &PrepareBugError) {
-    match reason {
-        PrepareBugError::NoScenario => {}
-        PrepareBugError::Unreadable(text, problems) => {
-            let style = io.stderr_style();
-            io.print_note(&diagnostic::format_problems(style, bug.id, text.as_bytes(), problems));
-        }
-        PrepareBugError::PlantsAnother(other) => {
-            let other = other.as_deref().unwrap_or("nothing");
-            io.print_error(&format!(
-                "{0}: its scenario plants {other}; its `mutant` must be {0}",
-                bug.id
-            ));
-        }
-    }
 }
 
 /// One execution of the command.
@@ -231,49 +212,32 @@ impl AuditSession<'_> {
         let sound_command = |failed: &Outcome| {
             command(&prepared.sound, failed.seed, Some(failed.fingerprint)) + SOUND_OPTION
         };
-        let mut audited =
-            AuditedBug::tried(bug, case, trial.clone(), planted_command, sound_command);
+        let mut audited = AuditedBug::tried(bug, case, trial, planted_command, sound_command);
         // Printed first, so that the result is known even if the slow steps below are killed.
         self.print_failure(&audited);
-        let shrunk = self.store_shrunk(candidate.system, prepared, &trial);
-        let recording = self.record_events(candidate.system, prepared, &trial);
-        audited.add_recording(recording, shrunk);
+        self.investigate(candidate.system, prepared, &mut audited);
         Ok(audited)
     }
 
-    /// Stores a shrunk scenario of the failed run. The sound twin is the same scenario without the planted bug. If it
-    /// failed, its run is stored instead, because that is the worse problem.
-    fn store_shrunk(
-        &mut self,
-        system: &dyn AnySystem,
-        prepared: &PreparedBug,
-        trial: &BugTrial,
-    ) -> Option<ShrunkScenario> {
-        let regressions = self.regressions.as_mut()?;
-        let (loaded, failed) = failure_to_store(prepared, trial)?;
-        let suffix = if trial.twin.failed.is_some() { "-sound" } else { "" };
-        let name = prepared.mutant.id.replace('/', "-") + suffix;
-        let io = &mut *self.io;
-        let shrunk = shrink((system, &loaded.scenario), failed, &name, &self.progress, io)?;
+    /// Reduces and records the failed run for a report. If the sound twin failed, takes its run, which is the worse problem.
+    /// The results of an audit have no place for the explanation, so its page is made from the recording.
+    fn investigate(&mut self, system: &dyn AnySystem, bug: &PreparedBug, audited: &mut AuditedBug) {
+        let twin = audited.twin.as_mut().and_then(|twin| twin.failed.as_mut());
+        let (loaded, suffix) =
+            if twin.is_some() { (&bug.sound, "-sound") } else { (&bug.planted, "") };
+        let (Some(store), Some(run)) = (&mut self.regressions, twin.or(audited.failed.as_mut()))
+        else {
+            return;
+        };
+        let mut investigation = Investigation::new(system, &loaded.scenario, &self.progress);
+        (investigation.reduces, investigation.records) = (true, true);
+        investigation.explains_original = true;
+        let (mut failure, name) =
+            (investigation.investigate(run), bug.mutant.id.replace('/', "-") + suffix);
         self.progress
             .line
-            .suspend(|| regressions.store(&shrunk, (&loaded.scenario, failed.seed), &name, io))
-    }
-
-    /// Records the events of the run that is stored.
-    fn record_events(
-        &self,
-        system: &dyn AnySystem,
-        prepared: &PreparedBug,
-        trial: &BugTrial,
-    ) -> Option<FailureRecording> {
-        self.regressions.as_ref()?;
-        let (loaded, failed) = failure_to_store(prepared, trial)?;
-        let mut run = KeptRun::new(failed.clone(), judge(&loaded.scenario, failed), String::new());
-        run.recording = record_failure(system, &loaded.scenario, failed, &self.progress);
-        // The results of an audit have no place for the explanation. Its page is made from the lines that this adds.
-        let _ = Explanation::new((system, &loaded.scenario), &mut run, None, &self.progress);
-        run.recording
+            .suspend(|| store.store(&mut failure, (&loaded.scenario, &name), self.io));
+        audited.reduced = run.reduction.as_ref().map(|reduction| reduction.file.clone());
     }
 
     /// Prints a planted bug that did not pass, if more bugs follow.
@@ -328,13 +292,4 @@ impl AuditSession<'_> {
             io.fail(Exit::Internal, error);
         }
     }
-}
-
-/// Returns the failed run to store: the sound twin's if it failed, else the planted bug's.
-fn failure_to_store<'t>(
-    prepared: &'t PreparedBug,
-    trial: &'t BugTrial,
-) -> Option<(&'t LoadedScenario, &'t Outcome)> {
-    let twin = trial.twin.failed.as_ref().map(|failed| (&prepared.sound, failed));
-    twin.or(trial.failed.as_ref().map(|failed| (&prepared.planted, failed)))
 }

@@ -30,7 +30,7 @@ use std::path::PathBuf;
 /// The number of seeds that are run before the next check for an interrupt.
 const SEEDS_PER_BATCH: u64 = 64;
 
-/// Runs every system with every seed.
+/// Runs every system with every seed, prints the comparison, and writes the report if `--out` is given.
 pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> CommandResult {
     let scenarios = input::load_scenarios(program, &args.paths, false, io)?;
     args.out.as_deref().map(create_folder).transpose()?;
@@ -38,7 +38,27 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Com
         catch_interrupts();
     }
     let (compared, doubts) = run_comparison(program, args, &scenarios)?;
-    print_results(program, args, &compared, &doubts, io);
+    let mut written = Vec::new();
+    if let Some(out) = &args.out {
+        match add_files(out, &comparison_files_with(&compared, &doubts), io) {
+            Ok(entries) => {
+                io.print_report_path(&main_page(out, &entries));
+                written = entries;
+            }
+            Err(error) => io.fail(Exit::Usage, &error),
+        }
+    }
+    match args.format {
+        Format::Human => {
+            io.print(&comparison_text(io.style(), &compared));
+            io.print(&describe_failures(program, args, &compared, &written, io.style()));
+        }
+        Format::Json => io.print(&format!("{:#}\n", comparison_json_with(&compared, &doubts))),
+    }
+    if compared.interrupted {
+        io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
+    }
+    doubts.iter().for_each(|doubt| io.print_error(&format!("inconclusive: {doubt}")));
     Ok(Exit::of_verdict(Some(compared.verdict_with(&doubts))))
 }
 
@@ -130,20 +150,12 @@ fn run_comparison(
         optimum: evaluation.optimum,
         outage: shortest_outage_in(&rows[0].scenario),
     };
-    let doubts = find_doubts(&compared, &rows, &inconclusive);
-    Ok((compared, doubts))
-}
-
-fn find_doubts(
-    compared: &ComparisonResults,
-    rows: &[NamedScenario],
-    inconclusive: &[InconclusiveRuns],
-) -> Vec<String> {
     let rows = rows.iter().zip(&compared.rows).zip(inconclusive);
     let of_runs = rows.filter_map(|((named, row), runs)| {
         Some(format!("{}: {}", row.name, runs.doubt(&named.scenario, &row.sum)?))
     });
-    compared.doubts().into_iter().chain(of_runs).collect()
+    let doubts = compared.doubts().into_iter().chain(of_runs).collect();
+    Ok((compared, doubts))
 }
 
 /// Explains why a row cannot be compared with the others.
@@ -215,36 +227,4 @@ fn describe_failures(
         text += "\nWith --out DIR, scenarios that reproduce this are stored there.\n";
     }
     text
-}
-
-/// Prints the comparison, and writes the report if `--out` is given.
-fn print_results(
-    program: &Program,
-    args: &CompareArgs,
-    compared: &ComparisonResults,
-    doubts: &[String],
-    io: &mut Io,
-) {
-    let mut written = Vec::new();
-    if let Some(out) = &args.out {
-        match add_files(out, &comparison_files_with(compared, doubts), io) {
-            Ok(entries) => {
-                io.print_report_path(&main_page(out, &entries));
-                written = entries;
-            }
-            Err(error) => io.fail(Exit::Usage, &error),
-        }
-    }
-    match args.format {
-        Format::Human => {
-            let style = io.style();
-            io.print(&comparison_text(style, compared));
-            io.print(&describe_failures(program, args, compared, &written, style));
-        }
-        Format::Json => io.print(&format!("{:#}\n", comparison_json_with(compared, doubts))),
-    }
-    if compared.interrupted {
-        io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
-    }
-    doubts.iter().for_each(|doubt| io.print_error(&format!("inconclusive: {doubt}")));
 }

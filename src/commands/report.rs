@@ -6,13 +6,15 @@ use crate::args::ReportArgs;
 use crate::exit::{CommandResult, Exit};
 use crate::files::{create_folder, plain_io_error, write_error};
 use crate::io::Io;
-use crate::output::report_folder::{self, FileEntry, RESULT_FILES, is_campaign, is_report};
+use crate::output::report_folder::{
+    self, FileEntry, RESULT_FILES, hash_of, is_campaign, is_report,
+};
 use interregnum_reports::stored::{self, StoredResults};
 use interregnum_reports::terminal::TerminalStyle;
 use interregnum_reports::{documents, format_count};
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
 /// The results that this command reads. Those of campaigns are read from their journals instead.
@@ -83,28 +85,12 @@ fn find_other_results(folder: &Path, path: &Path) -> Option<PathBuf> {
     (!existing.any(is_same)).then_some(first)
 }
 
-/// Returns true if two files have the same content. They are compared in pieces, because they may be large.
+/// Returns true if two files have the same content. They may be large, so they are read only if necessary.
 fn has_same_content(one: &Path, other: &Path) -> io::Result<bool> {
     if one.canonicalize()? == other.canonicalize()? {
         return Ok(true);
     }
-    if fs::metadata(one)?.len() != fs::metadata(other)?.len() {
-        return Ok(false);
-    }
-    let open = |path| fs::File::open(path).map(BufReader::new);
-    let (mut one, mut other) = (open(one)?, open(other)?);
-    loop {
-        let (left, right) = (one.fill_buf()?, other.fill_buf()?);
-        let length = left.len().min(right.len());
-        if left[..length] != right[..length] || (length == 0 && left.len() != right.len()) {
-            return Ok(false);
-        }
-        if length == 0 {
-            return Ok(true);
-        }
-        one.consume(length);
-        other.consume(length);
-    }
+    Ok(fs::metadata(one)?.len() == fs::metadata(other)?.len() && hash_of(one)? == hash_of(other)?)
 }
 
 /// Returns the results at `path`: the file itself, or the one in the folder.

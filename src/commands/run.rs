@@ -6,17 +6,16 @@ use crate::args::{ResultFormat, RunArgs, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input;
 use crate::io::Io;
-use crate::output::regression_store::{RegressionStore, shrink};
+use crate::output::regression_store::RegressionStore;
 use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
-use interregnum_reports::explanation::Explanation;
+use interregnum_reports::failure::Investigation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{
     RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
 };
 use interregnum_sim::campaign::further_seeds::{find_expected_failure, needs_further_seed};
-use interregnum_sim::campaign::recording::record_failure;
 use interregnum_sim::campaign::{
     Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, parse_seed,
 };
@@ -132,7 +131,6 @@ struct RunSession<'s> {
 impl RunSession<'_> {
     /// Runs all scenarios in the order of the command line, prints each result, and returns the exit code.
     fn run_all(mut self, scenarios: &[(PathBuf, LoadedScenario)]) -> Exit {
-        let mut exit = Exit::Passed;
         let (mut interrupted, mut internal_error) = (false, None);
         let mut batch_results = VecDeque::new();
         for (number, (path, scenario)) in scenarios.iter().enumerate() {
@@ -154,9 +152,6 @@ impl RunSession<'_> {
                     break;
                 }
             }
-            exit = exit.or_worse(Exit::of_verdict(
-                self.summaries.last().and_then(ScenarioSummary::verdict),
-            ));
             if !self.is_alone {
                 self.print_result();
             }
@@ -171,7 +166,18 @@ impl RunSession<'_> {
             self.regressions.take().map_or(Vec::new(), |regressions| regressions.stored_files);
         let page = self.output.end(&results, &stored);
         self.print_end(scenarios, results.verdict(), page.as_deref());
-        exit.or_worse(self.report_errors(internal_error, interrupted))
+        if let Some(write_error) = &self.output.output_error {
+            self.output.io.fail(Exit::Usage, write_error);
+        }
+        if interrupted && is_interrupted() {
+            self.output.io.print_error("interrupted; the results so far are kept");
+        }
+        if let Some((message, replay)) = internal_error {
+            self.output.io.print_error_lines(&[message, replay]);
+            return Exit::Internal;
+        }
+        let exits = self.summaries.iter().map(|summary| Exit::of_verdict(summary.verdict()));
+        exits.chain(interrupted.then_some(Exit::INTERRUPTED)).fold(Exit::Passed, Exit::or_worse)
     }
 
     /// Returns the runs of a scenario. `earlier_runs` is the number of runs that other scenarios had before.
@@ -258,9 +264,7 @@ impl RunSession<'_> {
         let note =
             format!("{}: {own} does not show the expected failure; {result}", path.display());
         if !self.args.quiet {
-            self.progress
-                .line
-                .suspend(|| io.print_note(&(io.stderr_style().printable(&note) + "\n")));
+            self.progress.line.suspend(|| io.print_note_line(&note));
         }
     }
 
@@ -337,24 +341,16 @@ impl RunSession<'_> {
         let Some(system) = self.program.registry.find(&scenario.system) else { return };
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         let (io, progress, mut explanations) = (&mut *self.output.io, &self.progress, Vec::new());
+        let mut investigation = Investigation::new(system, scenario, progress);
+        investigation.records = self.regressions.is_some();
+        let is_reducible = scenario.chaos.is_some() || investigation.records;
         for run in summary.runs_to_record() {
-            let is_unexpected =
-                run.judgement.verdict == Verdict::Failed && run.outcome.violation.is_some();
-            let is_needed =
-                is_unexpected && (scenario.chaos.is_some() || self.regressions.is_some());
-            let shrunk = is_needed
-                .then(|| shrink((system, scenario), &run.outcome, &name, progress, io))
-                .flatten();
+            investigation.reduces = is_reducible && run.judgement.verdict == Verdict::Failed;
+            let mut failure = investigation.investigate(run);
             if let Some(regressions) = &mut self.regressions {
-                let store = |shrunk| {
-                    progress.line.suspend(|| {
-                        regressions.store(shrunk, (scenario, run.outcome.seed), &name, io)
-                    })
-                };
-                run.reduction = shrunk.as_ref().and_then(store);
-                run.recording = record_failure(system, scenario, &run.outcome, progress);
+                progress.line.suspend(|| regressions.store(&mut failure, (scenario, &name), io));
             }
-            explanations.push(Explanation::new((system, scenario), run, shrunk.as_ref(), progress));
+            explanations.push(failure.explanation);
         }
         summary.add_explanations(explanations);
     }
@@ -451,28 +447,5 @@ impl RunSession<'_> {
         }
         self.output.io.flush();
         self.output.io.print_note(&(text + "\n"));
-    }
-
-    /// Prints errors other than verdicts on standard error, and returns the exit code for them.
-    fn report_errors(
-        &mut self,
-        internal_error: Option<(String, String)>,
-        interrupted: bool,
-    ) -> Exit {
-        let mut exit = Exit::Passed;
-        if let Some(write_error) = self.output.output_error.take() {
-            self.output.io.fail(Exit::Usage, &write_error);
-        }
-        if interrupted {
-            if is_interrupted() {
-                self.output.io.print_error("interrupted; the results so far are kept");
-            }
-            exit = exit.or_worse(Exit::INTERRUPTED);
-        }
-        if let Some((message, replay)) = internal_error {
-            self.output.io.print_error_lines(&[message, replay]);
-            exit = exit.or_worse(Exit::Internal);
-        }
-        exit
     }
 }

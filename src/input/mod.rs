@@ -243,16 +243,12 @@ pub(crate) enum LoadError {
 
 /// Reads and checks one scenario file. If it has mistakes, prints them and returns nothing.
 pub(crate) fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Option<LoadedScenario> {
-    let error = match try_load_scenario(program, path) {
-        Ok(loaded) => return Some(loaded),
-        Err(error) => error,
-    };
     let name = path.display().to_string();
-    match error {
-        LoadError::Unreadable(reason) => io.print_error(&format!("{name}: {reason}")),
-        LoadError::Invalid(bytes, mistakes) => {
-            let text = format_problems(io.stderr_style(), &name, &bytes, &mistakes);
-            io.print_note(&text);
+    match try_load_scenario(program, path) {
+        Ok(loaded) => return Some(loaded),
+        Err(LoadError::Unreadable(reason)) => io.print_error(&format!("{name}: {reason}")),
+        Err(LoadError::Invalid(bytes, mistakes)) => {
+            io.print_note(&format_problems(io.stderr_style(), &name, &bytes, &mistakes));
         }
     }
     None

@@ -4,12 +4,8 @@
 use super::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
 use crate::exit::Exit;
 use crate::io::Io;
-use crate::progress::RunProgress;
-use interregnum_reports::ShrunkScenario;
 use interregnum_reports::documents::ReportFile;
-use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run};
-use interregnum_sim::registry::AnySystem;
-use interregnum_sim::run::outcome::Outcome;
+use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -48,23 +44,25 @@ impl RegressionStore {
         }
     }
 
-    /// Stores `shrunk`, to which the run of `scenario` with this seed was shrunk, under a name that begins with
-    /// `name_prefix`. Prints its path on standard error, and returns a summary for the report.
+    /// Stores the reduced scenario of a failure of `scenario`, and prints its path on standard error.
     pub(crate) fn store(
         &mut self,
-        shrunk: &ShrunkRun,
-        (scenario, seed): (&Scenario, u64),
-        name_prefix: &str,
+        failure: &mut InvestigatedFailure<'_>,
+        (scenario, name_prefix): (&Scenario, &str),
         io: &mut Io,
-    ) -> Option<ShrunkScenario> {
-        let seed = Seed(seed);
+    ) {
+        let seed = Seed(failure.run.outcome.seed);
+        if let Some(reason) = &failure.explanation.not_reduced {
+            io.print_note_line(&format!("{name_prefix}, seed {seed}: not reduced: {reason}"));
+        }
+        let Some(shrunk) = &failure.reduced else { return };
         let text = to_formatted_json(&shrunk.scenario);
         // Scenarios with equal file names may come from different folders. Their hashes differ.
         let (name, hash) = (shorten_name(name_prefix), short_hash(scenario));
         let file = ReportFile { path: format!("{REGRESSIONS}/{name}-{seed}-{hash}.json"), text };
         match add_files(&self.folder, &[file], io) {
             Ok(entries) => {
-                let path = self.folder.join(&entries.first()?.path);
+                let path = self.folder.join(&entries[0].path);
                 self.stored_files.extend(entries);
                 let (remaining, planned) = (shrunk.scenario.fault_count(), shrunk.planned);
                 let (runs, nodes) = (shrunk.runs, shrunk.scenario.cluster.nodes);
@@ -73,32 +71,11 @@ impl RegressionStore {
                 io.print_note_line(&format!(
                     "{shown_path}: {nodes} nodes, {remaining} of {planned} planned faults, after {runs} runs{caveat}"
                 ));
-                Some(ShrunkScenario::of(&path, shrunk))
+                failure.set_reduced_file(&path);
             }
-            Err(error) => {
-                io.fail(Exit::Usage, &error);
-                None
-            }
+            Err(error) => io.fail(Exit::Usage, &error),
         }
     }
-}
-
-/// Searches for a small run that fails like `failed`. If that is impossible, prints the reason on standard error.
-pub(crate) fn shrink(
-    (system, scenario): (&dyn AnySystem, &Scenario),
-    failed: &Outcome,
-    name: &str,
-    progress: &RunProgress,
-    io: &mut Io,
-) -> Option<ShrunkRun> {
-    let name = format!("{name}, seed {}", Seed(failed.seed));
-    let shrunk = progress
-        .during(io, &format!("reducing {name}"), || shrink_run(system, scenario, failed, progress));
-    shrunk
-        .map_err(|reason| {
-            progress.line.suspend(|| io.print_note_line(&format!("{name}: not reduced: {reason}")))
-        })
-        .ok()
 }
 
 /// Returns a name that can be part of a file name: without control characters, and not too long.

@@ -124,7 +124,7 @@ pub(crate) fn is_campaign(folder: &Path) -> bool {
 }
 
 /// Returns the hash of a file's content.
-fn hash_of(path: &Path) -> io::Result<Fingerprint> {
+pub(crate) fn hash_of(path: &Path) -> io::Result<Fingerprint> {
     let (file, mut hasher) = (fs::File::open(path)?, FingerprintHasher::default());
     let mut piece = Vec::new();
     while (&file).take(HASHED_BYTES).read_to_end(&mut piece)? > 0 {

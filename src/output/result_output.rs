@@ -27,11 +27,6 @@ impl PendingReport {
         Ok(Self { folder: folder.to_owned(), results })
     }
 
-    /// Adds a run.
-    fn add_run(&mut self, record: &RunRecord<'_>) -> Result<(), String> {
-        self.results.write_run(record).map_err(|error| write_error(&self.folder, &error))
-    }
-
     /// Completes the files. Returns the path of the page.
     fn end(
         self,
@@ -85,11 +80,11 @@ impl<'io> ResultOutput<'io> {
             let _ = RunDocument::resume(&mut *self.io, self.has_runs).write_run(record);
             self.has_runs = true;
         }
-        if let Some(folder) = &mut self.folder
-            && let Err(error) = folder.add_run(record)
+        if let Some(report) = &mut self.folder
+            && let Err(error) = report.results.write_run(record)
         {
+            self.output_error = Some(write_error(&report.folder, &error));
             self.folder = None;
-            self.output_error = Some(error);
         }
     }
 

@@ -1,61 +1,63 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
 use interregnum_reports::documents::{self, ReportFile};
-use interregnum_reports::explanation::Explanation;
+use interregnum_reports::failure::{InvestigatedFailure, Investigation};
 use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::terminal::{self, TerminalStyle};
-use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, ShrunkScenario, shell_quoted};
+use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, shell_quoted};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::campaign::recording::record_failure;
-use interregnum_sim::campaign::shrink::shrink_run;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
-use interregnum_sim::run::monitor::NoMonitor;
+use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::with_silent_panics;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::to_formatted_json;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io, thread};
 
 const REDUCED_FILE: &str = "reduced.json";
 
+/// Prints lines about the test with this name at once. `cargo test` would hold `eprintln!` back until the test has failed.
+struct Notes(String);
+
+impl Monitor for Notes {
+    fn is_cancelled(&self) -> bool {
+        false
+    }
+
+    fn finished(&self, _: &Outcome) {}
+
+    fn show_progress(&self, line: &str) {
+        let _ = io::stderr().write_all(format!("test `{}`: {line}\n", self.0).as_bytes());
+    }
+}
+
 /// Returns the message of a failed test, and writes its files.
 pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &Outcome) -> String {
-    // The runs below repeat a panic of the machine hundreds of times.
-    with_silent_panics(|| {
-        let (scenario, test) = (&loaded.scenario, test_name());
-        let folder = folder_of(&test, loaded, failed.seed);
-        let case = ScenarioInfo::new(&test, scenario, loaded.hash);
-        let (judgement, replay) = (judge(scenario, failed), replay_command(&test, failed.seed));
-        let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
-        summary.add_run(&RunRecord {
-            case: &case,
-            outcome: failed,
-            judgement: &judgement,
-            replay: &replay,
-        });
-        let shrunk = shrink_run(system, scenario, failed, &NoMonitor).ok();
-        let (mut text, mut explanations) = (String::new(), Vec::new());
-        for run in &mut summary.kept {
-            run.recording = record_failure(system, scenario, failed, &NoMonitor);
-            run.reduction = shrunk
-                .as_ref()
-                .map(|shrunk| ShrunkScenario::of(&folder.join(REDUCED_FILE), shrunk));
-            let explanation =
-                Explanation::new((system, scenario), run, shrunk.as_ref(), &NoMonitor);
-            text += &terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
-            explanations.push(explanation);
+    let (scenario, test) = (&loaded.scenario, test_name());
+    let folder = folder_of(&test, loaded, failed.seed);
+    let case = &ScenarioInfo::new(&test, scenario, loaded.hash);
+    let (judgement, replay) = (&judge(scenario, failed), &replay_command(&test, failed.seed));
+    let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
+    summary.add_run(&RunRecord { case, outcome: failed, judgement, replay });
+    let notes = Notes(test);
+    let mut investigation = Investigation::new(system, scenario, &notes);
+    (investigation.reduces, investigation.records) = (true, true);
+    // Its runs repeat a panic of the machine hundreds of times.
+    let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
+    failure.set_reduced_file(&folder.join(REDUCED_FILE));
+    let InvestigatedFailure { run, explanation, reduced, .. } = failure;
+    let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
+    summary.add_explanations([explanation]);
+    let reduced = reduced.map(|reduced| to_formatted_json(&reduced.scenario));
+    let reduced = reduced.map(|text| ReportFile { path: REDUCED_FILE.to_owned(), text });
+    match write_files(&folder, summary, reduced) {
+        Ok(()) => format!("{message}  The page: {}\n", folder.join("index.html").display()),
+        Err(error) => {
+            format!("{message}  No files were written to {}: {error}\n", folder.display())
         }
-        summary.add_explanations(explanations);
-        let reduced = shrunk.map(|shrunk| ReportFile {
-            path: REDUCED_FILE.to_owned(),
-            text: to_formatted_json(&shrunk.scenario),
-        });
-        text + &match write_files(&folder, summary, reduced) {
-            Ok(()) => format!("  The page: {}\n", folder.join("index.html").display()),
-            Err(error) => format!("  No files were written to {}: {error}\n", folder.display()),
-        }
-    })
+    }
 }
 
 /// Returns the name of the running test, which is that of its thread. It is empty outside of a test.

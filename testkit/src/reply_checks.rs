@@ -3,6 +3,7 @@
 use crate::simulation::ReplyTest;
 use crate::state_checks::{Condition, shortened, violation, with_memory};
 use interregnum_core::{Machine, MachineData};
+use interregnum_sim::check::EventName;
 use interregnum_sim::check::RecentCalls;
 use interregnum_sim::prelude::{
     CallOutcome, Check, CheckerBudget, Event, EventKind, EventKinds, Linearizability,
@@ -43,7 +44,7 @@ where
                     let failure =
                         self.counts.violation(format!("for a reply of {process}, {reason}"));
                     report.fail(with_memory(
-                        failure.because(view.now(), process.node, fact),
+                        failure.because_of(EventName::of(event, view.now()), fact),
                         &self.memory,
                         view.now(),
                     ));

@@ -4,13 +4,11 @@ use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::run::panics::panic_message;
+use interregnum_sim::run::panics::{panic_message, take_panic_place};
+use std::any::Any;
 use std::fmt::{Debug, Display};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-
-/// The most characters of a state in the evidence of a failure.
-const MAX_STATE_CHARS: usize = 300;
 
 /// The nodes that run, as a property sees them. Paused nodes are among them.
 #[derive(Debug)]
@@ -71,14 +69,14 @@ impl<'a, M: Machine> Cluster<'a, M> {
     }
 }
 
-/// Returns the beginning and the end of a long text.
 pub(crate) fn shortened(value: &dyn Debug) -> String {
-    let mut characters: Vec<_> = format!("{value:?}").chars().collect();
-    if characters.len() > MAX_STATE_CHARS {
-        characters
-            .splice(MAX_STATE_CHARS / 2..characters.len() - MAX_STATE_CHARS / 2, " ... ".chars());
-    }
-    characters.into_iter().collect()
+    interregnum_reports::failure::outline(&format!("{value:?}"))
+}
+
+/// The place follows a semicolon, so that it is no part of the failure's signature.
+fn describe(panic: &(dyn Any + Send)) -> String {
+    let place = take_panic_place().map(|place| format!("; at {place}"));
+    panic_message(panic).replace('\n', ";") + &place.unwrap_or_default()
 }
 
 /// The result of a property's closure.
@@ -108,7 +106,7 @@ impl<E: Display + 'static> Condition for Result<(), E> {
 /// Returns the reason if a property is false. A panic counts, so that closures can use `assert!`.
 pub(crate) fn violation<C: Condition>(holds: impl FnOnce() -> C) -> Option<String> {
     let result = catch_unwind(AssertUnwindSafe(holds));
-    result.map_or_else(|panic| Some(panic_message(&*panic).replace('\n', ";")), C::violation)
+    result.map_or_else(|panic| Some(describe(&*panic)), C::violation)
 }
 
 /// Adds the memory of a property to the evidence, if it has one.
@@ -224,8 +222,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
             let holds = AssertUnwindSafe(|| are_up && (self.holds)(cluster));
             match catch_unwind(holds) {
                 Ok(is_true) => self.true_at = is_true.then_some(took),
-                Err(panic) => report
-                    .fail(cluster.failure(&mut self.counts, panic_message(&*panic).to_owned())),
+                Err(panic) => report.fail(cluster.failure(&mut self.counts, describe(&*panic))),
             }
         }
         // A node that has nothing to do makes no step, so its state counts in the end.

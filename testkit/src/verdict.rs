@@ -10,6 +10,7 @@ use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::run::monitor::NoMonitor;
 use interregnum_sim::run::outcome::{Observed, Outcome};
+use interregnum_sim::run::panics::with_silent_panics;
 use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
 use interregnum_sim::scenario::{
     ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
@@ -71,6 +72,18 @@ fn warn(text: &str) {
     let _ = io::stderr().write_all(line.as_bytes());
 }
 
+fn start_threads() -> Result<ThreadPool, String> {
+    // This installs the hook that notes the places of panics. Rust's own message is only needed for its backtrace.
+    with_silent_panics(|| ());
+    let is_silent = variable("RUST_BACKTRACE").is_none_or(|value| value == "0");
+    let pool = ThreadPoolBuilder::new().spawn_handler(|worker| {
+        let work =
+            move || if is_silent { with_silent_panics(|| worker.run()) } else { worker.run() };
+        thread::Builder::new().spawn(work).map(drop)
+    });
+    pool.build().map_err(|error| error.to_string())
+}
+
 fn run_test(
     registry: &Registry,
     own: &Scenario,
@@ -78,8 +91,7 @@ fn run_test(
     seeds: Range<u64>,
 ) -> Result<(), String> {
     let system = registry.iter().next().ok_or("the test has no system")?;
-    let pool = ThreadPoolBuilder::new().build().map_err(|error| error.to_string())?;
-    let test = Test { registry, system, pool };
+    let test = Test { registry, system, pool: start_threads()? };
     let is_own = |path: &PathBuf| {
         let json = fs::read(path)
             .ok()
@@ -193,11 +205,14 @@ impl Test<'_> {
 
     fn require_catch(&self, sound: &Scenario, bug: &str, seeds: Seeds) -> Result<(), String> {
         let loaded = self.load(&Scenario { mutant: Some(bug.to_owned()), ..sound.clone() })?;
-        let (mut has_acted, mut events) = (false, 0);
+        let (mut has_acted, mut events, mut dropped) = (false, 0, 0);
         let caught = self.find(&loaded, (seeds, RepeatedRuns::Failed), |outcome| {
             events += outcome.events;
             has_acted |= outcome.counts.contains_key(DEVIATIONS);
-            outcome.violation.as_ref().is_some_and(|violation| violation.invariant != REPEATABLE.id)
+            let is_dropped =
+                outcome.violation.as_ref().is_some_and(|it| it.invariant == REPEATABLE.id);
+            dropped += u64::from(is_dropped);
+            outcome.violation.is_some() && !is_dropped
         })?;
         match caught {
             Some(Outcome { seed, faults, .. }) => {
@@ -208,6 +223,9 @@ impl Test<'_> {
                 );
                 Ok(())
             }
+            None if dropped > 0 => Err(format!(
+                "with the planted bug `{bug}`, {dropped} of {seeds} failed but could not be repeated, so they do not count; INTERREGNUM_BUG={bug} shows why"
+            )),
             None if has_acted => Err(format!(
                 "no property caught the planted bug `{bug}` in {seeds}; add a property, more seeds or other faults"
             )),

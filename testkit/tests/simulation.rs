@@ -73,12 +73,12 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
     };
     let repeat = "cargo test a_failure_names_its_evidence";
     let parts = [
-        "numbers grow violated",
-        "went back",
+        "`numbers grow` violated",
+        "went back; at testkit/tests/simulation.rs:",
         "INTERREGNUM_SEED=0x",
         repeat,
         "to 1 fault",
-        ": crash on {n",
+        ": crash on n",
         " restarts",
     ];
     let message = failure(forgetful(), 0..50, &parts);
@@ -175,7 +175,7 @@ fn assertions_after_a_crash_in_the_same_step_do_not_count() {
         cx.send(ProcessId::main(NodeId(9)), 0);
     };
     let mut crash = Fault::crash(Target::All).at(Span::millis(50)).lasting(Span::millis(50));
-    let parts = ["always: not three violated", "INTERREGNUM_SCENARIO="];
+    let parts = ["`always: not three` violated", "INTERREGNUM_SCENARIO="];
     let message = failure(simulation(1, script).random_faults([]), 0..1, &parts);
     let reduced =
         message.split("The page: ").nth(1).unwrap().trim().replace("index.html", "reduced.json");
@@ -400,4 +400,56 @@ fn a_healed_majority_that_cannot_serve_passes_only_with_a_required_count() {
     assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Inconclusive);
     scenario.expect.at_least.insert("safe".to_owned(), 1);
     assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Passed);
+}
+
+#[test]
+fn the_order_of_a_hash_map_in_a_description_hides_no_failure() {
+    let quoting = idle(1).invariant("low", (), |(), cluster| {
+        let map: HashMap<u8, u8> = (0..20).zip(0..).collect();
+        cluster.all(|node| node.number < 3).then_some(()).ok_or(format!("saw {map:?}"))
+    });
+    failure(quoting, 0..5, &["low violated", "to 0 faults"]);
+    let choosing = simulation(1, |node, _, _| {
+        let map: HashMap<u64, ()> = (1..10_000).map(|key| (key * 1_000_003, ())).collect();
+        node.received = (0..6).map(NodeId).zip(map.into_keys()).collect();
+    });
+    let choosing =
+        choosing.invariant("low", (), |(), cluster| cluster.all(|node| node.number == 0));
+    failure(choosing, 0..5, &["repeatable violated"]);
+}
+
+#[test]
+fn a_panic_is_reduced_and_shown_with_its_place_and_its_planted_bug() {
+    let script: Script = |_, _, cx| assert!(cx.life() == Life(1) || !cx.has_bug("trips"));
+    let planted = simulation(1, script)
+        .planted_bugs(["trips"])
+        .scenario(|it| it.mutant = Some("node/trips".into()));
+    let parts =
+        [", at testkit/tests/simulation.rs:", "to 1 fault", "n0 before it panicked: Node {"];
+    let message = failure(planted, 0..20, &parts);
+    let marked =
+        Vec::from_iter(message.lines().filter(|line| line.contains("the planted bug acts")));
+    assert!(marked.len() == 1 && marked[0].trim().starts_with('✘'), "{message}");
+}
+
+#[test]
+fn a_step_shows_the_change_of_the_machine_and_not_the_snapshot_of_its_storage() {
+    let setting = simulation(1, |node, _, cx| node.storage.set(node.number, cx)).random_faults([]);
+    let setting = setting.invariant("low", (), |(), cluster| cluster.all(|node| node.number < 33));
+    failure(setting, 0..1, &["writes Set(33)", "[storage.value: 32 → 33, number: 32 → 33]"]);
+}
+
+#[test]
+fn a_stall_names_whom_its_faults_hit_and_what_each_node_repeats() {
+    let cut = serde_json::from_str(r#"{ "at": "1s", "partition": { "isolate": { "node": 0 } } }"#)
+        .unwrap();
+    let mute = idle(3).clients(1, |_| ()).needs_all_nodes().serves_within(Span::secs(1));
+    let parts = [
+        "loss on client 0",
+        "nothing gets through between n0 and n1, n2",
+        "n2 repeats ",
+        "`clients are served` was not met in time",
+    ];
+    let message = failure(mute.faults([Fault::loss(Target::client(0), 50), cut]), 0..1, &parts);
+    assert!(message.matches("its timer fires").count() < 10, "{message}");
 }

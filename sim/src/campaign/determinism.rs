@@ -34,6 +34,25 @@ const REQUESTED_INPUTS: [&str; 2] = ["fired", "disk-done"];
 /// The kinds of trace lines that are effects of a process.
 const EFFECTS: [&str; 7] = ["sent", "notified", "replied", "written", "fact", "probe", "halted"];
 
+/// Sorts the characters of each text in which checks and panics quote values. A `HashMap` prints in another order each time.
+pub(super) fn without_order(outcome: &Outcome) -> Outcome {
+    let mut outcome = outcome.clone();
+    let mut texts = Vec::from_iter(outcome.highlights.iter_mut().map(|event| &mut event.what));
+    texts.extend(outcome.tables.iter_mut().flat_map(|table| &mut table.rows).flatten());
+    if let Observed::Panicked(message) = &mut outcome.observed {
+        texts.push(message);
+    }
+    if let Some(Violation { what, evidence, .. }) = &mut outcome.violation {
+        texts.extend(evidence.iter_mut().map(|fact| &mut fact.what).chain([what]));
+    }
+    for text in texts {
+        let mut characters = Vec::from_iter(text.chars());
+        characters.sort_unstable();
+        *text = String::from_iter(characters);
+    }
+    outcome
+}
+
 /// Returns the outcome of a run that could not be repeated. This violation replaces any other result.
 pub(super) fn unrepeatable_outcome(
     prepared: &dyn PreparedScenario,

@@ -17,7 +17,7 @@ pub mod signature;
 
 pub use conformance::conformance;
 
-use determinism::unrepeatable_outcome;
+use determinism::{unrepeatable_outcome, without_order};
 
 use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
@@ -292,7 +292,7 @@ pub fn run_checked(
         return Ok(Some(outcome));
     }
     let Some(repeated) = run_once(prepared, seed, monitor)? else { return Ok(None) };
-    Ok(Some(match outcome == repeated {
+    Ok(Some(match outcome == repeated || without_order(&outcome) == without_order(&repeated) {
         true => outcome,
         false => unrepeatable_outcome(prepared, outcome, &repeated, monitor),
     }))

@@ -119,7 +119,7 @@ impl fmt::Display for ShrinkError {
             Self::Unrepeatable => "its seed does not always give the same run",
             Self::NoPlan => "its faults cannot be listed",
             Self::Differs => "with its faults listed, it does not fail in the same way",
-            Self::Cancelled => "it was interrupted",
+            Self::Cancelled => "it was interrupted, or its time was over",
         })
     }
 }

@@ -15,6 +15,12 @@ pub struct Client(pub u32);
 impl Client {
     /// The caller that asks for changes of members. No workload has so many clients.
     pub const OPERATOR: Self = Self(1000);
+
+    /// Returns the client that has made a call.
+    #[must_use]
+    pub const fn of(call: CallId) -> Self {
+        Self((call.0 >> 32) as u32)
+    }
 }
 
 /// The reason why a message did not arrive.

@@ -72,10 +72,15 @@ impl<M: Machine> Cluster<M> {
         self.planted_bug = id.split_once('/').map(|(_, name)| (name, 0));
     }
 
+    /// Returns the number of times that `has_bug` was true for a machine.
+    pub(crate) fn bug_count(&self) -> u64 {
+        self.planted_bug.map_or(0, |(_, count)| count)
+    }
+
     /// Returns the number of times that the host's bug had an effect, or that a machine has found its bug planted. Returns
     /// `None` if neither applies.
     pub(crate) fn deviation_count(&self) -> Option<u64> {
-        let of_machine = self.planted_bug.map(|(_, count)| count).filter(|count| *count > 0);
+        let of_machine = Some(self.bug_count()).filter(|count| *count > 0);
         self.host_bug.as_ref().map(|planted| planted.deviation_count).or(of_machine)
     }
 

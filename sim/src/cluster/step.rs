@@ -283,7 +283,7 @@ impl<M: Machine> Cluster<M> {
 }
 
 pub(crate) fn client_of(id: CallId) -> Option<Client> {
-    u32::try_from(id.0 >> 32).ok().map(Client)
+    Some(Client::of(id))
 }
 
 pub(crate) const fn call_id(client: Client, nth: u32) -> CallId {

@@ -3,11 +3,11 @@
 use super::Run;
 use super::faults::FaultState;
 use super::faults::fault_report::FaultReport;
+use super::faults::targets::ResolvedTarget;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
-use super::verdict::{
-    BUG_NEVER_ACTED, CLIENTS, CLIENTS_NEVER_SERVED, NO_RANDOM_FAULT, may_exceed_claims,
-};
+use super::stored_text::Untested;
+use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, Property, PropertyKind};
@@ -25,13 +25,8 @@ impl<S: System> Run<'_, S> {
         let observed = self.with_held_back(observed);
         let failure = self.timeline.observers.take_failure();
         let properties = self.properties(failure.as_ref().map(|(failure, _)| failure));
-        let report = FaultReport {
-            plan: &self.plan,
-            fault_states: &self.fault_states,
-            effects: self.cluster.fault_effects(),
-            affected_records: self.cluster.affected_records(),
-            describe: &|affected| self.describe(affected),
-        };
+        let describe = |affected: &_| self.describe(affected);
+        let report = self.fault_report(&describe);
         let violation = failure.map(|(failure, at)| self.violation(&report, failure, at));
         let (now, mut counts) = (self.timeline.time(), self.all_counts(&observed));
         let (faults, scripted) = (report.counts(), report.listed_faults());
@@ -39,7 +34,11 @@ impl<S: System> Run<'_, S> {
         caveats.splice(0..0, self.caveats(&report, &properties));
         caveats.extend(self.untested_parts(&report, &observed, &counts));
         let (periods, scenario) = (self.periods(), self.setup.scenario);
+        let begun = self.timeline.observers.tracer.is_some().then(|| report.begun());
         let observers = &mut self.timeline.observers;
+        if let (Some(tracer), Some(begun)) = (&mut observers.tracer, begun) {
+            tracer.end(&self.cluster, begun);
+        }
         let leader_lane = observers.highlights.leader_lane();
         let summary = observers.highlights.take_summary(now);
         let (mut highlights, highlights_left_out, mut highlights_gap) = observers.highlights.take();
@@ -78,6 +77,19 @@ impl<S: System> Run<'_, S> {
             curves,
             latency,
             caveats,
+        }
+    }
+
+    fn fault_report<'r>(
+        &'r self,
+        describe: &'r dyn Fn(&ResolvedTarget) -> String,
+    ) -> FaultReport<'r> {
+        FaultReport {
+            plan: &self.plan,
+            fault_states: &self.fault_states,
+            effects: self.cluster.fault_effects(),
+            affected_records: self.cluster.affected_records(),
+            describe,
         }
     }
 
@@ -140,15 +152,15 @@ impl<S: System> Run<'_, S> {
         let scenario = self.setup.scenario;
         let parts = [
             (
-                NO_RANDOM_FAULT,
+                Untested::RandomFaults,
                 scenario.chaos.is_some() && !report.has_random_effect(scenario.faults.len()),
             ),
-            (BUG_NEVER_ACTED, counts.get(DEVIATIONS) == Some(&0)),
+            (Untested::PlantedBug, counts.get(DEVIATIONS) == Some(&0)),
         ];
         let can_pass =
             *observed == Observed::Held && scenario.expect.observed == ExpectedResult::Held;
         let untested = parts.into_iter().filter(|(_, is_untested)| can_pass && *is_untested);
-        let untested = untested.map(|(what, _)| Caveat::of_whole_run(what.to_owned()));
+        let untested = untested.map(|(part, _)| part.caveat());
         untested.chain(self.idle_changes().into_iter().filter(|_| can_pass)).collect()
     }
 

@@ -3,6 +3,7 @@
 //! The first ones show how the run began. The last ones show what led to a violation. If highlights between them are
 //! left out, curves summarise the whole run: one for each kind of fault and for each condition of a node.
 
+use super::stored_text::{TimeLineRow, fault_number};
 use crate::check::{Curve, Highlight, HighlightKind, RoleLane};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::NodeId;
@@ -14,31 +15,14 @@ const MAX_FIRST: usize = 100;
 const MAX_LAST: usize = 400;
 /// The highest number of periods in a summary, apart from two for each row and those of the last highlights.
 const MAX_PERIODS: usize = 400;
-/// The beginning of the titles of the simulator's own curves.
-const ROW_PREFIX: &str = "time line: ";
-
-impl Curve {
-    pub(super) fn of_time_line(row: &str, unit: &str, points: Vec<(u64, u64)>) -> Self {
-        let pushed = points.len() as u64;
-        Self { points, pushed, ..Self::new(&format!("{ROW_PREFIX}{row}"), unit, 0) }
-    }
-
-    /// If the simulator added this curve for the time line, returns its subject. `refused` counts the replies without a
-    /// result until the next point. The others give the share of the time until the next point, in per cent, and exist
-    /// only if highlights were left out: `fault crash`, `down 3`, `paused 3`, `leads 3` and `calm phase`.
-    #[must_use]
-    pub fn time_line_row(&self) -> Option<&str> {
-        self.title.strip_prefix(ROW_PREFIX)
-    }
-}
 
 /// The periods in which a kind of fault or a condition of a node lasted.
 #[derive(Debug, Default)]
 struct Row {
     /// The beginning and the end of each period, and for how long the condition held in it.
     periods: Vec<(u64, u64, u64)>,
-    /// The beginning of the current period, and the faults that keep it open. A node's condition has one empty name.
-    open: Option<(u64, Vec<String>)>,
+    /// The beginning of the current period, and the faults that keep it open. A node's condition has one `None`.
+    open: Option<(u64, Vec<Option<u64>>)>,
 }
 
 impl Row {
@@ -57,39 +41,31 @@ impl Row {
 /// A summary of any number of highlights.
 #[derive(Debug, Default)]
 struct Summary {
-    /// The rows by their subject: a word, and a kind of fault or a node.
-    rows: BTreeMap<(&'static str, String), Row>,
+    rows: BTreeMap<TimeLineRow, Row>,
     period_count: usize,
 }
 
 impl Summary {
     fn see(&mut self, Highlight { at_ns, node, kind, what }: &Highlight) {
         use HighlightKind as K;
-        // The texts of faults are `fault 3: crash on {n1}` and `fault 3: crash ended`.
-        let (fault, rest) = what.split_once(": ").unwrap_or(("", "other"));
-        let fault_kind = rest.split(' ').next().unwrap_or_default();
-        let (begins, ends): (_, &[_]) = match kind {
-            K::FaultBegan => (Some("fault"), &[]),
-            K::FaultEnded => (None, &["fault"]),
-            K::Calm => (Some("calm"), &[]),
-            K::Down => (Some("down"), &["leads", "paused"]),
-            K::Up => (None, &["down"]),
-            K::Paused => (Some("paused"), &[]),
-            K::Resumed => (None, &["paused"]),
-            K::Rose => (Some("leads"), &[]),
-            K::Fell => (None, &["leads"]),
-            K::Below | K::Violated => return,
+        use TimeLineRow::{Calm, Down, Leads, Paused};
+        let (begins, ends): (_, &[_]) = match (kind, *node) {
+            (K::FaultBegan, _) => (Some(TimeLineRow::of_fault(what)), &[]),
+            (K::FaultEnded, _) => (None, &[TimeLineRow::of_fault(what)]),
+            (K::Calm, _) => (Some(Calm), &[]),
+            (K::Down, Some(node)) => (Some(Down(node)), &[Leads(node), Paused(node)]),
+            (K::Up, Some(node)) => (None, &[Down(node)]),
+            (K::Paused, Some(node)) => (Some(Paused(node)), &[]),
+            (K::Resumed, Some(node)) => (None, &[Paused(node)]),
+            (K::Rose, Some(node)) => (Some(Leads(node)), &[]),
+            (K::Fell, Some(node)) => (None, &[Leads(node)]),
+            (K::Below | K::Violated, _) | (_, None) => return,
         };
-        let (subject, cause) = match (kind, node) {
-            (K::FaultBegan | K::FaultEnded, _) => (fault_kind.to_owned(), fault),
-            (K::Calm, _) => ("phase".to_owned(), ""),
-            (_, Some(node)) => (node.to_string(), ""),
-            (_, None) => return,
-        };
-        for word in ends {
-            let Some(row) = self.rows.get_mut(&(word, subject.clone())) else { continue };
+        let cause = fault_number(what);
+        for subject in ends {
+            let Some(row) = self.rows.get_mut(subject) else { continue };
             let ended = row.open.take_if(|(_, causes)| {
-                causes.retain(|open| open != cause);
+                causes.retain(|open| *open != cause);
                 causes.is_empty()
             });
             if let Some((from, _)) = ended {
@@ -97,11 +73,11 @@ impl Summary {
                 self.period_count += 1;
             }
         }
-        if let Some(word) = begins {
-            let open = &mut self.rows.entry((word, subject)).or_default().open;
+        if let Some(subject) = begins {
+            let open = &mut self.rows.entry(subject).or_default().open;
             let (_, causes) = open.get_or_insert((*at_ns, Vec::new()));
-            if !causes.iter().any(|open| open == cause) {
-                causes.push(cause.to_owned());
+            if !causes.contains(&cause) {
+                causes.push(cause);
             }
         }
     }
@@ -120,13 +96,13 @@ impl Summary {
     }
 
     fn into_curves(self, end_ns: u64) -> Vec<Curve> {
-        let curve = |((word, subject), row): ((&str, String), Row)| {
+        let curve = |(subject, row): (TimeLineRow, Row)| {
             let open = row.open.map(|(from, _)| (from, end_ns, u64::MAX));
             let points = row.periods.into_iter().chain(open).flat_map(|(from, to, held)| {
                 let percent = held.saturating_mul(100).checked_div(to.saturating_sub(from));
                 [(from, percent.unwrap_or(100).clamp(1, 100)), (to, 0)]
             });
-            Curve::of_time_line(&format!("{word} {subject}"), "%", points.collect())
+            subject.curve(points.collect())
         };
         self.rows.into_iter().map(curve).collect()
     }

@@ -6,6 +6,7 @@
 //! answers. Several calls that a client makes at once count as one wait. A wait without an end is counted separately, in
 //! the bucket in which it began. Refusals and redirects are counted in a curve.
 
+use super::stored_text::TimeLineRow;
 use crate::check::Curve;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
@@ -234,7 +235,7 @@ impl LatencyWatch {
         let mut points: Vec<_> =
             (0_u64..).map(|index| index.saturating_mul(bucket_ns)).zip(counts).collect();
         points.dedup_by(|next, point| next.1 == 0 && point.1 == 0);
-        (!buckets.is_empty()).then(|| Curve::of_time_line("refused", "calls", points))
+        (!buckets.is_empty()).then(|| TimeLineRow::Refused.curve(points))
     }
 
     /// Returns the measured times. Clients that still wait are counted as waiting.

@@ -1,6 +1,7 @@
 //! Counts how long roles had no leader, and how often they changed it. Of several roles, the largest value counts.
 
-use super::outcome::{Caveat, limit_prefix};
+use super::outcome::Caveat;
+use super::stored_text::Untested;
 use crate::check::{MAX_TERMS, RoleLane};
 use crate::scenario::Scenario;
 use interregnum_core::Span;
@@ -54,7 +55,7 @@ pub(super) fn count_leaders(
             continue;
         };
         if limit.is_some_and(|limit| value <= limit) {
-            caveats.push(Caveat::of_whole_run(limit_prefix(name) + cause));
+            caveats.push(Untested::Limit { count: name, reason: cause }.caveat());
         }
     }
     caveats
@@ -106,8 +107,9 @@ mod tests {
         let mut counts = BTreeMap::new();
         let periods = Periods { latest_start_ns, calm_ns, end_ns };
         let caveats = count_leaders(&[lane], None, &periods, &scenario, &mut counts);
-        let is_tested =
-            |name| !caveats.iter().any(|caveat| caveat.what.starts_with(&limit_prefix(name)));
+        let is_tested = |name| {
+            !caveats.iter().any(|caveat| caveat.what.starts_with(&format!("the limit on `{name}`")))
+        };
         LEADER_COUNTS.map(|name| is_tested(name).then(|| counts[name]))
     }
 

@@ -10,6 +10,7 @@
 //! | `observers`, `service`, `latency`, `highlights`, `trace` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
+//! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
 //! | `monitor`, `panics` | let callers cancel runs, and describe panics |
 //! | `staging` | deploys nodes with settings of their own |
 //! | `rerun` | executes a recording of real processes instead of a plan |
@@ -29,8 +30,10 @@ pub(crate) mod plan;
 pub(crate) mod rerun;
 mod service;
 pub(crate) mod staging;
+pub mod stored_text;
 mod timeline;
 pub mod trace;
+pub mod traced;
 pub mod verdict;
 
 pub(crate) use leader_counts::LEADER_COUNTS;

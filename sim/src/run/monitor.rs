@@ -9,6 +9,12 @@ pub trait Monitor: Sync {
 
     /// Handles the outcome of a run. Runs finish in any order of their seeds.
     fn finished(&self, outcome: &Outcome);
+
+    /// Learns that a reduction has found a failing run with so many faults and events.
+    fn reduced_to(&self, _faults: u64, _events: u64) {}
+
+    /// Shows a line about the progress of long work.
+    fn show_progress(&self, _line: &str) {}
 }
 
 /// A monitor that cancels nothing and ignores outcomes.

@@ -70,7 +70,9 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) service: ServiceTracker<'r, M>,
     /// The meaning of the next answer for its client.
     pub(crate) answer: Answer,
-    tracer: Option<Tracer<'r, M>>,
+    pub(super) tracer: Option<Tracer<'r, M>>,
+    /// True while the operator stops removed nodes. Their events are those of power failures.
+    pub(super) is_switching_off: bool,
     /// The latest line of the trace, and the line that causes the next one.
     pub(crate) latest_mark: TraceMark,
     pub(crate) next_cause: TraceMark,
@@ -109,6 +111,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             service: ServiceTracker::new(None),
             answer: Answer::Serves,
             tracer,
+            is_switching_off: false,
             latest_mark: TraceMark::default(),
             next_cause: TraceMark::default(),
             parts: &[],
@@ -364,6 +367,9 @@ impl<'r, M: Machine> Observers<'r, M> {
             Event::Booted { incarnation, .. } => {
                 (HighlightKind::Up, format!("started, life {incarnation}"))
             }
+            Event::Crashed { .. } if self.is_switching_off => {
+                (HighlightKind::Down, "switched off".to_owned())
+            }
             Event::Crashed { why, .. } => (HighlightKind::Down, format!("stopped: {why:?}")),
             Event::Halted { reason, .. } => (HighlightKind::Down, format!("halted: {reason}")),
             Event::Replaced { node } => (HighlightKind::Down, format!("{node}'s disk is blank")),
@@ -395,7 +401,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         if let Some(tracer) = &mut self.tracer {
             let position = (event_number, now, self.fingerprint_hasher.fingerprint());
             let cause = std::mem::take(&mut self.next_cause);
-            tracer.see(position, cause, cluster, event);
+            tracer.see(position, cause, cluster, event, self.is_switching_off);
             self.latest_mark = tracer.latest_mark();
         }
     }

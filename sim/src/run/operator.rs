@@ -6,8 +6,8 @@
 use super::Run;
 use super::faults::targets::ResolvedTarget;
 use super::outcome::Caveat;
+use super::stored_text::Untested;
 use super::timeline::ScheduledEvent;
-use super::verdict::IDLE_CHANGE;
 use crate::check::RoleLane;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
@@ -229,14 +229,11 @@ impl<S: System> Run<'_, S> {
         let change = self.plan.faults[index as usize].change.as_ref();
         // The calm phase has promised the checks that its nodes run.
         if change.is_some_and(|change| change.switch_off) && self.calm_since.is_none() {
-            // In a trace, the end of the change is the cause that tells these stops from power failures.
-            let end_of_change = self.timeline.observers.latest_mark;
+            self.timeline.observers.is_switching_off = true;
             for process_index in self.whole_nodes(removed).process_indices {
-                if self.cluster.process_at(process_index).is_up {
-                    self.timeline.observers.next_cause = end_of_change;
-                }
                 self.cluster.keep_down(process_index, index, CrashCause::Power, &mut self.timeline);
             }
+            self.timeline.observers.is_switching_off = false;
         }
     }
 
@@ -265,12 +262,13 @@ impl<S: System> Run<'_, S> {
             let is_open = operator.requested.contains_key(&index);
             let open = is_open.then_some("it was not complete at the end of the run");
             let reason = operator.failures.get(&index).map(String::as_str).or(open)?;
-            Some(format!("changes[{number}] had no effect: {reason}"))
+            Some(Untested::Change { field: &format!("changes[{number}]"), reason }.caveat())
         });
         let has_random = self.setup.scenario.members().random > 0;
-        let random = (has_random && operator.completed_count == 0 && !self.had_faults())
-            .then(|| "random had no effect: no change was completed".to_owned());
-        let caveat = |text| Caveat::of_whole_run(format!("{IDLE_CHANGE}{text}"));
-        idle.chain(random).map(caveat).collect()
+        let random =
+            (has_random && operator.completed_count == 0 && !self.had_faults()).then(|| {
+                Untested::Change { field: "random", reason: "no change was completed" }.caveat()
+            });
+        idle.chain(random).collect()
     }
 }

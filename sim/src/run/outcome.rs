@@ -4,7 +4,6 @@
 use crate::check::{
     Curve, Evidence, Finding, Highlight, HighlightKind, PropertyKind, ReportTable, RoleLane,
 };
-use crate::cluster::clock::TrueTime;
 use crate::run::latency::Latency;
 use crate::scenario::{CalmPhase, ChaosKind};
 use crate::system::RandomSettings;
@@ -12,9 +11,6 @@ use interregnum_core::Fingerprint;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-
-/// The reason for a fault without an effect whose time never came.
-pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
 
 /// The result and the counts of one property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -192,11 +188,6 @@ pub struct Outcome {
     pub caveats: Vec<Caveat>,
 }
 
-/// Returns the beginning of the caveat that a limit on this count cannot fail.
-pub(super) fn limit_prefix(name: &str) -> String {
-    format!("the limit on `{name}` could not be exceeded: ")
-}
-
 /// A reason why the findings of a run cover less than usual.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Caveat {
@@ -210,30 +201,7 @@ pub struct Caveat {
     pub kinds: Vec<ChaosKind>,
 }
 
-impl Caveat {
-    pub(crate) const fn of_whole_run(what: String) -> Self {
-        Self { at_ns: 0, what, ends_claims: false, kinds: Vec::new() }
-    }
-
-    pub(crate) fn of_idle_fault(fault: usize, TrueTime(at_ns): TrueTime, reason: &str) -> Self {
-        Self { at_ns, ..Self::of_whole_run(format!("fault {fault} had no effect: {reason}")) }
-    }
-
-    /// If the caveat is that a fault of the file had no effect, returns the fault's number and the reason.
-    #[must_use]
-    pub fn idle_fault(&self) -> Option<(usize, &str)> {
-        let (fault, reason) = self.what.strip_prefix("fault ")?.split_once(" had no effect: ")?;
-        Some((fault.parse().ok()?, reason))
-    }
-}
-
 impl Outcome {
-    /// Returns true if the run ended before the time of this fault of the file.
-    #[must_use]
-    pub fn ended_before(&self, fault: usize) -> bool {
-        self.caveats.iter().any(|caveat| caveat.idle_fault() == Some((fault, AFTER_THE_END)))
-    }
-
     /// Returns the time at which the calm phase began, or the end of the run if there was none.
     pub(crate) fn calm_began_ns(&self) -> u64 {
         let calm = self.highlights.iter().find(|highlight| highlight.kind == HighlightKind::Calm);
@@ -291,7 +259,7 @@ pub struct TraceLine {
 impl TraceLine {
     /// Returns the number of the node: 3 for the process `n3/p1`.
     pub(crate) fn node(&self) -> Option<u8> {
-        self.process.as_ref()?.strip_prefix('n')?.split('/').next()?.parse().ok()
+        super::stored_text::node_number(self.process.as_ref()?)
     }
 }
 

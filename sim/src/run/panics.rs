@@ -26,21 +26,29 @@ pub fn record_panic_places(shown: bool) {
     }));
 }
 
-/// Calls `run`, whose panics are noted but not printed. Those of other threads still reach the previous hook, so tests that
+/// Calls `run`, whose panics are noted but not printed. From now on, those of other threads are noted too. They still reach the previous hook, so tests that
 /// run at the same time are not affected.
 pub fn with_silent_panics<T>(run: impl FnOnce() -> T) -> T {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let previous_hook = std::panic::take_hook();
-        std::panic::set_hook(Box::new(move |info| match IS_SILENT.get() {
-            true => drop(LAST_PLACE.replace(info.location().map(ToString::to_string))),
-            false => previous_hook(info),
+        std::panic::set_hook(Box::new(move |info| {
+            LAST_PLACE.replace(info.location().map(ToString::to_string));
+            if !IS_SILENT.get() {
+                previous_hook(info);
+            }
         }));
     });
-    IS_SILENT.set(true);
+    let was_silent = IS_SILENT.replace(true);
     let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(run));
-    IS_SILENT.set(false);
+    IS_SILENT.set(was_silent);
     result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+/// Returns the file and line of a panic that was just caught, if a hook has noted them.
+#[must_use]
+pub fn take_panic_place() -> Option<String> {
+    LAST_PLACE.take()
 }
 
 /// Returns the message of a panic that was just caught, and its place if the hook noted it.

@@ -5,12 +5,13 @@
 //! the protocol.
 
 use crate::check::{EventName, View};
-use crate::cluster::clock::TrueTime;
+use crate::cluster::clock::{ClockChange, TrueTime};
 use crate::cluster::event::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
 use crate::run::faults::fault_report::describe_fault_start;
 use crate::run::outcome::TraceLine;
-use interregnum_core::{CallId, Fingerprint, Machine, ProcessId, Span};
+use crate::run::traced::{Detail, TracedEvent, TracedFault};
+use interregnum_core::{CallId, Fingerprint, Machine, ProcessId, Span, Volume};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -37,6 +38,17 @@ pub trait Recorder: Send {
 
     /// Takes a line.
     fn take(&mut self, line: TraceLine);
+
+    /// Takes a line with the facts from which its text was made.
+    fn take_event(&mut self, event: TracedEvent) {
+        self.take(event.text);
+    }
+
+    /// Learns that `has_bug` was true after this line.
+    fn take_bug(&mut self, line: u64) {}
+
+    /// Takes the faults that have begun, at the end of the run.
+    fn take_faults(&mut self, faults: Vec<TracedFault>) {}
 
     /// Takes the name of the event in the line that it has just taken.
     fn take_name(&mut self, line: u64, name: EventName) {}
@@ -77,7 +89,7 @@ impl<F: FnMut(TraceLine) + Send> Recorder for F {
 /// forgotten, and later lines name no cause.
 const MAX_ORIGINS: usize = 1 << 16;
 
-/// If a message, notice, call or answer took at least this long, its line says when it was sent.
+/// If a message, notice, call or answer took at least this long, its line says when it was sent. A recording may lack the sending.
 const LONG_DELAY: Span = Span::secs(1);
 
 /// Writes trace lines for a recorder.
@@ -85,6 +97,7 @@ pub(crate) struct Tracer<'r, M: Machine> {
     pub(crate) recorder: &'r mut dyn Recorder,
     describe_state: fn(&M) -> String,
     line_count: u64,
+    bug_count: u64,
     origins: Origins,
     /// The last state of each process that a line contained, and the number of this line.
     shown_states: LiteMap<ProcessId, (String, u64)>,
@@ -93,7 +106,7 @@ pub(crate) struct Tracer<'r, M: Machine> {
 impl<'r, M: Machine> Tracer<'r, M> {
     pub(crate) fn new(recorder: &'r mut dyn Recorder, describe_state: fn(&M) -> String) -> Self {
         let (origins, shown_states) = (Origins::default(), LiteMap::new_vec());
-        Self { recorder, describe_state, line_count: 0, origins, shown_states }
+        Self { recorder, describe_state, line_count: 0, bug_count: 0, origins, shown_states }
     }
 
     pub(crate) fn latest_mark(&self) -> TraceMark {
@@ -108,7 +121,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
         TraceMark(marked_cause): TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
+        is_switching_off: bool,
     ) {
+        self.report_bug(cluster);
         let line_number = self.line_count;
         self.line_count += 1;
         let marked_cause = marked_cause.map(|line_count| u64::from(line_count.get() - 1));
@@ -119,18 +134,50 @@ impl<'r, M: Machine> Tracer<'r, M> {
         }
         let wants_states = self.recorder.wants_states();
         let state = if wants_states { self.update_shown_state(cluster, now, event) } else { None };
-        self.recorder.take(TraceLine {
+        let (detail, value) = match event {
+            Event::Crashed { .. } if is_switching_off => {
+                (Some(Detail::SwitchedOff), "SwitchedOff".to_owned())
+            }
+            _ => (detail(event), describe_event(event)),
+        };
+        let prefix = detail.as_ref().map_or(String::new(), prefix_of_value);
+        // The cause of a client's call is its previous answer.
+        let sent_at = cause.map(|cause| cause.at).filter(|_| !matches!(event, Event::Asked { .. }));
+        let delay =
+            sent_at.filter(|at| now.since(*at) >= LONG_DELAY).map(|at| format!(" (sent at {at})"));
+        let text = TraceLine {
             line: line_number,
             event: event_count,
             at_ns: now.0,
             kind: event.kind().name().to_owned(),
             process: process_or_node(event),
             peer: peer(event),
-            what: describe_event(event) + &describe_delay(cause, now, event),
+            what: [&*prefix, &value, &delay.unwrap_or_default()].concat(),
             cause: marked_cause.or(cause.map(|cause| cause.line)),
             state,
+        };
+        let (kind, value) = (event.kind(), prefix.len()..prefix.len() + value.len());
+        let sent_at_ns = sent_at.map(|at| at.0);
+        self.recorder.take_event(TracedEvent {
+            text,
+            kind,
+            detail,
+            sent_at_ns,
+            has_bug: false,
+            value,
         });
         self.recorder.take_name(line_number, EventName::of(event, now));
+    }
+
+    fn report_bug(&mut self, cluster: &Cluster<M>) {
+        if std::mem::replace(&mut self.bug_count, cluster.bug_count()) < self.bug_count {
+            self.recorder.take_bug(self.line_count.saturating_sub(1));
+        }
+    }
+
+    pub(crate) fn end(&mut self, cluster: &Cluster<M>, faults: Vec<TracedFault>) {
+        self.report_bug(cluster);
+        self.recorder.take_faults(faults);
     }
 
     /// Gives the recorder the state of a process after its step. `due_at` returns the time of a timer by the indices of
@@ -272,53 +319,58 @@ fn peer<M: Machine>(event: &Event<'_, M>) -> Option<String> {
     }
 }
 
-/// Returns when the message, notice, call or answer of an event was sent, if that was long ago. Its sending is then far
-/// above in the trace, and a recording may not have it.
-fn describe_delay<M: Machine>(
-    cause: Option<Origin>,
-    now: TrueTime,
-    event: &Event<'_, M>,
-) -> String {
-    let is_arrival = matches!(
-        event,
-        Event::Delivered { .. }
-            | Event::Dropped { .. }
-            | Event::Noticed { .. }
-            | Event::Called { .. }
-            | Event::Answered { .. }
-    );
-    match cause.filter(|cause| is_arrival && now.since(cause.at) >= LONG_DELAY) {
-        Some(cause) => format!(" (sent at {})", cause.at),
-        None => String::new(),
+fn detail<M: Machine>(event: &Event<'_, M>) -> Option<Detail> {
+    Some(match *event {
+        Event::Asked { id, .. } | Event::Called { id, .. } => Detail::Call(id),
+        Event::Replied { id, .. } | Event::Answered { id, .. } => Detail::Call(id),
+        Event::Written { at, .. } | Event::Damaged { at, .. } => Detail::Place {
+            name: format!("{at:?}"),
+            is_shared: matches!(at.volume, Volume::Shared(_)),
+        },
+        Event::Booted { incarnation, .. } => Detail::Life(incarnation),
+        Event::ToldExit { life, .. } => Detail::Life(life.0),
+        Event::Dropped { why, .. } => Detail::Drop(why),
+        Event::DiskDone { end, .. } => Detail::Disk(end),
+        Event::Crashed { why, .. } => Detail::Stop(why),
+        Event::ClockChanged { change: ClockChange::Restarted { .. }, .. } => Detail::ClockRestart,
+        _ => return None,
+    })
+}
+
+fn prefix_of_value(detail: &Detail) -> String {
+    match detail {
+        Detail::Call(id) => format!("{id} "),
+        Detail::Place { name, .. } => format!("{name} "),
+        Detail::Drop(why) => format!("{why:?}: "),
+        Detail::Disk(end) => format!("{end:?} "),
+        _ => String::new(),
     }
 }
 
-/// Returns the details of an event, apart from its kind and the processes.
+/// Returns the text of [`TracedEvent::value`].
 fn describe_event<M: Machine>(event: &Event<'_, M>) -> String {
     match event {
         Event::Sent { message, .. } | Event::Delivered { message, .. } => format!("{message:?}"),
-        Event::Dropped { message, why, .. } => format!("{why:?}: {message:?}"),
+        Event::Dropped { message, .. } => format!("{message:?}"),
         Event::Fired { timer, .. } => format!("{timer:?}"),
         Event::Notified { notice, .. } | Event::Noticed { notice, .. } => format!("{notice:?}"),
         Event::ToldExit { exited, life, .. } => format!("{exited} ended in life {}", life.0),
-        Event::Asked { id, call, .. } | Event::Called { id, call, .. } => format!("{id} {call:?}"),
-        Event::Replied { id, reply, .. } | Event::Answered { id, reply, .. } => {
-            format!("{id} {reply:?}")
+        Event::Asked { call, .. } | Event::Called { call, .. } => format!("{call:?}"),
+        Event::Replied { reply, .. } | Event::Answered { reply, .. } => {
+            format!("{reply:?}")
         }
-        Event::Written { at, record, .. } => format!("{at:?} {record:?}"),
+        Event::Written { record, .. } => format!("{record:?}"),
         Event::Durable { node, at, record, .. } => format!("on {node} {at:?} {record:?}"),
         Event::Erased { node, volume, slots, .. } => {
             format!("on {node} {volume:?} {:?} to before {:?}", slots.start, slots.end)
         }
         Event::Forgotten { node, at, .. } => format!("on {node} {at:?}"),
-        Event::Damaged { at, harm, record, .. } => {
-            format!("{at:?} {harm:?} {record}").trim_end().to_owned()
-        }
+        Event::Damaged { harm, record, .. } => format!("{harm:?} {record}").trim_end().to_owned(),
         Event::Replaced { .. } => "by a blank disk".to_owned(),
         Event::Misread { at, stale, .. } => {
             format!("{at:?} {}", if *stale { "stale" } else { "unreadable for now" })
         }
-        Event::DiskDone { ticket, end, .. } => format!("{end:?} {ticket:?}"),
+        Event::DiskDone { ticket, .. } => format!("{ticket:?}"),
         Event::Fact { fact, .. } => format!("{fact:?}"),
         Event::Probe { name, .. } => (*name).to_owned(),
         Event::Booted { incarnation, .. } => format!("life {incarnation}"),

@@ -7,21 +7,14 @@ use crate::check::{Finding, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Outage;
 use crate::run::leader_counts::LEADER_COUNTS;
-use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, limit_prefix};
+use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
+use crate::run::stored_text::Untested;
 use crate::scenario::{ChaosKind, ChaosLimits, Expectation, ExpectedResult, Fault, Scenario};
 use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
-
-/// Caveats that depend on chance alone. They do not count against a scenario if most of its runs passed.
-pub(super) const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
-pub(super) const NO_RANDOM_FAULT: &str =
-    "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
-
-/// The beginning of the caveat that changes of members had no effect.
-pub(super) const IDLE_CHANGE: &str = "workload.members.";
 
 /// The reason why a run that has tested only liveness is inconclusive.
 pub const NO_INVARIANT: &str = "no invariant was exercised";
@@ -218,9 +211,10 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     for unread in &outcome.unread_settings {
         judgement.add(Verdict::Inconclusive, unread.clone());
     }
-    let is_untested = |what: &str| is_by_chance(what) || what.starts_with(IDLE_CHANGE);
-    for caveat in outcome.caveats.iter().filter(|caveat| is_untested(&caveat.what)) {
-        judgement.add(Verdict::Inconclusive, caveat.what.clone());
+    for part in outcome.untested() {
+        if part.is_by_chance() || matches!(part, Untested::Change { .. }) {
+            judgement.add(Verdict::Inconclusive, part.to_string());
+        }
     }
     if heals_too_few(scenario, outcome) {
         let reason = "`calm` heals too few nodes or links to serve, so liveness was not tested";
@@ -229,10 +223,6 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     judge_outages(scenario, outcome, judgement);
     judge_faults(scenario, outcome, judgement);
     judge_counts(scenario, outcome, judgement);
-}
-
-fn is_by_chance(reason: &str) -> bool {
-    [BUG_NEVER_ACTED, NO_RANDOM_FAULT].contains(&reason)
 }
 
 /// Returns true if the nodes in `calm.healed` could not serve, although the system claims liveness in this run.
@@ -348,7 +338,10 @@ fn judge_counts(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
             let reason = format!("too many `{name}`: {count}, expected at most {limit}");
             judgement.add(Verdict::Failed, reason);
         } else if let Some(cause) = describe_idle_limit(outcome, name, *limit) {
-            judgement.add(Verdict::Inconclusive, limit_prefix(name) + cause);
+            judgement.add(
+                Verdict::Inconclusive,
+                Untested::Limit { count: name, reason: cause }.to_string(),
+            );
         }
     }
 }
@@ -378,7 +371,10 @@ fn describe_idle_limit<'o>(outcome: &'o Outcome, name: &str, limit: u64) -> Opti
     if unit_ns.is_some_and(|unit_ns| limit >= longest_ns / unit_ns) {
         return Some("it is longer than the run can last");
     }
-    outcome.caveats.iter().find_map(|caveat| caveat.what.strip_prefix(&limit_prefix(name)))
+    outcome.untested().find_map(|part| match part {
+        Untested::Limit { count, reason } if count == name => Some(reason),
+        _ => None,
+    })
 }
 
 /// Returns true if the scenario declares that faults of one of these kinds may exceed what the system tolerates.
@@ -447,7 +443,10 @@ impl VerdictTally {
         let lacks_failure =
             self.expects_failure && (outcome.observed == Observed::Held || is_caught_differently);
         let reasons = &judgement.reasons;
-        let is_untested = !reasons.is_empty() && reasons.iter().all(|reason| is_by_chance(reason));
+        let is_untested = !reasons.is_empty()
+            && reasons
+                .iter()
+                .all(|reason| Untested::read(reason).is_some_and(Untested::is_by_chance));
         self.untested += u64::from(is_untested);
         // Any further reason counts, because it does not depend on the expected failure.
         if !(is_untested || lacks_failure && judgement.reasons.len() == 1) {

@@ -2,19 +2,18 @@
 //! same failure.
 
 use super::CampaignPlan;
-use super::status::TimeLimit;
+use super::status::CampaignStatus;
 use crate::files::{persist, write_error, write_temporary_files};
 use crate::output::report_folder::{FINDING_FILE, Unlisted, place_file};
 use crate::signals::is_interrupted;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::explanation::Explanation;
+use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
 use interregnum_reports::{KeptRun, ScenarioInfo};
-use interregnum_sim::campaign::odds::failure_odds;
-use interregnum_sim::campaign::recording::record_failure;
 use interregnum_sim::campaign::run_checked;
-use interregnum_sim::campaign::shrink::shrink_to_smallest;
-use interregnum_sim::registry::{LoadedScenario, PreparedScenario};
+use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun};
+use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
 use serde::de::DeserializeOwned;
@@ -80,23 +79,20 @@ pub(super) fn store_finding(
 
 /// Adds the events of the run to a stored finding. If a signal interrupts this, [`complete_finding`] repeats it later.
 pub(super) fn record_events(
-    plan: &CampaignPlan<'_>,
+    (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
     loaded: &LoadedScenario,
     mut finding_file: FindingFile,
 ) -> Result<(), String> {
-    let scenario = &loaded.scenario;
-    let Some(system) = plan.program.registry.find(&scenario.system) else { return Ok(()) };
-    finding_file.run.recording =
-        record_failure(system, scenario, &finding_file.run.outcome, &TimeLimit::NONE);
-    let explanation =
-        Explanation::new((system, scenario), &mut finding_file.run, None, &TimeLimit::NONE);
+    let mut investigation = status.investigation(plan.program, &loaded.scenario)?;
+    investigation.records = true;
+    let explanation = investigation.investigate(&mut finding_file.run).explanation;
     write_finding(plan, &finding_file, Some(&explanation))
 }
 
 /// Completes a stored finding after an interrupt or a crash. Returns false if its run had to be repeated, so that the
 /// finding has to be shrunk again, too.
 pub(super) fn complete_finding(
-    plan: &CampaignPlan<'_>,
+    (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
     finding: &FoundBug,
     (loaded, case): (&LoadedScenario, &ScenarioInfo),
 ) -> Result<bool, String> {
@@ -105,12 +101,12 @@ pub(super) fn complete_finding(
     if let Some(stored) = stored {
         let recording = stored.run.recording.as_ref();
         if recording.is_none_or(|recording| recording.interrupted) {
-            record_events(plan, loaded, stored)?;
+            record_events((plan, status), loaded, stored)?;
         }
         return Ok(true);
     }
     // The files are missing or belong to another run, so the run is made again.
-    let result = run_checked(&*loaded.prepared, finding.seed, false, &TimeLimit::NONE);
+    let result = run_checked(&*loaded.prepared, finding.seed, false, &status.line);
     // If this run was interrupted, too, the next command makes it again.
     let Ok(Some(outcome)) = result else { return Ok(true) };
     let judgement = judge(&loaded.scenario, &outcome);
@@ -120,63 +116,41 @@ pub(super) fn complete_finding(
     let run = KeptRun::new(outcome, judgement, replay);
     let finding_file = FindingFile { found, case: case.clone(), run };
     store_finding(plan, loaded, &finding_file)?;
-    record_events(plan, loaded, finding_file)?;
+    record_events((plan, status), loaded, finding_file)?;
     Ok(false)
 }
 
 /// Shrinks the runs that show a finding, each a scenario and a seed, and stores the smallest result. Returns nothing
 /// after an interrupt: a resumed campaign tries again.
 pub(super) fn shrink_finding(
-    plan: &CampaignPlan<'_>,
+    (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
     finding: &FoundBug,
     runs: &[(&Scenario, u64)],
-    limit: &TimeLimit,
 ) -> Result<Option<Smallest>, String> {
-    let system =
-        runs.first().and_then(|(scenario, _)| plan.program.registry.find(&scenario.system));
-    let Some(system) = system else { return Ok(None) };
-    let shrunk = shrink_to_smallest(system, runs, &plan.pool, limit);
+    let (Some(first), Some(mut file)) = (runs.first(), read_finding(&plan.args.out, &finding.id))
+    else {
+        return Ok(None);
+    };
+    let mut investigation = status.investigation(plan.program, first.0)?;
+    (investigation.reduces, investigation.campaign) = (true, Some((runs, &plan.pool)));
+    investigation.explains_original = runs.iter().all(|(scenario, _)| scenario.chaos.is_none());
+    let mut failure = investigation.investigate(&mut file.run);
     if is_interrupted() {
         return Ok(None);
     }
-    let mut shrunk = match shrunk {
-        Ok(shrunk) => shrunk,
-        Err(reason) => return Ok(Some(Smallest::Nothing(reason.to_string()))),
+    // The path is relative, so that the report can be moved.
+    failure.set_reduced_file(&Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE));
+    let InvestigatedFailure { reduced, explanation, .. } = failure;
+    let Some(ShrunkRun { mut scenario, planned, gave_up, .. }) = reduced else {
+        let reason = explanation.not_reduced.unwrap_or(ShrinkError::NothingFailed.to_string());
+        return Ok(Some(Smallest::Nothing(reason)));
     };
     // The shrunk scenario expects no failure. So it passes once the bug is fixed.
-    shrunk.scenario.expect = Expectation::default();
-    let folder = finding_folder(plan, finding);
-    write_files(&folder, &[scenario_file(SMALLEST_FILE, &shrunk.scenario)])?;
-    let smallest = Smallest::Scenario {
-        nodes: shrunk.scenario.cluster.nodes,
-        faults: shrunk.scenario.fault_count(),
-        planned: shrunk.planned,
-        tried: runs.len(),
-        gave_up: shrunk.gave_up,
-    };
-    if let Some(mut finding_file) = read_finding(&plan.args.out, &finding.id) {
-        finding_file.found.smallest = Some(smallest.clone());
-        // The path is relative, so that the report can be moved.
-        let file = Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE);
-        finding_file.run.reduction = Some(interregnum_reports::ShrunkScenario::of(&file, &shrunk));
-        let prepared = system.prepare(runs[0].0);
-        let estimate_odds = |prepared: Box<dyn PreparedScenario>| {
-            failure_odds(&*prepared, &finding_file.run.outcome, &plan.pool, limit)
-        };
-        finding_file.run.odds = prepared.ok().and_then(estimate_odds).unwrap_or_default();
-        let with_chaos = runs.iter().find(|(scenario, _)| scenario.chaos.is_some());
-        let explanation = Explanation::new(
-            (system, with_chaos.unwrap_or(&runs[0]).0),
-            &mut finding_file.run,
-            Some(&shrunk),
-            &TimeLimit::NONE,
-        );
-        if is_interrupted() {
-            return Ok(None);
-        }
-        write_finding(plan, &finding_file, Some(&explanation))?;
-    }
-    Ok(Some(smallest))
+    scenario.expect = Expectation::default();
+    write_files(&finding_folder(plan, finding), &[scenario_file(SMALLEST_FILE, &scenario)])?;
+    let (nodes, faults, tried) = (scenario.cluster.nodes, scenario.fault_count(), runs.len());
+    file.found.smallest = Some(Smallest::Scenario { nodes, faults, planned, tried, gave_up });
+    write_finding(plan, &file, Some(&explanation)).and(Ok(file.found.smallest))
 }
 
 fn finding_folder(plan: &CampaignPlan<'_>, finding: &FoundBug) -> PathBuf {

@@ -5,7 +5,7 @@ use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file};
 use super::folder;
 use super::further_findings::{self, FurtherFindings};
 use super::journal::{self, Entry, Journal, JournalContent, Schedule};
-use super::report::{ReportOptions, report_results};
+use super::report::report_results;
 use crate::Program;
 use crate::args::ResultFormat;
 use crate::exit::CommandResult;
@@ -28,8 +28,8 @@ pub(crate) fn merge(
     let only_folder = paths.first().filter(|_| paths.len() == 1).map(PathBuf::as_path);
     let out = out.or(only_folder).ok_or("use --out with a folder for the report on all parts")?;
     let (_lock, campaign, schedule) = merge_parts(paths, out, io)?;
-    let options = ReportOptions { out, format: ResultFormat::Human, verbosity: Verbosity::Normal };
-    Ok(report_results(program, &campaign, &schedule, &options, io))
+    let (format, verbosity) = (ResultFormat::Human, Verbosity::Normal);
+    Ok(report_results(program, &campaign, &schedule, out, format, verbosity, io))
 }
 
 /// Merges the parts into the folder `out`. Returns the lock on that folder and the merged results. The caller keeps the
@@ -109,22 +109,17 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedu
     let JournalContent { state, damage } =
         journal::read(path).map_err(|error| read_error(&journal, &error))?;
     let journal = journal.display();
-    match (&state, damage) {
-        (Some(_), None) => {}
-        (Some(_), Some(damage)) => io.print_note_line(&format!(
-            "{journal}: the journal is damaged: {damage}; its last intact line is used"
-        )),
-        (None, Some(damage)) => io.print_note_line(&format!(
-            "{journal}: the journal is damaged: {damage}; this part is left out"
-        )),
-        (None, None) if folder::is_claimed(path) => {
-            io.print_note_line(&format!(
-                "{journal}: this campaign has made no runs; the part is left out"
-            ));
-        }
-        (None, None) => {
+    if let Some(damage) = damage {
+        let next =
+            if state.is_some() { "its last intact line is used" } else { "this part is left out" };
+        io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
+    } else if state.is_none() {
+        if !folder::is_claimed(path) {
             return Err(format!("{}: there is no campaign in this folder", path.display()));
         }
+        io.print_note_line(&format!(
+            "{journal}: this campaign has made no runs; the part is left out"
+        ));
     }
     Ok(state)
 }

@@ -34,7 +34,7 @@ use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
 use journal::{JournalContent, Schedule};
 use rayon::ThreadPool;
-use report::{ReportOptions, report_results};
+use report::report_results;
 use session::CampaignSession;
 use std::path::{Path, PathBuf};
 
@@ -57,14 +57,12 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CommandRe
     let mut plan = CampaignPlan::new(program, args, io)?;
     let _lock = folder::claim(&args.out)?;
     let state = plan.load_state(io)?;
-    let mut session = CampaignSession::begin(&plan, state, io)?;
+    let session = CampaignSession::begin(&plan, state, io)?;
     // If this campaign is killed, the report of an earlier one must not be taken for its own.
     remove_report(&args.out)?;
-    session.run_all_steps();
-    let (state, schedule) = session.end();
+    let (state, schedule) = session.run();
     let verbosity = verbosity(args.quiet, args.verbose);
-    let options = ReportOptions { out: &args.out, format: args.format, verbosity };
-    Ok(report_results(program, &state, &schedule, &options, io))
+    Ok(report_results(program, &state, &schedule, &args.out, args.format, verbosity, io))
 }
 
 impl<'s> CampaignPlan<'s> {

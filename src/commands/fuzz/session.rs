@@ -20,9 +20,10 @@ use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, Scena
 use interregnum_sim::campaign::proof::prove_detection;
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
+use interregnum_sim::run::monitor::Monitor as _;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
 use std::ops::ControlFlow;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The share of the campaign's time that writing the journal may take: one part in this many.
 const JOURNAL_TIME_SHARE: u32 = 30;
@@ -39,10 +40,9 @@ pub(super) struct CampaignSession<'s> {
     journal: Journal,
     /// The findings beyond the limit of findings that have a folder of their own.
     further_findings: FurtherFindings,
-    /// The time of the last journal entry.
-    journal_written_at: Instant,
-    /// The time that writing this entry took.
-    journal_write_time: Duration,
+    /// The earliest time of the next regular entry. On a slow disk, entries are further apart, so that most of the time
+    /// is left for runs.
+    journal_due_at: Instant,
     status: CampaignStatus,
     io: &'s mut Io,
 }
@@ -64,18 +64,20 @@ impl<'s> CampaignSession<'s> {
             schedule,
             journal,
             further_findings,
-            journal_written_at: Instant::now(),
-            journal_write_time: Duration::ZERO,
+            journal_due_at: Instant::now(),
             status,
             io,
         })
     }
 
-    /// Runs all remaining steps. If a file cannot be written, the campaign ends, and its results contain the error.
-    pub(super) fn run_all_steps(&mut self) {
+    /// Runs all remaining steps, and returns the results. If a file cannot be written, the campaign ends, and its results
+    /// contain the error.
+    pub(super) fn run(mut self) -> (CampaignResults, Schedule) {
         if let Err(error) = self.try_all_steps() {
             self.state.record_early_end(&error);
         }
+        self.status.line.clear();
+        (self.state, self.schedule)
     }
 
     /// Runs all remaining steps. The planted bugs come first, because they show whether this campaign can find a bug at
@@ -85,6 +87,14 @@ impl<'s> CampaignSession<'s> {
         self.try_planted_bugs()?;
         for index in 0..self.state.findings.len() {
             self.complete_finding(index)?;
+            // The time of the earlier command may have ended the reduction.
+            let has_time =
+                self.plan.args.time.is_some() && !self.status.time_limit().is_cancelled();
+            let is_open =
+                |it: &mut _| has_time && !matches!(it, Smallest::Scenario { gave_up: false, .. });
+            if self.state.findings[index].smallest.take_if(is_open).is_some() {
+                self.shrink_finding(index)?;
+            }
         }
         self.retry_known_findings()?;
         let is_complete = self.run_seeds()?;
@@ -95,27 +105,14 @@ impl<'s> CampaignSession<'s> {
         self.write_journal()
     }
 
-    /// Returns the results.
-    pub(super) fn end(self) -> (CampaignResults, Schedule) {
-        self.status.line.clear();
-        (self.state, self.schedule)
-    }
-
     /// Writes the state to the journal.
     fn write_journal(&mut self) -> Result<(), String> {
         let start = Instant::now();
         self.state.seconds = self.status.seconds();
         self.further_findings.save(&mut self.state)?;
         self.journal.add_line(&Entry { state: &self.state, schedule: &self.schedule })?;
-        (self.journal_written_at, self.journal_write_time) = (Instant::now(), start.elapsed());
+        self.journal_due_at = Instant::now() + start.elapsed() * JOURNAL_TIME_SHARE;
         Ok(())
-    }
-
-    /// Writes the state to the journal if the last entry is old enough. On a slow disk, entries are further apart, so
-    /// that most of the time is left for runs.
-    fn write_journal_if_due(&mut self) -> Result<(), String> {
-        let interval = self.journal_write_time * JOURNAL_TIME_SHARE;
-        if self.journal_written_at.elapsed() >= interval { self.write_journal() } else { Ok(()) }
     }
 
     /// Plants bugs of each system into its scenarios, and checks that the campaign can find one.
@@ -252,10 +249,8 @@ impl<'s> CampaignSession<'s> {
             self.state.add_run(scenario, verified, &record);
             false
         };
-        if is_new_finding {
+        if is_new_finding || Instant::now() >= self.journal_due_at {
             self.write_journal()?;
-        } else {
-            self.write_journal_if_due()?;
         }
         self.status.show(&self.state);
         Ok(())
@@ -303,7 +298,7 @@ impl<'s> CampaignSession<'s> {
         self.status
             .line
             .suspend(|| self.io.print_failure(&finding.id, &finding.what, &finding.replay));
-        findings::record_events(self.plan, loaded, finding_file)?;
+        findings::record_events((self.plan, &self.status), loaded, finding_file)?;
         Ok(true)
     }
 
@@ -313,7 +308,7 @@ impl<'s> CampaignSession<'s> {
         let finding = &self.state.findings[index];
         let Some(scenario) = finding.seeds.first().map(|run| run.scenario) else { return Ok(()) };
         let (loaded, case) = (&self.plan.scenarios[scenario], &self.state.scenarios[scenario].case);
-        if !findings::complete_finding(self.plan, finding, (loaded, case))? {
+        if !findings::complete_finding((self.plan, &self.status), finding, (loaded, case))? {
             self.state.findings[index].smallest = None;
         }
         Ok(())
@@ -328,8 +323,7 @@ impl<'s> CampaignSession<'s> {
         let scenario = |number: usize| &self.plan.scenarios[number].scenario;
         let first_runs = finding.seeds.iter().take(MAX_SHRUNK_RUNS);
         let runs: Vec<_> = first_runs.map(|run| (scenario(run.scenario), run.seed)).collect();
-        let Some(smallest) =
-            findings::shrink_finding(self.plan, finding, &runs, &self.status.shrink_time_limit())?
+        let Some(smallest) = findings::shrink_finding((self.plan, &self.status), finding, &runs)?
         else {
             return Ok(());
         };

@@ -1,19 +1,22 @@
 //! The time limit and the progress line of a campaign.
 
+use crate::Program;
 use crate::args::FuzzArgs;
 use crate::io::Io;
 use crate::progress::StatusLine;
 use crate::signals::is_interrupted;
+use interregnum_reports::failure::Investigation;
 use interregnum_reports::format_number;
 use interregnum_reports::fuzz::CampaignResults;
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::scenario::Scenario;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The time for shrinking findings after the campaign's own time is over.
-const SHRINK_TIME: Duration = Duration::from_secs(120);
+/// After the campaign's own time, its findings are investigated for a tenth of that time, but at least for this one.
+const MIN_EXTRA_TIME: Duration = Duration::from_secs(2);
 
 /// The time of a campaign, and its status line on standard error.
 pub(super) struct CampaignStatus {
@@ -65,9 +68,17 @@ impl CampaignStatus {
         TimeLimit { end: remaining_time.and_then(|time| self.started.checked_add(time)) }
     }
 
-    /// Returns the time limit for shrinking findings, which is later.
-    pub(super) fn shrink_time_limit(&self) -> TimeLimit {
-        TimeLimit { end: self.time_limit().end.and_then(|end| end.checked_add(SHRINK_TIME)) }
+    /// Prepares the investigation of a finding.
+    pub(super) fn investigation<'i>(
+        &'i self,
+        program: &'i Program,
+        scenario: &'i Scenario,
+    ) -> Result<Investigation<'i>, String> {
+        let system = program.registry.find(&scenario.system).ok_or("the system is not known")?;
+        let mut investigation = Investigation::new(system, scenario, &self.line);
+        let extra = MIN_EXTRA_TIME.max(self.time_budget.unwrap_or_default() / 10);
+        investigation.deadline = self.time_limit().end.and_then(|end| end.checked_add(extra));
+        Ok(investigation)
     }
 
     /// Updates the line, unless it was updated just before.
@@ -112,11 +123,6 @@ impl CampaignStatus {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimeLimit {
     end: Option<Instant>,
-}
-
-impl TimeLimit {
-    /// No time limit: only a signal cancels runs.
-    pub(super) const NONE: Self = Self { end: None };
 }
 
 impl Monitor for TimeLimit {

@@ -62,7 +62,6 @@ impl ClusterFile {
 
 /// A cluster on disk.
 pub(super) struct ClusterFolder {
-    folder: PathBuf,
     pub(super) number: u64,
     pub(super) seed: u64,
     /// True if the processes that made the recordings may have behaved differently from those of this version.
@@ -110,7 +109,7 @@ impl ClusterFolder {
             fs::write(&path, bytes).map_err(|error| path_error(&path, &error))?;
         }
         let (seed, settings) = (file.seed.0, file.settings(keys));
-        Ok(Self { folder: folder.to_owned(), number, seed, is_outdated: false, settings })
+        Ok(Self { number, seed, is_outdated: false, settings })
     }
 
     /// Reads the folder of a cluster.
@@ -130,11 +129,7 @@ impl ClusterFolder {
         let keys = Keys::read(&folder.join(KEY_FILE)).map_err(|error| error.to_string())?;
         let is_outdated = file.protocol_revision < PROTOCOL_REVISION;
         let (seed, settings) = (file.seed.0, file.settings(keys));
-        Ok(Self { folder: folder.to_owned(), number, seed, is_outdated, settings })
-    }
-
-    pub(super) fn scenario_path(&self) -> PathBuf {
-        self.folder.join(SCENARIO_FILE)
+        Ok(Self { number, seed, is_outdated, settings })
     }
 }
 

@@ -128,7 +128,7 @@ impl<'s> FaultSchedule<'s> {
         if self.follow_at.is_some() {
             followed.advance()?;
         }
-        let targets = followed.targets(number, processes.injected(), &processes.stopped());
+        let targets = followed.cluster.targets(number, processes.injected(), &processes.stopped());
         // It takes a moment to find a role, and the fault lasts as long as the scenario says.
         let began_at = if needs_roles || is_of_pending_fault { elapsed() } else { at };
         if is_of_pending_fault || (needs_roles && targets.nodes.is_empty()) {

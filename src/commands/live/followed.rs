@@ -3,7 +3,7 @@
 use super::cluster::data_folder;
 use interregnum_core::{ProcessId, Span};
 use interregnum_host::RunningRecording;
-use interregnum_sim::registry::live::{FaultTargets, FollowedCluster, InjectedFault};
+use interregnum_sim::registry::live::FollowedCluster;
 use std::path::Path;
 
 /// The time between two reads of the recordings. A fault begins with a read of its own.
@@ -11,7 +11,7 @@ pub(super) const FOLLOW_INTERVAL: Span = Span::millis(50);
 
 /// The running processes, as far as their recordings were read.
 pub(super) struct FollowedProcesses<'f> {
-    cluster: &'f mut dyn FollowedCluster,
+    pub(super) cluster: &'f mut dyn FollowedCluster,
     recordings: Vec<RunningRecording>,
 }
 
@@ -32,16 +32,5 @@ impl<'f> FollowedProcesses<'f> {
         let next_parts: Result<Vec<_>, _> = next_parts.collect();
         self.cluster.advance(&next_parts.map_err(|error| error.to_string())?);
         Ok(())
-    }
-
-    /// Returns the processes and nodes that a fault hits now, as far as the recordings were read. The `stopped` processes
-    /// have no role any more.
-    pub(super) fn targets(
-        &mut self,
-        fault: u32,
-        injected: &[InjectedFault],
-        stopped: &[ProcessId],
-    ) -> FaultTargets {
-        self.cluster.targets(fault, injected, stopped)
     }
 }

@@ -9,11 +9,10 @@ use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use interregnum_core::Span;
 use interregnum_host::read_recording;
-use interregnum_reports::explanation::Explanation;
+use interregnum_reports::failure::Investigation;
 use interregnum_reports::json::CommandResults;
-use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, shell_quoted, terminal};
+use interregnum_reports::{RunRecord, ScenarioSummary, shell_quoted, terminal};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::campaign::recording::record_without_neighbour;
 use interregnum_sim::check::PropertyKind;
 use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::registry::live::{RecordedCluster, RecordedRun};
@@ -93,8 +92,7 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> Command
     {
         outcome.observed = Observed::Inconclusive("the run was interrupted".to_owned());
     }
-    let case = ScenarioInfo::new(&args.folder.display().to_string(), &scenario, loaded.hash);
-    let case = case.with_notation(AnySystem::notation(system));
+    let case = program.scenario_info(&args.folder, &loaded);
     let judgement = judge_outcome(&scenario, &outcome);
     let replay = format!("{} judge {}", program.command, shell_quoted(&args.folder));
     let record =
@@ -102,12 +100,10 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> Command
     let mut summary =
         ScenarioSummary::new(case.clone(), &scenario, Seeds::one(seed)).of_real_processes();
     summary.add_run(&record);
-    let mut explanations = Vec::new();
-    for run in summary.runs_to_record() {
-        run.recording = record_without_neighbour(&recorded_run, &run.outcome, &progress);
-        explanations.push(Explanation::of_prepared((&recorded_run, &scenario), run, &progress));
-    }
-    summary.add_explanations(explanations);
+    let mut investigation = Investigation::new(system, &scenario, &progress);
+    investigation.real_run = Some(&recorded_run);
+    investigation.records = true;
+    summary.investigate(&investigation);
     progress.line.clear();
     let verdict = summary.verdict();
     write_report(program, args, &record, summary, io)?;

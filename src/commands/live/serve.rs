@@ -1,6 +1,6 @@
 //! `interregnum serve`: runs one process of a cluster.
 
-use super::cluster::{ClusterFolder, data_folder};
+use super::cluster::{ClusterFolder, SCENARIO_FILE, data_folder};
 use crate::Program;
 use crate::args::ServeArgs;
 use crate::exit::{CommandResult, Exit};
@@ -91,7 +91,7 @@ fn prepare_node(
     io: &mut Io,
 ) -> Result<(Node, Life), String> {
     let cluster = ClusterFolder::read(&args.folder)?;
-    let path = cluster.scenario_path();
+    let path = args.folder.join(SCENARIO_FILE);
     let loaded = super::load_scenario(program, &path, io).ok_or("the scenario cannot be read")?;
     let live = super::live_system(&loaded)?;
     let process = live.processes()?.into_iter().find(|process| process.id == id);

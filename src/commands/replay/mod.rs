@@ -6,11 +6,10 @@ use crate::args::{ReplayArgs, TraceFormat};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input::{self, module::MODULE_SEPARATOR};
 use crate::io::Io;
-use crate::output::regression_store::shrink;
 use crate::program::{Program, SIMULATOR_SEPARATOR, SOUND_OPTION};
 use crate::progress::RunProgress;
 use interregnum_core::Fingerprint;
-use interregnum_reports::explanation::Explanation;
+use interregnum_reports::failure::Investigation;
 use interregnum_reports::{
     KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
 };
@@ -22,10 +21,8 @@ use interregnum_sim::run::monitor::{Cancelled, Monitor};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::run::verdict::{Verdict, judge};
-use interregnum_sim::scenario::Scenario;
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use trace_printer::TracePrinter;
 
@@ -44,12 +41,20 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
     let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0));
     let seed = seed.ok_or(format!("{path}: the file has no `seed`; name the run with --seed N"))?;
     let monitor = ReplayMonitor {
-        progress: RunProgress::new(io, 1, true),
+        progress: RunProgress::new(io, 1, args.quiet || !args.steps),
         is_output_unusable: AtomicBool::new(false),
     };
     match trace_run(args, &loaded, seed, &monitor, io) {
-        Ok(Ok(outcome)) => {
-            let outcome = check_repeatable(args, &loaded, outcome, &monitor);
+        Ok(Ok(mut outcome)) => {
+            // If the fingerprint differs from the expected one, the run is made twice more. If these two runs differ, the
+            // system is not deterministic, and that is the failure to report.
+            if args.fingerprint.is_some_and(|expected| expected != outcome.fingerprint)
+                && let Ok(Some(checked)) =
+                    run_checked(&*loaded.prepared, outcome.seed, true, &monitor)
+                && is_unrepeatable(&checked)
+            {
+                outcome = checked;
+            }
             Ok(print_result(program, args, (&loaded, &outcome), &monitor.progress, io))
         }
         // Nothing was wrong with the run until then.
@@ -80,28 +85,11 @@ fn trace_run(
     if args.steps {
         return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, monitor)));
     }
-    let mut printer = TracePrinter::new(args, io, &monitor.is_output_unusable);
+    let mut printer = TracePrinter::begin(args, io, &monitor.is_output_unusable);
     let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
     let result = catch_unwind(AssertUnwindSafe(run));
     printer.end(result.as_ref().ok().and_then(|run| run.as_ref().ok()));
     result
-}
-
-/// Returns the outcome to report. If the fingerprint differs from the expected one, the run is made twice more. If
-/// these two runs differ, the system is not deterministic, and that is the failure to report.
-fn check_repeatable(
-    args: &ReplayArgs,
-    loaded: &LoadedScenario,
-    outcome: Outcome,
-    monitor: &ReplayMonitor,
-) -> Outcome {
-    if args.fingerprint.is_none_or(|expected| expected == outcome.fingerprint) {
-        return outcome;
-    }
-    match run_checked(&*loaded.prepared, outcome.seed, true, monitor) {
-        Ok(Some(checked)) if is_unrepeatable(&checked) => checked,
-        _ => outcome,
-    }
 }
 
 /// Returns true if the run failed because it was different when it was repeated.
@@ -212,18 +200,27 @@ fn print_result(
     let mut summary =
         ScenarioSummary::new(case.clone(), &loaded.scenario, Seeds::one(outcome.seed));
     summary.add_run(&record);
+    let Some(system) = program.registry.find(&loaded.scenario.system) else {
+        return Exit::Internal;
+    };
+    let mut investigation = Investigation::new(system, &loaded.scenario, progress);
     if args.format == TraceFormat::Json {
         let _ = serde_json::to_writer(&mut *io, &ResultLine { run: &record });
         io.print("\n");
+    } else if args.steps && outcome.violation.is_none() {
+        let verdict = judgement.verdict;
+        io.print(&format!("No property failed, so there are no steps to show. Omit --steps for the whole trace. Verdict: {verdict}\n"));
     } else if args.steps {
-        let run = KeptRun::new(outcome.clone(), judgement.clone(), replay.clone());
-        print_steps(program, (&args.path, &loaded.scenario), run, progress, io);
+        investigation.reduces =
+            loaded.scenario.chaos.is_some() && judgement.verdict == Verdict::Failed;
+        let mut run = KeptRun::new(outcome.clone(), judgement, replay);
+        let failure = investigation.investigate(&mut run);
+        io.print(&terminal::explanation(io.style(), failure.run, &failure.explanation));
+        if progress.is_cancelled() {
+            io.print_error("interrupted; steps may be missing");
+        }
     } else if args.format == TraceFormat::Human {
-        let runs = summary.runs_to_record().into_iter();
-        let explain =
-            |run| Explanation::of_prepared((&*loaded.prepared, &loaded.scenario), run, progress);
-        let explanations: Vec<_> = runs.map(explain).collect();
-        summary.add_explanations(explanations);
+        summary.investigate(&investigation);
         let text = terminal::summary(io.style(), &summary);
         let fingerprint = outcome.fingerprint;
         io.print(&format!(
@@ -236,30 +233,6 @@ fn print_result(
             report_difference(program, outcome, expected, io)
         }
         _ => Exit::of_verdict(summary.verdict()),
-    }
-}
-
-/// Prints the same explanation as `run`.
-fn print_steps(
-    program: &Program,
-    (path, scenario): (&Path, &Scenario),
-    mut run: KeptRun,
-    progress: &RunProgress,
-    io: &mut Io,
-) {
-    let system = program.registry.find(&scenario.system);
-    let Some(system) = system.filter(|_| run.outcome.violation.is_some()) else {
-        let verdict = run.judgement.verdict;
-        return io.print(&format!("No property failed, so there are no steps to show. Omit --steps for the whole trace. Verdict: {verdict}\n"));
-    };
-    let is_reduced = scenario.chaos.is_some() && run.judgement.verdict == Verdict::Failed;
-    let name = path.display().to_string();
-    let shrunk = is_reduced.then(|| shrink((system, scenario), &run.outcome, &name, progress, io));
-    let explanation =
-        Explanation::new((system, scenario), &mut run, shrunk.flatten().as_ref(), progress);
-    io.print(&terminal::explanation(io.style(), &run, &explanation));
-    if progress.is_cancelled() {
-        io.print_error("interrupted; steps may be missing");
     }
 }
 

@@ -31,36 +31,23 @@ pub(super) struct TracePrinter<'p> {
 }
 
 impl<'p> TracePrinter<'p> {
-    pub(super) fn new(
+    /// Prints the header of the trace.
+    pub(super) fn begin(
         args: &'p ReplayArgs,
         io: &'p mut Io,
         is_output_unusable: &'p AtomicBool,
     ) -> Self {
-        let mut printer = Self {
-            args,
-            io,
-            selected_nodes: args.nodes.iter().map(|node| format!("n{node}")).collect(),
-            pending_replies: BTreeMap::new(),
-            chrome: ChromeTrace::default(),
-            shiviz: ShivizLog::default(),
-            is_output_unusable,
-        };
-        printer.begin();
-        printer
-    }
-
-    /// Prints the header of the trace.
-    fn begin(&mut self) {
+        let (chrome, shiviz) = (ChromeTrace::default(), ShivizLog::default());
         // `Io` remembers failures of its stream, so they are ignored here.
-        let _ = match self.args.format {
-            TraceFormat::Human if !self.args.quiet => {
-                self.io.print(&format!("{}\n", trace_header(self.io.style())));
-                Ok(())
-            }
-            TraceFormat::Human | TraceFormat::Json => Ok(()),
-            TraceFormat::Chrome => self.chrome.begin(self.io),
-            TraceFormat::Shiviz => self.shiviz.begin(self.io),
-        };
+        match args.format {
+            TraceFormat::Human if !args.quiet => io.print(&(trace_header(io.style()) + "\n")),
+            TraceFormat::Human | TraceFormat::Json => {}
+            TraceFormat::Chrome => drop(chrome.begin(io)),
+            TraceFormat::Shiviz => drop(shiviz.begin(io)),
+        }
+        let selected_nodes = args.nodes.iter().map(|node| format!("n{node}")).collect();
+        let pending_replies = BTreeMap::new();
+        Self { args, io, selected_nodes, pending_replies, chrome, shiviz, is_output_unusable }
     }
 
     /// Completes the document. Chrome traces end with the faults and other spans of the run, if the run was completed.

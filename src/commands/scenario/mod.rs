@@ -93,10 +93,7 @@ fn describe_faults(
 ) -> Result<String, String> {
     let Some(kind) = kind else {
         let vocabulary = Vocabulary::of(&program.registry);
-        return Ok(match format {
-            Format::Human => vocabulary.text(style),
-            Format::Json => vocabulary.document().unwrap_or_default(),
-        });
+        return Ok(text_or_json(format, vocabulary.text(style), &vocabulary));
     };
     // Reports and chaos write kinds with dashes.
     let name = kind.replace('-', "_");

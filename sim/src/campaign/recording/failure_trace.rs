@@ -7,6 +7,7 @@ use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::{Recorder, StepEnd};
+use crate::run::traced::{TracedEvent, TracedFault};
 use interregnum_core::Fingerprint;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -27,10 +28,23 @@ const MAX_COMPARED_LINES: usize = 4_000_000;
 pub struct FailureTrace {
     /// The lines up to the failure, in their order. A gap in their numbers means that lines were left out.
     pub lines: Vec<TraceLine>,
+    /// The same lines with their facts.
+    pub events: Vec<TracedEvent>,
+    /// The faults that began in the run.
+    pub faults: Vec<TracedFault>,
     /// The state of a process after each of its steps in `lines`.
     pub step_ends: Vec<StepEnd>,
     /// For each piece of evidence, the number of the line that its check has named.
     pub evidence_lines: Vec<Option<u64>>,
+}
+
+impl FailureTrace {
+    /// Returns what the lines of a stored recording tell.
+    #[must_use]
+    pub fn of_stored(lines: &[TraceLine]) -> Self {
+        let events = lines.iter().filter_map(TracedEvent::of_stored).collect();
+        Self { lines: lines.to_vec(), events, ..Self::default() }
+    }
 }
 
 /// Repeats the run that ended in `failed`. Returns `None` if the run did not fail, if its seed now gives another run,
@@ -46,7 +60,9 @@ pub fn trace_failure(
     }
     let mut selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
     Some(FailureTrace {
+        events: selector.early.iter().chain(&selector.last).cloned().collect(),
         lines: selector.take_lines(),
+        faults: selector.faults,
         step_ends: selector.step_ends.into(),
         evidence_lines: selector.evidence_lines,
     })
@@ -57,8 +73,9 @@ pub fn trace_failure(
 pub(super) struct LineSelector {
     /// True for a [`FailureTrace`], false for a recording.
     searches_causes: bool,
-    early: Vec<TraceLine>,
-    last: VecDeque<TraceLine>,
+    early: Vec<TracedEvent>,
+    last: VecDeque<TracedEvent>,
+    faults: Vec<TracedFault>,
     step_ends: VecDeque<StepEnd>,
     /// The times of the evidence, in nanoseconds.
     evidence_times: BTreeSet<u64>,
@@ -111,7 +128,7 @@ impl LineSelector {
     }
 
     pub(super) fn take_lines(&mut self) -> Vec<TraceLine> {
-        self.early.drain(..).chain(self.last.drain(..)).collect()
+        self.early.drain(..).chain(self.last.drain(..)).map(|event| event.text).collect()
     }
 
     const fn max_last_lines(&self) -> usize {
@@ -148,6 +165,18 @@ impl Recorder for LineSelector {
     }
 
     fn take(&mut self, line: TraceLine) {
+        TracedEvent::of_stored(&line).into_iter().for_each(|event| self.take_event(event));
+    }
+
+    fn take_bug(&mut self, line: u64) {
+        self.last.back_mut().into_iter().for_each(|last| last.has_bug |= last.line == line);
+    }
+
+    fn take_faults(&mut self, faults: Vec<TracedFault>) {
+        self.faults = faults;
+    }
+
+    fn take_event(&mut self, line: TracedEvent) {
         self.byte_count += line.what.len();
         self.last.push_back(line);
         if self.last.len() > self.max_last_lines()

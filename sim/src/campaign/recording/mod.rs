@@ -78,6 +78,17 @@ pub fn record_failure(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Option<FailureRecording> {
+    record_failure_within(system, scenario, failed, (monitor, monitor))
+}
+
+/// Like [`record_failure`]. `limit` cancels only the search for a neighbour.
+#[must_use]
+pub fn record_failure_within(
+    system: &dyn AnySystem,
+    scenario: &Scenario,
+    failed: &Outcome,
+    (monitor, limit): (&dyn Monitor, &dyn Monitor),
+) -> Option<FailureRecording> {
     let prepared = system.prepare(scenario).ok()?;
     let (outage, has_held) = (failed.latency.unserved(), failed.observed == Observed::Held);
     let selector = match scenario.expect.unserved.map(|limit| limit.0.as_nanos()) {
@@ -89,8 +100,7 @@ pub fn record_failure(
     };
     let mut selector = selector.select(&*prepared, failed, monitor)?;
     let (lines, total) = (selector.take_lines(), selector.line_count);
-    let search =
-        neighbour::find_neighbour(system, scenario, &*prepared, failed, &selector, monitor);
+    let search = neighbour::find_neighbour(system, scenario, &*prepared, failed, &selector, limit);
     let (interrupted, neighbour) = (search.is_err(), search.ok().flatten());
     Some(FailureRecording { lines, total, neighbour, interrupted })
 }

@@ -269,6 +269,7 @@ impl<'s> Search<'s> {
         self.steps.end_at_failure(&mut scenario, outcome);
         let is_as_small = |again: &Outcome| Size::of(&scenario, again).cost() <= cost;
         let outcome = self.find_failure(&scenario, u64::MAX, &[outcome.seed], is_as_small)?;
+        self.monitor.reduced_to(scenario.fault_count() as u64, outcome.events);
         Some(FailingRun { scenario, outcome })
     }
 

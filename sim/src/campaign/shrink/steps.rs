@@ -22,7 +22,7 @@ const MILLI: Span = Span::millis(1);
 pub(super) struct Steps<'s> {
     original: &'s Scenario,
     rng: SeededRng,
-    /// The fields of the workload with their defaults.
+    /// The fields of the workload that the original leaves open, with their defaults.
     default_workload: Map<String, Value>,
 }
 
@@ -33,6 +33,7 @@ impl<'s> Steps<'s> {
         Self {
             rng: SeededRng::new(seed, RandomSource::Plan),
             default_workload: fields
+                .filter(|(name, _)| !original.workload.contains_key(*name))
                 .map(|(name, field)| (name.clone(), field["default"].clone()))
                 .collect(),
             original,
@@ -216,13 +217,15 @@ impl<'s> Steps<'s> {
         let member_changes = scenario.members().changes;
         changes.extend(items("workload/members/changes", member_changes.len()));
         changes.extend(items("node_settings", scenario.node_settings.len()));
-        // The settings of the original file are the subject of the test, so they stay.
+        // The settings and the workload of the original file are the subject of the test, so they stay.
         let settings = scenario
             .settings
             .keys()
             .filter(|name| !self.original.settings.contains_key(*name) && !loses_disks(scenario));
         changes.extend(settings.map(|name| (format!("/settings/{name}"), None)));
-        changes.extend(scenario.workload.keys().map(|name| (format!("/workload/{name}"), None)));
+        let workload =
+            scenario.workload.keys().filter(|name| !self.original.workload.contains_key(*name));
+        changes.extend(workload.map(|name| (format!("/workload/{name}"), None)));
         let details = [
             ("/network/loss", scenario.network.loss != Ratio::default()),
             ("/network/duplicate", scenario.network.duplicate != Ratio::default()),

@@ -8,6 +8,8 @@ use crate::cluster::FaultEffects;
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::run::plan::{CALM_FAULT, Plan};
+use crate::run::stored_text::Untested;
+use crate::run::traced::TracedFault;
 use crate::scenario::{ChaosKind, Members};
 use interregnum_core::{NodeSet, Span};
 use litemap::LiteMap;
@@ -21,6 +23,7 @@ pub(in crate::run) fn describe_fault_start(fault_id: u32, kind: &str, nodes: Nod
     match fault_id {
         CALM_FAULT => format!("calm: {kind} on {nodes}"),
         _ if kind == Members::CHANGE => format!("fault {fault_id}: {kind} of members to {nodes}"),
+        _ if nodes.is_empty() => format!("fault {fault_id}: {kind} on clients"),
         _ => format!("fault {fault_id}: {kind} on {nodes}"),
     }
 }
@@ -68,6 +71,21 @@ impl FaultReport<'_> {
         faults.collect()
     }
 
+    /// Returns the faults in the order in which they began.
+    pub(in crate::run) fn begun(&self) -> Vec<TracedFault> {
+        let faults = self.fault_states.iter().zip(&self.plan.faults);
+        let mut begun = Vec::from_iter(faults.filter_map(|(state, planned)| {
+            Some(TracedFault {
+                at_ns: state.began_at?.0,
+                fault: (*planned.fault).clone(),
+                change: planned.change.clone(),
+                whom: (self.describe)(&state.affected),
+            })
+        }));
+        begun.sort_by_key(|fault| fault.at_ns);
+        begun
+    }
+
     /// Describes a clock whose error exceeded `bound` parts per million, if there is one. `property` depends on this
     /// bound.
     pub(in crate::run) fn broken_clock(&self, property: &str, bound: u32) -> Option<String> {
@@ -109,7 +127,10 @@ impl FaultReport<'_> {
         let idle = idle.filter_map(|((planned, state), effects)| {
             let (index, at) = (planned.file_index?, TrueTime::ZERO.after(planned.fault.at.0));
             let reason = explain(&planned.fault, state, effects.miss, end);
-            Some((index, Caveat::of_idle_fault(index, at, &reason)))
+            Some((
+                index,
+                Caveat { at_ns: at.0, ..Untested::Fault { index, reason: &reason }.caveat() },
+            ))
         });
         idle.unzip()
     }

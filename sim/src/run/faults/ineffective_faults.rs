@@ -3,7 +3,7 @@
 use super::FaultState;
 use crate::cluster::Miss;
 use crate::cluster::clock::TrueTime;
-use crate::run::outcome::AFTER_THE_END;
+use crate::run::stored_text::AFTER_THE_END;
 use crate::scenario::{Fault, FaultKind};
 
 /// The name of the count of wall clock readings.

@@ -1,0 +1,276 @@
+//! Reads `Debug` output as a tree, to compare and to shorten it. Any other text is a list of leaves.
+
+use super::values::{cut, names_in, readable};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A value in more brackets than these is a leaf.
+const MAX_DEPTH: u32 = 24;
+/// The most characters of a state, and of each side of a change.
+const MAX_STATE_CHARS: usize = 600;
+const MAX_SIDE_CHARS: usize = 120;
+/// The most changes that are listed for the same field of a collection's items.
+const MAX_SIMILAR: usize = 3;
+const MAX_FIELDS: usize = 60;
+
+/// Returns the bytes outside of brackets and quotes with their positions, and the outermost brackets themselves.
+fn outer_bytes(text: &str) -> impl Iterator<Item = (usize, u8)> {
+    let (bytes, mut depth, mut is_quoted, mut next) = (text.as_bytes(), 0_u32, false, 0);
+    std::iter::from_fn(move || {
+        loop {
+            let (at, depth_before) = (next, depth);
+            next += 1;
+            match *bytes.get(at)? {
+                b'\\' => next += 1,
+                b'\'' if !is_quoted && bytes.get(at + 2) == Some(&b'\'') => next += 2,
+                b'"' => is_quoted = !is_quoted,
+                b'(' | b'[' | b'{' if !is_quoted => depth += 1,
+                b')' | b']' | b'}' if !is_quoted => depth = depth.saturating_sub(1),
+                _ => {}
+            }
+            if !is_quoted && (depth == 0 || depth_before == 0) {
+                return Some((at, bytes[at]));
+            }
+        }
+    })
+}
+
+fn items(text: &str) -> Vec<&str> {
+    let ends = outer_bytes(text).filter(|(_, byte)| b",;".contains(byte)).map(|(at, _)| at);
+    let mut start = 0;
+    let item = |end| text[std::mem::replace(&mut start, end + 1)..end].trim();
+    ends.chain([text.len()]).map(item).filter(|item| !item.is_empty()).collect()
+}
+
+/// Splits `key: value`.
+fn entry(item: &str) -> Option<(&str, &str)> {
+    let (at, _) = outer_bytes(item).find(|(at, _)| item.as_bytes()[*at..].starts_with(b": "))?;
+    Some((&item[..at], &item[at + 2..]))
+}
+
+/// Splits `Name { a, b }` into `Name `, its bracket and its items.
+fn branch(text: &str, depth: u32) -> Option<(&str, u8, Vec<&str>)> {
+    let inside = text.strip_suffix([')', ']', '}']).filter(|_| depth < MAX_DEPTH)?;
+    let (at, bracket) = outer_bytes(inside).last().filter(|(_, byte)| b"([{".contains(byte))?;
+    Some((&text[..at], bracket, items(&inside[at + 1..])))
+}
+
+/// Sorts sets and maps. Of each collection, keeps the last `kept` items and as many with one of `names`.
+fn pruned(text: &str, kept: usize, names: &BTreeSet<String>, depth: u32) -> String {
+    let Some((head, bracket, all)) = branch(text, depth) else { return text.to_owned() };
+    let mut all: Vec<_> = all.iter().map(|item| pruned(item, kept, names, depth + 1)).collect();
+    let is_unordered = bracket == b'{' && !head.trim_end().ends_with(char::is_alphanumeric);
+    if is_unordered {
+        all.sort_by_cached_key(|item| {
+            (entry(item).map_or(item.len(), |it| it.0.len()), item.clone())
+        });
+    }
+    if (is_unordered || bracket == b'[')
+        && text.len() > MAX_SIDE_CHARS / 2
+        && all.len() > kept.saturating_add(1)
+    {
+        let (count, last) = (all.len(), all.split_off(all.len() - kept));
+        all.retain(|item| names_in(item).any(|name| names.contains(&name)));
+        all.truncate(kept);
+        all.extend(
+            (all.len() + kept < count).then(|| format!("… {} more", count - kept - all.len())),
+        );
+        all.extend(last);
+    }
+    [&text[..=head.len()], &all.join(", "), &text[text.len() - 1..]].concat()
+}
+
+fn sorted(text: &str) -> String {
+    pruned(text, usize::MAX, &BTreeSet::new(), 0)
+}
+
+/// Makes a value readable in about `max_chars`. Collections lose items before a struct loses a field.
+pub(super) fn abridged(text: &str, max_chars: usize, names: &BTreeSet<String>) -> String {
+    let with_items = |kept| readable(&pruned(text, kept, names, 0));
+    let fitting = [32, 4, 2].into_iter().map(with_items).find(|short| short.len() <= max_chars);
+    fitting.unwrap_or_else(|| cut(&with_items(1), max_chars, names))
+}
+
+/// Shortens the `Debug` output of a state to a few lines, with sets and maps in a fixed order.
+#[must_use]
+pub fn outline(state: &str) -> String {
+    abridged(state, MAX_STATE_CHARS, &BTreeSet::new())
+}
+
+/// A part of a state that differs. An added part has no old text, and a removed one no new text.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Change<'t> {
+    /// Such as `log.entries[7].term`.
+    path: String,
+    /// The length of the path before its last field.
+    parent_length: usize,
+    /// The path without indices and keys.
+    pub(super) field: String,
+    old: &'t str,
+    new: &'t str,
+}
+
+/// Returns the differences between two states. The order of sets and maps is none.
+pub(super) fn changes<'t>(old: &'t str, new: &'t str) -> Vec<Change<'t>> {
+    let mut found = Vec::new();
+    Change::default().compare_keyed((items(old), items(new)), true, 0, &mut found);
+    found
+}
+
+impl<'t> Change<'t> {
+    fn child(&self, key: &str, is_field: bool, (old, new): (&'t str, &'t str)) -> Self {
+        let dot = if self.path.is_empty() || key.is_empty() { "" } else { "." };
+        let (path, field) = match is_field || key.is_empty() {
+            true => ([&self.path, dot, key].concat(), [&self.field, dot, key].concat()),
+            false => (format!("{}[{key}]", self.path), self.field.clone()),
+        };
+        let parent_length =
+            if is_field && !key.is_empty() { self.path.len() } else { self.parent_length };
+        Self { path, parent_length, field, old, new }
+    }
+
+    fn compare(self, depth: u32, found: &mut Vec<Self>) {
+        if self.old == self.new {
+            return;
+        }
+        let both = branch(self.old, depth).zip(branch(self.new, depth));
+        // Two long variants may differ only in a late field.
+        let is_long = self.old.len().min(self.new.len()) > MAX_SIDE_CHARS;
+        let both = both.filter(|(a, b)| a.1 == b.1 && (a.0 == b.0 || is_long));
+        let Some(((head, bracket, mut old), (new_head, _, mut new))) = both else {
+            return found.push(self);
+        };
+        found.extend(
+            (head != new_head).then(|| self.child("", true, (head.trim(), new_head.trim()))),
+        );
+        // The name of a type says nothing here. The words before a bracket in a system's own description do.
+        let label = if head.starts_with(char::is_uppercase) { "" } else { head.trim_end() };
+        let parent = self.child(label, true, ("", ""));
+        if bracket == b'{' {
+            return parent.compare_keyed(
+                (old, new),
+                head.starts_with(char::is_uppercase),
+                depth,
+                found,
+            );
+        }
+        let is_wrapper = bracket == b'(' && old.len() == 1;
+        // A queue or a log may lose its beginning while it grows.
+        let shift = old.iter().position(|item| Some(item) == new.first()).unwrap_or(0);
+        if bracket == b'['
+            && old.len() > shift + 1
+            && old.last() != new.last()
+            && new.starts_with(&old[shift..])
+        {
+            let removed = old.drain(..shift).enumerate();
+            found
+                .extend(removed.map(|(at, item)| parent.child(&at.to_string(), false, (item, ""))));
+        }
+        let equal_start = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+        while old.len().min(new.len()) > equal_start && old.last() == new.last() {
+            old.pop().and(new.pop());
+        }
+        for index in equal_start..old.len().max(new.len()) {
+            let sides = [&old, &new].map(|side| side.get(index).copied().unwrap_or(""));
+            let key = if is_wrapper { String::new() } else { index.to_string() };
+            parent.child(&key, bracket == b'(', sides.into()).compare(depth + 1, found);
+        }
+    }
+
+    /// Compares the fields of a struct, the clauses of a description, or the items of a map or set.
+    fn compare_keyed(
+        &self,
+        (old, new): (Vec<&'t str>, Vec<&'t str>),
+        has_fields: bool,
+        depth: u32,
+        found: &mut Vec<Self>,
+    ) {
+        let is_single = has_fields && (old.len(), new.len()) == (1, 1);
+        let kept = &BTreeSet::from_iter(old.clone()) & &BTreeSet::from_iter(new.clone());
+        let (mut places, mut pairs) = (BTreeMap::new(), Vec::<(&str, [&str; 2])>::new());
+        for (side, all) in [old, new].into_iter().enumerate() {
+            for item in all.into_iter().filter(|item| !kept.contains(item)) {
+                let (key, value) = entry(item).unwrap_or(("", item));
+                let identity = match key {
+                    "" if is_single => String::new(),
+                    "" if has_fields => item.split(' ').next().unwrap_or(item).to_owned(),
+                    "" => sorted(item),
+                    key => key.to_owned(),
+                };
+                let same: &mut (Vec<usize>, usize) = places.entry(identity).or_default();
+                // A description may have several clauses with the same first word.
+                let place =
+                    same.0.get(same.1).copied().filter(|_| side == 1).unwrap_or(pairs.len());
+                if side == 0 {
+                    same.0.push(place)
+                } else {
+                    same.1 += 1
+                }
+                pairs.extend((place == pairs.len()).then_some((key, ["", ""])));
+                pairs[place].1[side] = value;
+            }
+        }
+        for (key, sides) in pairs {
+            self.child(key, has_fields, sides.into()).compare(depth + 1, found);
+        }
+    }
+
+    /// Returns true if something was removed, or a number went down.
+    pub(super) fn is_loss(&self) -> bool {
+        let numbers = self.old.parse::<i128>().ok().zip(self.new.parse().ok());
+        self.new.is_empty() || numbers.is_some_and(|(old, new)| old > new)
+    }
+
+    /// After a change of another field of the same deep struct, the path is only `.field`.
+    fn text(&self, previous: Option<&Self>, names: &BTreeSet<String>) -> String {
+        let [mut old, mut new] =
+            [self.old, self.new].map(|side| abridged(side, MAX_SIDE_CHARS, names));
+        let equal = |a: &str, b: &str| a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count();
+        if old == new || equal(&old, &new) > MAX_SIDE_CHARS / 3 {
+            // A long leaf is shown from shortly before its first difference.
+            let skipped = equal(self.old, self.new).saturating_sub(20);
+            let rest = |side: &str| {
+                "…".chars().take(skipped).chain(side.chars().skip(skipped)).collect::<String>()
+            };
+            [old, new] = [self.old, self.new].map(|side| cut(&rest(side), MAX_SIDE_CHARS, names));
+        }
+        let label = old.split_once(' ').map_or("", |it| it.0).to_owned() + " ";
+        let parent = &self.path[..self.parent_length];
+        let is_sibling =
+            parent.len() > 16 && previous.is_some_and(|it| it.path[..it.parent_length] == *parent);
+        match (&*readable(&self.path[if is_sibling { parent.len() } else { 0 }..]), &*old, &*new) {
+            ("", "", _) => format!("now {new}"),
+            ("", _, "") => format!("was {old}"),
+            ("", ..) => format!("{old} → {}", new.strip_prefix(&label).unwrap_or(&new)),
+            (path, "", _) => format!("{path}: +{new}"),
+            (path, _, "") => format!("{path}: -{old}"),
+            (path, ..) => format!("{path}: {old} → {new}"),
+        }
+    }
+}
+
+/// Names each changed field. Of many similar changes, gives the first, the last and one with one of `names`.
+pub(super) fn describe(changes: &[Change<'_>], names: &BTreeSet<String>) -> String {
+    let mut fields = BTreeMap::<_, Vec<_>>::new();
+    for (index, change) in changes.iter().enumerate() {
+        let own = change.path.is_empty().then_some(index);
+        fields.entry((&change.field, change.is_loss(), own)).or_default().push(index);
+    }
+    let mut fields = Vec::from_iter(fields.into_values());
+    fields.sort();
+    let more = fields.drain(fields.len().min(MAX_FIELDS)..).count();
+    let mut previous = None;
+    let texts = fields.iter().flat_map(|similar| {
+        let before = previous.filter(|_| similar.len() == 1);
+        previous = similar.last().map(|index| &changes[*index]);
+        let mut texts = Vec::from_iter(similar.iter().map(|it| changes[*it].text(before, names)));
+        if texts.len() > MAX_SIMILAR {
+            let named = texts
+                .drain(1..texts.len() - 1)
+                .find(|text| names_in(text).any(|name| names.contains(&name)));
+            let count = similar.len() - 2 - named.iter().len();
+            texts.splice(1..1, named.into_iter().chain([format!("… {count} more")]));
+        }
+        texts
+    });
+    Vec::from_iter(texts.chain((more > 0).then(|| format!("… {more} more")))).join(", ")
+}

@@ -1,0 +1,100 @@
+//! Places the evidence of a failure at the steps that it is about.
+
+use super::debug_tree::outline;
+use super::steps::Steps;
+use super::values::{names_in, round_times, sentence};
+use crate::formatting::{format_count, format_time};
+use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::run::outcome::Violation;
+use std::collections::BTreeSet;
+
+/// A longer piece of evidence is listed after the steps, and not beside its step.
+const MAX_NOTE_CHARS: usize = 120;
+
+pub(super) struct PlacedEvidence(Vec<Piece>);
+
+struct Piece {
+    step: Option<usize>,
+    /// The time and the node.
+    place: String,
+    text: String,
+    /// True if the text says no more than the step: a client's call or its reply.
+    is_told_by_step: bool,
+    /// The number of names that it shares with the description of the failure.
+    weight: usize,
+}
+
+impl PlacedEvidence {
+    /// Without `keeps_states`, leaves out evidence that only is the last state of a process.
+    pub(super) fn of(
+        violation: &Violation,
+        keeps_states: bool,
+        steps: &Steps<'_>,
+        trace: &FailureTrace,
+    ) -> Self {
+        let names: BTreeSet<_> = names_in(&violation.what).collect();
+        let pieces = violation.evidence.iter().zip(steps.of_evidence(trace, violation));
+        let ends =
+            steps.processes.values().filter_map(|process| process.end.filter(|_| !keeps_states));
+        let states: BTreeSet<_> = ends.map(|end| outline(&end.state)).collect();
+        let pieces =
+            pieces.enumerate().filter(|(_, (evidence, _))| !states.contains(&evidence.what));
+        let pieces = pieces.map(|(number, (evidence, step))| {
+            let node = evidence.node.map_or(String::new(), |node| format!(" n{node}"));
+            let is_named = trace.evidence_lines.get(number).is_some_and(Option::is_some);
+            Piece {
+                step,
+                place: format!("at {}{node}", round_times(&format_time(evidence.at_ns))),
+                text: sentence(&evidence.what, &names),
+                is_told_by_step: is_named && evidence.node.is_none(),
+                weight: names_in(&evidence.what)
+                    .collect::<BTreeSet<_>>()
+                    .intersection(&names)
+                    .count(),
+            }
+        });
+        Self(pieces.collect())
+    }
+
+    /// Returns the steps with evidence, the most important last.
+    pub(super) fn steps(&self) -> Vec<usize> {
+        let mut steps: Vec<_> =
+            self.0.iter().filter_map(|piece| Some((piece.weight, piece.step?))).collect();
+        steps.sort_unstable_by(|one, other| other.cmp(one));
+        let mut seen = BTreeSet::new();
+        steps.retain(|(_, step)| seen.insert(*step));
+        steps.into_iter().rev().map(|(_, step)| step).collect()
+    }
+
+    /// Returns the text beside a step, or `None` if it is no evidence.
+    pub(super) fn note(&self, step: usize) -> Option<String> {
+        let pieces: Vec<_> = self.0.iter().filter(|piece| piece.step == Some(step)).collect();
+        let notes = pieces
+            .iter()
+            .filter(|piece| !piece.is_told_by_step && piece.text.len() <= MAX_NOTE_CHARS);
+        (!pieces.is_empty()).then(|| notes.map(|piece| &*piece.text).collect::<Vec<_>>().join("; "))
+    }
+
+    /// Lists the evidence that the chosen steps do not show, in at most `max_lines` lines. The latest is kept.
+    pub(super) fn rest(&self, chosen: &BTreeSet<usize>, max_lines: usize) -> Vec<String> {
+        let is_shown = |piece: &&Piece| {
+            piece.step.is_some_and(|step| chosen.contains(&step))
+                && (piece.is_told_by_step || piece.text.len() <= MAX_NOTE_CHARS)
+        };
+        let rest = self.0.iter().filter(|piece| !is_shown(piece));
+        last_lines(
+            rest.map(|piece| format!("{}: {}", piece.place, piece.text)).collect(),
+            max_lines,
+            "earlier piece",
+        )
+    }
+}
+
+/// Keeps `max_lines` lines. If there are more, the first one counts those that are left out.
+pub(super) fn last_lines(mut lines: Vec<String>, max_lines: usize, earlier: &str) -> Vec<String> {
+    if lines.len() > max_lines {
+        let count = lines.len() + 1 - max_lines.max(1);
+        lines.splice(..count, [format_count(count as u64, earlier)]);
+    }
+    lines
+}

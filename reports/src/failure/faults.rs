@@ -1,0 +1,76 @@
+//! Describes the faults that came before a failure.
+
+use super::evidence::last_lines;
+use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_sim::check::HighlightKind;
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::traced::TracedFault;
+use interregnum_sim::scenario::{Fault, Scenario};
+use serde_json::Value;
+
+/// The most faults. The latest ones are listed.
+pub(super) const MAX_FAULTS: usize = 6;
+
+/// Describes the faults and changes of members of the file that began before the failure, and their end.
+pub(super) fn of_file(
+    scenario: &Scenario,
+    outcome: &Outcome,
+    begun: &[TracedFault],
+) -> Vec<String> {
+    let failed_at = outcome.violation.as_ref().map_or(0, |violation| violation.at_ns);
+    let end = outcome
+        .highlights
+        .iter()
+        .find(|it| it.kind == HighlightKind::Calm && it.at_ns <= failed_at);
+    let described = begun.iter().filter(|fault| fault.at_ns <= failed_at).map(describe);
+    let mut lines = last_lines(described.collect(), MAX_FAULTS, "earlier fault");
+    if !scenario.members().changes.is_empty() {
+        lines.insert(0, format!("at the start, the members are {}", scenario.founders()));
+    }
+    if let (Some(end), Some(calm)) = (end, &outcome.calm) {
+        let healed =
+            calm.healed.as_ref().filter(|healed| healed.len() < scenario.cluster.nodes.into());
+        let healed = healed.map(|healed| healed.iter().copied().map(NodeId).collect::<NodeSet>());
+        let limits = healed.map_or(String::new(), |healed| {
+            format!("; only {healed} are sure to work and reach each other")
+        }) + &calm
+            .hub
+            .map_or(String::new(), |hub| format!("; only the links of n{hub} are sure to work"));
+        if !lines.is_empty() || !limits.is_empty() {
+            lines.push(format!("at {}: the faults end{limits}", Span::nanos(end.at_ns)));
+        }
+    }
+    lines
+}
+
+fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> String {
+    let what = match change {
+        Some(change) if change.switch_off => {
+            format!("change of members to {whom}, then the removed nodes are switched off")
+        }
+        Some(_) => format!("change of members to {whom}"),
+        None if fault.partition.is_some() => {
+            format!("partition: nothing gets through {whom}{}", details(fault))
+        }
+        None => format!("{} on {whom}{}", fault.kind_name().replace('_', " "), details(fault)),
+    };
+    format!("at {}: {what}", Span::nanos(*at_ns))
+}
+
+/// Returns the fields of a fault that its kind and its nodes do not tell.
+fn details(fault: &Fault) -> String {
+    let Ok(Value::Object(mut fields)) = serde_json::to_value(fault) else { return String::new() };
+    let own = fields.remove(fault.kind_name()).and_then(|own| own.as_object().cloned());
+    let is_told = |(name, value): &(String, Value)| match name.as_str() {
+        "at" | "dice" | "why" | "limits" | "groups" => false,
+        "isolate" | "from" | "to" if fault.partition.is_some() => false,
+        "target" => value
+            .to_string()
+            .split(|c: char| !c.is_alphabetic())
+            .any(|word| !["", "all", "node", "nodes", "client"].contains(&word)),
+        _ => true,
+    };
+    let fields = fields.into_iter().chain(own.into_iter().flatten()).filter(is_told);
+    let text: String = fields.map(|(name, value)| format!(",{name} {value}")).collect();
+    text.replace('"', "").replace(':', ": ").replace(',', ", ")
+}

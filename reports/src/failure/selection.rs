@@ -1,0 +1,296 @@
+//! Chooses the steps that explain a failure, without knowing the protocol.
+//!
+//! Each step gets a distance from the failure. The failing step and the evidence have none. From there, the distance
+//! grows along causes: messages, syncs, timers, starts, and earlier changes of the same process. Faults, and steps that
+//! name the same rare things as the failure or do something rare, are near wherever they are. The nearest steps are chosen, but a step that
+//! changes nothing, or looks like a chosen one, counts as farther away. The unit of distances is arbitrary.
+
+use super::standstill::Repetitions;
+use super::steps::{Steps, TraceStep};
+use super::values::{names_in, variants};
+use interregnum_sim::cluster::event::EventKind as Kind;
+use interregnum_sim::run::stored_text::node_number;
+use std::cmp::Reverse;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+
+pub(super) const MAX_STEPS: usize = 24;
+/// A step at a greater distance is not shown, even if there is room. An eventful one may be twice as far.
+const MAX_DISTANCE: u32 = 36;
+/// The distance of one message.
+const HOP: u32 = 10;
+/// If there is more evidence, the less important pieces must compete with other steps.
+const MAX_EVIDENCE: usize = 6;
+
+/// The start of the search.
+pub(super) struct Origin<'o> {
+    /// The steps of the evidence, and last the failing one.
+    pub(super) steps: Vec<usize>,
+    /// The texts whose names belong to the failure, the description first.
+    pub(super) texts: Vec<&'o str>,
+    /// The nodes that the failure names.
+    pub(super) nodes: &'o [u8],
+    /// `Some` if the failure is that something did not happen.
+    pub(super) stall: Option<&'o Repetitions<'o>>,
+}
+
+/// Returns the indices of the chosen steps.
+pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> {
+    let search = Search::new(steps);
+    let mut candidates = search.distances(search.sources(origin));
+    // The standstill tells what repeats.
+    candidates
+        .retain(|index, far| *far == 0 || origin.stall.is_none_or(|it| !it.told.contains(index)));
+    // A bug may act in each step, so only its nearest step is sure to be shown.
+    let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
+    let mut chosen =
+        BTreeSet::from_iter(bugs.min_by_key(|it| candidates.get(it).unwrap_or(&u32::MAX)));
+    while chosen.len() < MAX_STEPS {
+        let cost = |(index, distance): (&usize, &u32)| {
+            let is_evidence = *distance == 0;
+            let extra = if is_evidence { 0 } else { search.dullness(*index, &chosen) };
+            (distance + extra, Reverse(*index))
+        };
+        let is_worthwhile = |(cost, index): &(u32, Reverse<usize>)| {
+            *cost <= MAX_DISTANCE * if search.is_eventful(index.0) { 2 } else { 1 }
+        };
+        let Some((_, Reverse(index))) = candidates.iter().map(cost).filter(is_worthwhile).min()
+        else {
+            break;
+        };
+        candidates.remove(&index);
+        chosen.insert(index);
+    }
+    chosen
+}
+
+struct Search<'s, 't> {
+    steps: &'s Steps<'t>,
+    /// The names in each step, and the steps with each name.
+    names: Vec<BTreeSet<String>>,
+    steps_by_name: BTreeMap<String, Vec<usize>>,
+}
+
+impl<'s, 't> Search<'s, 't> {
+    fn new(steps: &'s Steps<'t>) -> Self {
+        let (mut names, mut steps_by_name) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        for (index, step) in steps.all.iter().enumerate() {
+            let own: BTreeSet<_> =
+                step.lines.iter().flat_map(|line| names_in(&line.what)).collect();
+            own.iter().for_each(|name| steps_by_name.entry(name.clone()).or_default().push(index));
+            names.push(own);
+        }
+        Self { steps, names, steps_by_name }
+    }
+
+    fn is_routine(&self, index: usize) -> bool {
+        self.steps.shape_counts[self.steps.all[index].shape] > 6.max(self.steps.all.len() / 30)
+    }
+
+    /// Returns true if a step changes the state, and is neither a tick nor a part of the first start.
+    fn is_eventful(&self, index: usize) -> bool {
+        !self.steps.all[index].fields.is_empty() && self.dullness(index, &BTreeSet::new()) == 0
+    }
+
+    /// Returns 1 for a name that most steps have, and one more for each halving of its share.
+    fn rarity(&self, name: &str) -> u32 {
+        self.steps_by_name
+            .get(name)
+            .map_or(0, |with| (self.steps.all.len() / with.len()).ilog2() + 1)
+    }
+
+    /// Returns the steps at which the search begins, with their distances.
+    fn sources(&self, origin: &Origin<'_>) -> Vec<(u32, usize)> {
+        let all = &self.steps.all;
+        let evidence = origin.steps.iter().rev().enumerate();
+        let mut sources: Vec<_> = evidence
+            .map(|(age, step)| (if age < MAX_EVIDENCE { 0 } else { 2 * HOP }, *step))
+            .collect();
+        let is_involved = |name: &str| {
+            origin.nodes.is_empty()
+                || node_number(name).is_some_and(|node| origin.nodes.contains(&node))
+        };
+        let disturbances = (0..all.len()).rev().filter(|index| all[*index].is_disturbance());
+        let aside = |index: usize| if is_involved(all[index].actor()) { 0 } else { HOP };
+        sources.extend(
+            (HOP..).step_by(2).zip(disturbances).map(|(age, index)| (age + aside(index), index)),
+        );
+        // The state of another node may be the other half of a contradiction.
+        let mut explained = BTreeSet::new();
+        for (index, step) in all.iter().enumerate().rev() {
+            let lasting =
+                step.fields.iter().filter(|field| explained.insert((step.actor(), *field)));
+            let is_latest = self
+                .steps
+                .processes
+                .get(step.actor())
+                .is_some_and(|it| it.latest_change == Some(index));
+            let explains_state = (lasting.count() > 0 || is_latest) && is_involved(step.actor());
+            // In a reduced run, each fault is needed. So is probably each message that one has touched.
+            let is_odd = step.arrival.is_some() && step.changes_state() || step.has_bug();
+            let reasons = [
+                (is_odd, 3 * HOP / 2),
+                (explains_state, 2 * HOP),
+                (
+                    self.is_eventful(index),
+                    if self.is_routine(index) { MAX_DISTANCE } else { 5 * HOP / 2 },
+                ),
+            ];
+            sources.extend(reasons.iter().find(|reason| reason.0).map(|reason| (reason.1, index)));
+        }
+        // A new leader may lack what the former one told its clients.
+        let mut latest_claims = BTreeMap::new();
+        let is_new_claim = |index: &usize| {
+            let claim = all[*index]
+                .lines
+                .iter()
+                .find(|line| line.kind == Kind::Fact && line.logged().is_none());
+            claim.map(|line| variants(&line.what).next()).is_some_and(|claim| {
+                latest_claims.insert(all[*index].actor(), claim) != Some(claim)
+            })
+        };
+        let claims: Vec<_> = (0..all.len()).filter(is_new_claim).collect();
+        sources.extend((5 * HOP / 2..).step_by(4).zip(claims.into_iter().rev()));
+        let failing = origin.steps.last().map(|step| &self.names[*step]);
+        let texts = origin.texts.iter().map(|text| names_in(text).collect());
+        let groups: Vec<BTreeSet<_>> = texts.chain(failing.cloned()).collect();
+        for (number, names) in groups.iter().enumerate() {
+            sources.extend(self.namesakes(names, if number == 0 { HOP / 2 } else { HOP }));
+        }
+        sources.extend(origin.stall.iter().flat_map(|_| self.sources_of_stall(origin)));
+        sources
+    }
+
+    /// What followed an open call shows where it got stuck. So may a lost message, and what a process did for the last time.
+    fn sources_of_stall(&self, origin: &Origin<'_>) -> Vec<(u32, usize)> {
+        let mut following = BTreeMap::from_iter(origin.steps.last().map(|call| (*call, HOP)));
+        let (mut last_times, mut sources) = (BTreeMap::new(), Vec::new());
+        for (index, step) in self.steps.all.iter().enumerate() {
+            let cause = step.cause.and_then(|cause| following.get(&cause));
+            following.extend(cause.map(|distance| (index, distance + HOP / 3)));
+            let is_timer = step.kind == Kind::Fired;
+            last_times
+                .insert((step.actor(), step.shape), (if is_timer { HOP } else { 2 * HOP }, index));
+            let mut fates = step.lines.iter().filter_map(|line| self.steps.fates.get(&line.line));
+            sources.extend(
+                fates.any(|fate| fate.kind == Kind::Dropped).then_some((3 * HOP / 2, index)),
+            );
+        }
+        sources.extend(last_times.into_values());
+        sources.extend(following.into_iter().map(|(index, distance)| (distance, index)));
+        sources
+    }
+
+    /// Returns the steps with some of these names. One with all of them has the distance `least`, unless they are common.
+    fn namesakes(&self, names: &BTreeSet<String>, least: u32) -> Vec<(u32, usize)> {
+        let mut shared = BTreeMap::<usize, u32>::new();
+        for (name, with) in names.iter().filter_map(|name| self.steps_by_name.get_key_value(name)) {
+            with.iter()
+                .for_each(|index| *shared.entry(*index).or_default() += self.rarity(name).pow(2));
+        }
+        let whole = names.iter().map(|name| self.rarity(name).pow(2)).sum::<u32>().max(16);
+        // A snapshot names nearly everything.
+        let bulk = |index: usize| {
+            u32::try_from(self.names[index].len().saturating_sub(8)).unwrap_or(MAX_DISTANCE)
+        };
+        shared
+            .into_iter()
+            .map(|(index, part)| (least + 4 * HOP - 4 * HOP * part / whole + bulk(index), index))
+            .collect()
+    }
+
+    fn distances(&self, sources: Vec<(u32, usize)>) -> BTreeMap<usize, u32> {
+        let mut queue: BinaryHeap<_> =
+            sources.into_iter().map(|(far, step)| (Reverse(far), step)).collect();
+        let mut distances = BTreeMap::new();
+        while let Some((Reverse(distance), index)) = queue.pop() {
+            if distance > MAX_DISTANCE || distances.len() > 100 * MAX_STEPS {
+                break;
+            }
+            if let Entry::Vacant(unknown) = distances.entry(index) {
+                unknown.insert(distance);
+                queue.extend(
+                    self.causes(index)
+                        .into_iter()
+                        .map(|(far, step)| (Reverse(distance + far), step)),
+                );
+            }
+        }
+        distances
+    }
+
+    /// Returns the steps on which a step depends, with their distances from it.
+    fn causes(&self, index: usize) -> Vec<(u32, usize)> {
+        let (all, step) = (&self.steps.all, &self.steps.all[index]);
+        let direct = step.cause.map(|cause| match step.kind {
+            Kind::Fired if all[cause].shape == all[index].shape => (3 * HOP, cause),
+            Kind::Fired => (3 * HOP / 2, cause),
+            Kind::Delivered => (HOP - 2, cause),
+            _ => (HOP / 3, cause),
+        });
+        let mut causes: Vec<_> = direct.into_iter().collect();
+        causes.extend(step.previous_change.map(|change| (HOP, change)));
+        for line in &step.lines {
+            let earlier = match line.kind {
+                Kind::Forgotten => line.cause.and_then(|write| self.steps.step_of_line.get(&write)),
+                Kind::Replied => line.call().and_then(|id| self.steps.calls.get(&id)),
+                _ => None,
+            };
+            causes.extend(earlier.map(|earlier| (HOP, *earlier)));
+        }
+        // A process acts on what it remembers, so the step in which it learned a name matters.
+        for name in self.names[index].iter().filter(|name| self.rarity(name) > 2) {
+            let mut earlier = self.steps_by_name[name].iter().take_while(|other| **other < index);
+            let first = earlier.find(|other| all[**other].actor() == step.actor());
+            causes.extend(first.map(|first| (3 * HOP / 2, *first)));
+        }
+        causes
+    }
+
+    /// Returns the distance to add for a step that tells little beside the chosen ones.
+    fn dullness(&self, index: usize, chosen: &BTreeSet<usize>) -> u32 {
+        let (all, step) = (&self.steps.all, &self.steps.all[index]);
+        if step.is_disturbance() {
+            // The processes of a node often stop and start together.
+            let moment =
+                |step: &TraceStep<'_>| (step.kind, step.first().at_ns, node_number(step.actor()));
+            let is_told = step.lines.len() == 1
+                && chosen.iter().any(|other| moment(&all[*other]) == moment(step));
+            return if is_told { MAX_DISTANCE } else { 0 };
+        }
+        let before_disk =
+            |step: &&TraceStep<'_>| step.cause.filter(|_| step.kind == Kind::DiskDone);
+        let origins = std::iter::successors(Some(step), |step| Some(&all[before_disk(step)?]));
+        let origin = origins.take(MAX_STEPS).last().unwrap_or(step);
+        let own = match (step.changes_state(), step.lines.len() > 1) {
+            _ if step.kind == Kind::Asked && self.steps.fates.contains_key(&step.first().line) => {
+                MAX_DISTANCE
+            }
+            _ if origin.kind == Kind::Booted
+                && origin.is_disturbance()
+                && step.fields.is_empty() =>
+            {
+                3 * HOP / 2
+            }
+            _ if origin.kind == Kind::Booted && !origin.is_disturbance()
+                || origin.first().at_ns == 0 =>
+            {
+                MAX_DISTANCE
+            }
+            (false, _) if step.kind == Kind::Noticed => 2 * HOP,
+            (true, _) => 0,
+            (false, true) => HOP / 2,
+            (false, false) => 3 * HOP / 2,
+        };
+        let similar = chosen.iter().filter(|other| all[**other].shape == all[index].shape);
+        let repeated: u32 = similar
+            .map(|other| if all[*other].actor() == step.actor() { HOP } else { HOP / 2 })
+            .sum();
+        own + repeated
+            + if self.is_routine(index) && (!step.changes_state() || step.kind == Kind::Fired) {
+                HOP
+            } else {
+                0
+            }
+    }
+}

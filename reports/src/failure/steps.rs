@@ -1,0 +1,329 @@
+//! Groups the lines of a trace into steps: one input of a process with its effects, or one disturbance of a node.
+
+use super::debug_tree::{Change, changes};
+use super::values::variants;
+use interregnum_core::CallId;
+use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::cluster::event::EventKind as Kind;
+use interregnum_sim::run::outcome::{TraceLine, Violation};
+use interregnum_sim::run::stored_text::node_number;
+use interregnum_sim::run::trace::StepEnd;
+use interregnum_sim::run::traced::{Detail, TracedEvent};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The states of the last steps are compared for the selection, up to this number of bytes.
+const MAX_COMPARED_BYTES: usize = 4 << 20;
+/// A message that takes longer than this, and five times the median, is late.
+const MIN_LATE_NS: u64 = 10_000_000;
+
+/// What the network did to a message.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Arrival {
+    Repeated,
+    Overtaken,
+    Late,
+}
+
+/// A step of a run. Other steps are named by their indices.
+pub(super) struct TraceStep<'t> {
+    pub(super) kind: Kind,
+    /// The input or the disturbance, and then its effects. If the process only waited for its disk, the end of the sync
+    /// and its effects follow.
+    pub(super) lines: Vec<&'t TracedEvent>,
+    /// The step that sent the message, began the sync, armed the timer or stopped the process.
+    pub(super) cause: Option<usize>,
+    /// The latest earlier step of the process that changed its state or its disk.
+    pub(super) previous_change: Option<usize>,
+    /// The process before and after the step, as far as the trace knows.
+    pub(super) before: Option<&'t StepEnd>,
+    pub(super) after: Option<&'t StepEnd>,
+    pub(super) arrival: Option<Arrival>,
+    /// The changed fields, each with true for a loss. Empty for early steps of a run with large states.
+    pub(super) fields: BTreeSet<(String, bool)>,
+    /// Steps with the same kinds of input, effects and changes have the same number.
+    pub(super) shape: usize,
+}
+
+impl<'t> TraceStep<'t> {
+    pub(super) fn first(&self) -> &'t TracedEvent {
+        self.lines[0]
+    }
+
+    /// Returns the process, or the client of a call that no process received.
+    pub(super) fn actor(&self) -> &'t str {
+        self.first().ends()[0].unwrap_or("")
+    }
+
+    pub(super) fn has(&self, kind: Kind) -> bool {
+        self.lines.iter().any(|line| line.kind == kind)
+    }
+
+    pub(super) fn has_bug(&self) -> bool {
+        self.lines.iter().any(|line| line.has_bug)
+    }
+
+    /// A restart is compared with the state before the stop, which shows what it has forgotten.
+    pub(super) fn changes(&self) -> Vec<Change<'t>> {
+        self.before.zip(self.after).map_or(Vec::new(), |(old, new)| changes(&old.state, &new.state))
+    }
+
+    pub(super) fn changes_state(&self) -> bool {
+        let is_new = |after: &StepEnd| self.before.is_none_or(|before| before.state != after.state);
+        self.after.is_some_and(is_new) || self.has(Kind::Written)
+    }
+
+    /// Returns true if a fault has caused the step, or a process has ended.
+    pub(super) fn is_disturbance(&self) -> bool {
+        use Kind::*;
+        let kinds =
+            [Crashed, Halted, Paused, Resumed, ClockChanged, Forgotten, Damaged, Replaced, Misread];
+        // A process can be told of the end of one that has never run.
+        let is_exit = self.kind == ToldExit && self.first().detail != Some(Detail::Life(0));
+        is_restart(self.first()) || is_exit || kinds.into_iter().any(|kind| self.has(kind))
+    }
+
+    /// Returns the timers that the step has armed, each with the time at which it is due.
+    pub(super) fn armed_timers(&self) -> impl Iterator<Item = &'t (String, u64)> {
+        let timers = self.after.into_iter().flat_map(|after| &after.timers);
+        timers.filter(|timer| self.before.is_none_or(|before| !before.timers.contains(timer)))
+    }
+}
+
+pub(super) fn is_restart(line: &TracedEvent) -> bool {
+    line.kind == Kind::Booted && line.detail != Some(Detail::Life(1)) && line.at_ns > 0
+}
+
+const fn is_input(kind: Kind) -> bool {
+    use Kind::{Booted, Called, Delivered, DiskDone, Fired, Noticed, ToldExit};
+    matches!(kind, Delivered | Fired | Called | Noticed | DiskDone | ToldExit | Booted)
+}
+
+/// The steps of a run, and the links between their lines.
+#[derive(Default)]
+pub(super) struct Steps<'t> {
+    pub(super) all: Vec<TraceStep<'t>>,
+    /// The step of each line, by its number. The fate of an effect belongs to the step of that effect.
+    pub(super) step_of_line: BTreeMap<u64, usize>,
+    /// For each effect, the first line that it caused, such as `durable`, `forgotten` or `dropped`.
+    pub(super) fates: BTreeMap<u64, &'t TracedEvent>,
+    /// The step in which a process received each call, or else in which the client made it.
+    pub(super) calls: BTreeMap<CallId, usize>,
+    /// The step that replied to each call.
+    pub(super) replies: BTreeMap<CallId, usize>,
+    /// The number of the first line after the last gap.
+    pub(super) complete_from: u64,
+    pub(super) shape_counts: Vec<usize>,
+    pub(super) damaged_places: BTreeSet<&'t str>,
+    pub(super) processes: BTreeMap<&'t str, Process<'t>>,
+}
+
+/// A process after its latest step.
+#[derive(Default)]
+pub(super) struct Process<'t> {
+    pub(super) latest: usize,
+    pub(super) latest_change: Option<usize>,
+    /// The kind of its latest start, stop, pause or end of a pause.
+    pub(super) condition: Option<Kind>,
+    /// Its latest state, even if it has stopped since. `None` after a gap.
+    pub(super) end: Option<&'t StepEnd>,
+    /// The step that has armed each timer.
+    timers: BTreeMap<&'t str, usize>,
+}
+
+impl<'t> Steps<'t> {
+    pub(super) fn of(trace: &'t FailureTrace) -> Self {
+        let (mut steps, mut ends) = (Self::default(), trace.step_ends.iter().peekable());
+        let mut next_line = 0;
+        for line in &trace.events {
+            if std::mem::replace(&mut next_line, line.line.saturating_add(1)) != line.line {
+                steps.complete_from = line.line;
+                steps.processes.values_mut().for_each(|process| process.end = None);
+            }
+            steps.add_line(line.kind, line);
+            while let Some(end) = ends.next_if(|end| end.line_count <= line.line.saturating_add(1))
+            {
+                steps.end_step(end);
+            }
+        }
+        steps.find_shapes();
+        steps.find_odd_arrivals();
+        steps
+    }
+
+    fn find_shapes(&mut self) {
+        let (mut numbers, mut byte_count) = (BTreeMap::new(), 0);
+        for step in self.all.iter_mut().rev() {
+            byte_count +=
+                step.after.filter(|_| step.changes_state()).map_or(0, |end| end.state.len());
+            if byte_count < MAX_COMPARED_BYTES {
+                step.fields =
+                    step.changes().iter().map(|it| (it.field.clone(), it.is_loss())).collect();
+            }
+            // The variant that matters is often inside an envelope or two.
+            let kinds = step
+                .lines
+                .iter()
+                .map(|line| (line.kind, Vec::from_iter(variants(line.value()).take(3))));
+            let shape =
+                (BTreeSet::from_iter(kinds), step.fields.clone(), step.armed_timers().count());
+            step.shape = *numbers.entry(shape).or_insert(self.shape_counts.len());
+            self.shape_counts.resize(numbers.len(), 0);
+            self.shape_counts[step.shape] += 1;
+        }
+    }
+
+    fn find_odd_arrivals(&mut self) {
+        let delay = |step: &TraceStep<'_>| step.first().at_ns.checked_sub(step.first().sent_at_ns?);
+        let mut delays = Vec::from_iter(self.all.iter().filter_map(delay));
+        delays.sort_unstable();
+        let late = MIN_LATE_NS.max(delays.get(delays.len() / 2).unwrap_or(&0).saturating_mul(5));
+        let mut links = BTreeMap::<_, BTreeSet<u64>>::new();
+        for step in &mut self.all {
+            step.arrival = (delay(step) > Some(late)).then_some(Arrival::Late);
+            let Some(sent) = step.first().cause.filter(|_| step.kind == Kind::Delivered) else {
+                continue;
+            };
+            let arrived = links.entry(step.first().ends()).or_default();
+            if !arrived.insert(sent) {
+                step.arrival = Some(Arrival::Repeated);
+            } else if arrived.last() != Some(&sent) {
+                step.arrival = Some(Arrival::Overtaken);
+            }
+        }
+    }
+
+    fn add_line(&mut self, kind: Kind, line: &'t TracedEvent) {
+        let cause = line.cause.and_then(|cause| self.step_of_line.get(&cause).copied());
+        if let Some(cause) = line.cause {
+            let fate = self.fates.entry(cause).or_insert(line);
+            // One copy of a message is enough.
+            *fate = if kind == Kind::Delivered { line } else { *fate };
+        }
+        let process = line.process.as_deref().and_then(|name| self.processes.get(name));
+        let latest = process.map(|process| process.latest);
+        let owner = match kind {
+            Kind::FaultBegan | Kind::FaultEnded | Kind::Calm => return,
+            Kind::ClockChanged if line.detail == Some(Detail::ClockRestart) => return,
+            Kind::Dropped | Kind::Durable | Kind::Erased if cause.is_none() => return,
+            Kind::Dropped | Kind::Durable | Kind::Erased | Kind::Answered if cause.is_some() => {
+                return self.step_of_line.extend(cause.map(|step| (line.line, step)));
+            }
+            Kind::DiskDone => latest.filter(|_| cause == latest),
+            Kind::Forgotten | Kind::Damaged | Kind::Misread => latest.filter(|latest| {
+                self.all[*latest].lines.last().is_some_and(|last| last.at_ns == line.at_ns)
+            }),
+            Kind::Sent | Kind::Written | Kind::Replied | Kind::Notified => latest,
+            Kind::Fact | Kind::Probe | Kind::Halted => latest,
+            _ => None,
+        };
+        // After a gap in the trace, the input of an effect is unknown.
+        let is_step_known = |owner: &usize| {
+            let last = self.all[*owner].lines.last();
+            is_input(kind) || last.is_some_and(|last| last.at_ns == line.at_ns)
+        };
+        let index =
+            owner.filter(is_step_known).unwrap_or_else(|| self.begin_step(kind, line, cause));
+        self.all[index].lines.push(line);
+        self.step_of_line.insert(line.line, index);
+        match (kind, &line.detail) {
+            (Kind::Asked, Some(Detail::Call(id))) => self.calls.extend([(*id, index)]),
+            (Kind::Called, Some(Detail::Call(id))) => {
+                self.calls.insert(*id, index);
+                self.step_of_line.extend(line.cause.map(|asked| (asked, index)));
+            }
+            (Kind::Replied, Some(Detail::Call(id))) => self.replies.extend([(*id, index)]),
+            (Kind::Damaged, Some(Detail::Place { name, .. })) => {
+                self.damaged_places.extend([&**name])
+            }
+            _ => {}
+        }
+        self.follow_process(index, kind);
+    }
+
+    fn begin_step(&mut self, kind: Kind, line: &'t TracedEvent, cause: Option<usize>) -> usize {
+        let process = line.process.as_deref().and_then(|name| self.processes.get(name));
+        let cause = match kind {
+            Kind::Asked | Kind::Called => None,
+            Kind::Fired => process.and_then(|process| process.timers.get(&*line.what).copied()),
+            Kind::Booted => process.and_then(|process| process.latest_change),
+            // A sync at the start may cover no write.
+            Kind::DiskDone => cause.or(process
+                .and_then(|process| process.latest_change)
+                .filter(|change| self.all[*change].kind == Kind::Booted)),
+            Kind::Resumed => process.map(|process| process.latest),
+            _ => cause,
+        };
+        self.all.push(TraceStep {
+            kind,
+            lines: Vec::new(),
+            cause,
+            previous_change: process.and_then(|process| process.latest_change),
+            before: process.and_then(|process| process.end),
+            after: None,
+            arrival: None,
+            fields: BTreeSet::new(),
+            shape: 0,
+        });
+        self.all.len() - 1
+    }
+
+    /// Records that the step has got a line of this kind.
+    fn follow_process(&mut self, index: usize, kind: Kind) {
+        let step = &self.all[index];
+        if matches!(step.kind, Kind::Asked | Kind::Answered) {
+            return;
+        }
+        let process = self.processes.entry(step.actor()).or_default();
+        process.latest = index;
+        if matches!(kind, Kind::Written | Kind::Crashed | Kind::Booted) {
+            process.latest_change = Some(index);
+        }
+        if matches!(
+            kind,
+            Kind::Booted | Kind::Crashed | Kind::Halted | Kind::Paused | Kind::Resumed
+        ) {
+            process.condition = Some(kind);
+        }
+    }
+
+    fn end_step(&mut self, end: &'t StepEnd) {
+        let Some(process) = self.processes.get_mut(&*end.process) else { return };
+        let step = &mut self.all[process.latest];
+        (step.after, process.end) = (Some(end), Some(end));
+        process.timers.extend(step.armed_timers().map(|(name, _)| (&**name, process.latest)));
+        if step.changes_state() {
+            process.latest_change = Some(process.latest);
+        }
+    }
+
+    /// Returns the last step with a line at this time, on this node if one is given.
+    pub(super) fn at(&self, lines: &[TraceLine], at_ns: u64, node: Option<u8>) -> Option<usize> {
+        let is_on_node = |line: &TraceLine| {
+            node.is_none() || line.process.as_deref().and_then(node_number) == node
+        };
+        let lines = lines.iter().rev().filter(|line| line.at_ns == at_ns && is_on_node(line));
+        lines.filter_map(|line| self.step_of_line.get(&line.line).copied()).next()
+    }
+
+    /// Returns the step of each piece of evidence. A call is shown where it is answered.
+    pub(super) fn of_evidence(
+        &self,
+        trace: &FailureTrace,
+        violation: &Violation,
+    ) -> Vec<Option<usize>> {
+        let step_of = |(number, evidence): (usize, &interregnum_sim::check::Evidence)| {
+            let Some(line) = trace.evidence_lines.get(number).copied().flatten() else {
+                return self.at(&trace.lines, evidence.at_ns, evidence.node);
+            };
+            let index = *self.step_of_line.get(&line)?;
+            let is_call = evidence.node.is_none() && self.all[index].kind == Kind::Called;
+            let reply = self.all[index]
+                .first()
+                .call()
+                .and_then(|id| self.replies.get(&id))
+                .filter(|_| is_call);
+            Some(*reply.unwrap_or(&index))
+        };
+        violation.evidence.iter().enumerate().map(step_of).collect()
+    }
+}

@@ -1,0 +1,339 @@
+use super::debug_tree::{changes, describe};
+use super::values::{cut, names_in, readable, round_times, tokens};
+use super::*;
+use crate::test_data;
+use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::check::Evidence;
+use interregnum_sim::cluster::event::EventKind;
+use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine};
+use interregnum_sim::run::trace::StepEnd;
+use proptest::prelude::*;
+
+/// Parses lines such as `n1<n0 delivered Vote(3) ^4 => leads: true`: the process and its peer, the kind, the details,
+/// the index of the line that caused it, and the state at the end of the step. A step takes one millisecond.
+fn trace(text: &str) -> FailureTrace {
+    let (mut trace, mut event) = (FailureTrace::default(), 0);
+    for (line, text) in (0..).zip(text.lines().map(str::trim)) {
+        let (text, state) = text.split_once(" => ").unwrap_or((text, ""));
+        let (text, cause) = text.split_once(" ^").unwrap_or((text, ""));
+        let mut words = text.splitn(3, ' ');
+        let (ends, kind, what) =
+            (words.next().unwrap(), words.next().unwrap(), words.next().unwrap_or(""));
+        let (process, peer) = ends
+            .split_once('<')
+            .map_or((ends, None), |(process, peer)| (process, Some(peer.to_owned())));
+        event += u64::from(!["sent", "written", "replied", "forgotten"].contains(&kind));
+        let (process, kind, what) = (process.to_owned(), kind.to_owned(), what.to_owned());
+        if !state.is_empty() {
+            let mut end = StepEnd::default();
+            (end.line_count, end.process, end.state) =
+                (line + 1, process.clone(), state.to_owned());
+            trace.step_ends.push(end);
+        }
+        let (at_ns, cause) = (event * 1_000_000, cause.parse().ok());
+        trace.lines.push(TraceLine {
+            line,
+            event,
+            at_ns,
+            kind,
+            process: Some(process),
+            peer,
+            what,
+            cause,
+            state: None,
+        });
+    }
+    trace.events = FailureTrace::of_stored(&trace.lines).events;
+    trace
+}
+
+fn failed(trace: &FailureTrace, what: &str, evidence: Vec<Evidence>) -> Outcome {
+    let mut outcome = test_data::outcome(1, Observed::Violated, 0);
+    let violation = outcome.violation.as_mut().unwrap();
+    (violation.what, violation.evidence, violation.nodes) = (what.to_owned(), evidence, Vec::new());
+    violation.at_ns = trace.lines.last().map_or(0, |line| line.at_ns);
+    outcome
+}
+
+fn told(outcome: &Outcome, trace: &FailureTrace) -> Vec<String> {
+    let steps = Explanation::of_trace(outcome, trace).0.steps;
+    steps.iter().map(|step| format!("{} {}", step.process, step.what)).collect()
+}
+
+const NOISE: &str = "n2 fired Beat\nn2<n3 sent Ping\n";
+
+#[test]
+fn a_node_that_is_switched_off_does_not_lose_power() {
+    let trace = trace("n1 crashed SwitchedOff\nn0 crashed Power");
+    let switched_off = "n1 is switched off by the operator, as the change is complete";
+    assert_eq!(told(&failed(&trace, "", Vec::new()), &trace), [switched_off, "n0 loses power"]);
+}
+
+#[test]
+fn causes_are_followed_and_nothing_is_added() {
+    let trace = trace(&format!(
+        "n0 fired Retry
+         n0<n1 sent Store(7)
+         n1<n0 delivered Store(7) ^1
+         n1 written vol0#1 Value(7)
+         n1 durable on n1 vol0#1 Value(7) ^3
+         {}n1 disk-done Synced () ^4
+         n1<n0 sent Stored",
+        NOISE.repeat(50)
+    ));
+    let expected = [
+        "n0 timer Retry fires: sends Store(7) to n1",
+        "n1 gets Store(7) from n0: writes Value(7); after the sync, sends Stored to n0",
+    ];
+    let mut outcome = failed(&trace, "wrong", Vec::new());
+    outcome.violation.as_mut().unwrap().nodes = vec![1];
+    assert_eq!(told(&outcome, &trace), expected);
+}
+
+#[test]
+fn a_lost_write_is_shown_with_its_content() {
+    let trace = trace(&format!(
+        "n1<n0 delivered Ask(4)
+         n1 written vol0#1 Term(4) => term: 4, leads: false
+         n1 crashed Power
+         n1 forgotten on n1 vol0#1 ^1
+         n1 booted life 2 => term: 0, leads: false
+         {}n1<n3 delivered Ask(4) => term: 4, leads: false",
+        NOISE.repeat(50)
+    ));
+    let outcome = failed(&trace, "wrong", Vec::new());
+    let expected = [
+        "n1 gets Ask(4) from n0: writes Term(4) (lost at 2ms)",
+        "n1 loses power: loses the unsynced write Term(4)",
+        "n1 restarts",
+        "n1 gets Ask(4) from n3",
+    ];
+    assert_eq!(told(&outcome, &trace), expected);
+    assert_eq!(Explanation::of_trace(&outcome, &trace).0.steps[3].change, "term: 0 → 4");
+}
+
+#[test]
+fn an_earlier_step_with_a_rare_name_is_added_and_one_with_a_common_name_is_not() {
+    let noise = "n2 fired Beat\nn2<n3 sent Ping { ballot: b1 }\n".repeat(50);
+    let trace = trace(&format!(
+        "n3 fired Flush\nn3 written vol0#9 Entry {{ slot: s31 }}\n{noise}n1 fired Apply"
+    ));
+    let steps = told(&failed(&trace, "n1 treats s31 of b1 as chosen", Vec::new()), &trace);
+    assert_eq!(
+        steps,
+        [
+            "n3 timer Flush fires: writes Entry {slot: s31} (not yet durable)",
+            "n1 timer Apply fires"
+        ]
+    );
+}
+
+#[test]
+fn evidence_is_at_the_event_that_the_check_names_whatever_its_words() {
+    let mut trace = trace("n1/p1 fired Grant\nn1/p2 fired Revoke\nn0 fired Fail");
+    trace.lines[1].at_ns = trace.lines[0].at_ns;
+    trace.events[1].text = trace.lines[1].clone();
+    let marked = |trace: &FailureTrace, what: &str| {
+        let evidence =
+            Evidence { at_ns: trace.lines[0].at_ns, node: Some(1), what: what.to_owned() };
+        let steps = Explanation::of_trace(&failed(trace, "wrong", vec![evidence]), trace).0.steps;
+        steps.into_iter().find(|step| step.evidence.as_deref() == Some(what)).unwrap().process
+    };
+    assert_eq!(
+        marked(&trace, "Grant"),
+        "n1/p2",
+        "without a name, it is the node's last step of that time"
+    );
+    trace.evidence_lines = vec![Some(0)];
+    assert_eq!([marked(&trace, "Grant"), marked(&trace, "Revoke")], ["n1/p1", "n1/p1"]);
+}
+
+#[test]
+fn a_stall_names_the_oldest_open_call_and_each_state() {
+    let mut trace = trace(
+        "n0 called call-1.1 Get
+         n0 crashed Crash
+         n1 called call-2.1 Put(5) => waiting
+         n1 called call-3.1 Put(6) => waiting",
+    );
+    trace.step_ends[1].timers = vec![("Retry".to_owned(), 254_000_000)];
+    let outcome =
+        Outcome { observed: Observed::Stalled, ..failed(&trace, "no answer", Vec::new()) };
+    let expected = [
+        "The oldest open call is client 2's Put(5), at n1 since 3ms.",
+        "n1 made its last step at 4ms, and has armed Retry for 250ms: waiting",
+        "n0 is down",
+    ];
+    assert_eq!(Explanation::of_trace(&outcome, &trace).0.leads, expected);
+}
+
+#[test]
+fn evidence_without_a_shown_step_is_listed() {
+    let trace =
+        trace(&(0..20).map(|number| format!("n0 fired Tick({number})\n")).collect::<String>());
+    let evidence = trace.lines.iter().map(|line| Evidence {
+        at_ns: line.at_ns,
+        node: Some(0),
+        what: format!("saw s{}", line.line),
+    });
+    let explanation =
+        Explanation::of_trace(&failed(&trace, "s1 is wrong", evidence.collect()), &trace).0;
+    let notes: Vec<_> =
+        explanation.steps.iter().filter_map(|step| step.evidence.as_deref()).collect();
+    assert_eq!(notes[0], "saw s1", "it has the name of the failure");
+    let counted: usize =
+        explanation.leads[0].strip_suffix(" earlier pieces").unwrap().parse().unwrap();
+    assert_eq!(notes.len() + counted + explanation.leads.len() - 1, 20);
+}
+
+#[test]
+fn values_are_made_readable() {
+    assert_eq!(
+        readable("Read { block: block 0 } gave Value(Some(4294967354))"),
+        "Read {block: 0} gave Value(v1.58)"
+    );
+    assert_eq!(
+        round_times("for 12.795555556s; the bound is 12.795555556s, 57.134182ms"),
+        "for 12.795s; the bound is 12.795s, 57ms"
+    );
+    assert_eq!(
+        round_times("until 2.000104s, not 2.000109s"),
+        "until 2.000104s, not 2.000109s",
+        "different times stay different"
+    );
+    let names: Vec<_> =
+        names_in("n4's b3.n2 of client 3 in vol0#4 at 2.5s: term: 7, Vote(7)").collect();
+    assert_eq!(names, ["b3.n2", "term 7", "7"]);
+    let long = format!("Log {{{}slot: s31, {}last: 9}}", "a: 1, ".repeat(30), "b: 2, ".repeat(30));
+    assert_eq!(
+        cut(&long, 30, &["s31".to_owned()].into()),
+        "Log {a: 1, a: 1, a: 1, a: 1 … slot: s31 … last: 9}"
+    );
+}
+
+fn changed(old: &str, new: &str) -> String {
+    describe(&changes(old, new), &[].into())
+}
+
+#[test]
+fn changes_have_their_paths() {
+    for (old, new, expected) in [
+        ("V { term: 1, votes: {n0} }", "V { term: 2, votes: {n1, n0} }", "term: 1 → 2, votes: +n1"),
+        (
+            "A(B { log: [E { t: 1 }, E { t: 2 }] })",
+            "A(B { log: [E { t: 1 }, E { t: 3 }] })",
+            "log[1].t: 2 → 3",
+        ),
+        (
+            r#"A { m: {"}, ": {1, 2}, '"': (3, 4)} }"#,
+            r#"A { m: {'"': (3, 5), "}, ": {2, 1}} }"#,
+            r#"m['"'].1: 4 → 5"#,
+        ),
+        ("A { m: {1: 2, 3: 4} }", "A { m: {3: 4, 1: 2} }", ""),
+        (
+            "A { q: [1, 2, 3], r: Idle }",
+            "A { q: [2, 3], r: Busy(1) }",
+            "q[0]: -1, r: Idle → Busy(1)",
+        ),
+        (
+            "A { a_very_deep_state: B { x: 1, y: 1 } }",
+            "A { a_very_deep_state: B { x: 2, y: 2 } }",
+            "a_very_deep_state.x: 1 → 2, .y: 1 → 2",
+        ),
+        ("A { q: [1, 2, 3] }", "A { q: [2, 3, 4] }", "q[0]: -1, q[2]: +4"),
+        ("Set {1, 2, 3}", "Set {3, 1, 2}", ""),
+        ("leads; start 1", "start 2; syncs", "was leads, start 1 → 2, now syncs"),
+        ("A { o: None }", "A { o: Some(None) }", "o: None → Some(None)"),
+        (
+            "A { v: [0, 0, 0, 0], c: 1 }",
+            "A { v: [1, 1, 1, 1], c: 2 }",
+            "v[0]: 0 → 1, … 2 more, v[3]: 0 → 1, c: 1 → 2",
+        ),
+        ("promised b1; no lease", "leads; promised b2; no lease", "promised b1 → b2, now leads"),
+    ] {
+        assert_eq!(changed(old, new), expected);
+    }
+}
+
+#[test]
+fn a_long_state_is_never_cut_before_its_change() {
+    let state = |last| {
+        format!(
+            "A {{ log: {:?}, text: \"{}{last}\", commit: {last} }}",
+            [7; 20_000],
+            "x".repeat(300)
+        )
+    };
+    let padding = "x".repeat(20);
+    assert_eq!(
+        changed(&state(2), &state(3)),
+        format!("text: …{padding}2\" → …{padding}3\", commit: 2 → 3")
+    );
+    assert!(changed(&state(2), &state(3).replace('A', "B")).starts_with("A → B, text: …"));
+    let short = outline(&state(3));
+    assert!(
+        short.starts_with("A {log: [… 19968 more, 7") && short.ends_with("commit: 3}"),
+        "{short}"
+    );
+    assert_eq!(outline("A { m: {10: 1, 9: {b, a}} }"), "A {m: {9: {a, b}, 10: 1}}");
+}
+
+#[test]
+fn a_message_that_leads_to_the_failure_is_never_left_out() {
+    let effects = |kind| {
+        String::from_iter(
+            (0..60).map(|number| format!("n1<n2 {kind} Entry({number}, {:?})\n", [7; 12])),
+        )
+    };
+    let (writes, others) = (effects("written vol0#1"), effects("sent"));
+    let trace =
+        trace(&format!("n1 fired Go\n{writes}{others}n1<n0 sent Ack\nn0<n1 delivered Ack ^121"));
+    let step = &told(&failed(&trace, "wrong", Vec::new()), &trace)[0];
+    assert!(
+        step.contains(" and 59 more like it") && step.contains("sends Ack to n0; 51 other effects"),
+        "{step}"
+    );
+}
+
+fn text() -> impl Strategy<Value = String> {
+    r"([(){}\[\],;: .…é\\'\x22]|Some\(|v?4294967354|1\.0001m?s|s31|a: A|call-1\.2|Synced|life 1){0,40}"
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_text_can_be_read(one in text(), other in text(), max_chars in 0..40_usize) {
+        prop_assert_eq!(&tokens(&one).collect::<String>(), &one);
+        prop_assert!(round_times(&readable(&one)).len() <= one.len());
+        prop_assert!(cut(&one, max_chars, &names_in(&other).collect()).chars().count() <= 3 * max_chars + 12);
+        prop_assert!(changes(&one, &one).is_empty());
+        changed(&one, &other);
+        prop_assert!(outline(&one).len() <= 2 * one.len());
+    }
+
+    #[test]
+    fn values_have_a_change_if_and_only_if_they_differ(maps in [(); 2].map(|()| {
+        prop::collection::hash_map(0..3_u8, prop::collection::vec(prop::option::of("[,}\"]?"), 0..2), 0..3)
+    })) {
+        let [old, new] = [&maps[0], &maps[1]].map(|map| format!("{map:?}"));
+        prop_assert_eq!(changed(&old, &new).is_empty(), maps[0] == maps[1]);
+    }
+
+    /// A stored file may contain anything.
+    #[test]
+    fn any_recording_gives_a_bounded_number_of_steps(
+        lines in prop::collection::vec((0..EventKind::ALL.len(), 0..3_u8, 0..60_u64, 0..9_u64, text()), 0..60),
+        observed in prop::sample::select(vec![Observed::Violated, Observed::Stalled]),
+    ) {
+        let mut trace = FailureTrace::default();
+        for (line, (kind, node, cause, at_ns, what)) in (0..).zip(lines) {
+            let (kind, process) = (EventKind::ALL[kind].name().to_owned(), (node > 0).then(|| format!("n{node}")));
+            let line = if at_ns == 8 { u64::MAX } else { line };
+            trace.lines.push(TraceLine { kind, process, at_ns, what, line, ..test_data::line(0, Some(cause)) });
+        }
+        let trace = FailureTrace::of_stored(&trace.lines);
+        let outcome = Outcome { observed, ..failed(&trace, "s31", vec![Evidence { at_ns: 3, node: None, what: String::new() }]) };
+        prop_assert!(told(&outcome, &trace).len() <= 24);
+    }
+}

@@ -1,0 +1,224 @@
+//! Makes the `Debug` texts of machines readable, and finds names in them.
+
+use crate::formatting::shortened;
+use std::collections::BTreeSet;
+
+/// The number of characters in which the end of a value is searched.
+const MAX_SEARCHED_CHARS: usize = 1_000;
+const MAX_SENTENCE_CHARS: usize = 800;
+/// The number of characters of a text that are read.
+const MAX_READ_CHARS: usize = 20_000;
+
+/// Splits a text into words and the single characters between them.
+pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
+    let mut rest = shortened(text, MAX_READ_CHARS).unwrap_or(text);
+    std::iter::from_fn(move || {
+        let length = rest
+            .find(|c: char| !(c.is_alphanumeric() || "._/#-…".contains(c)))
+            .unwrap_or(rest.len());
+        let length =
+            rest[..length].trim_end_matches('.').len().max(rest.chars().next()?.len_utf8());
+        let token;
+        (token, rest) = rest.split_at(length);
+        Some(token)
+    })
+}
+
+/// Returns the words that stand for one thing, such as `s25` or `b3.n1`. A small number needs the word before it:
+/// `term 3`. Nodes, places on a disk and times are left out.
+pub(crate) fn names_in(text: &str) -> impl Iterator<Item = String> {
+    let mut label = "";
+    tokens(text).filter_map(move |token| {
+        if !token.contains(|c: char| c.is_ascii_digit()) {
+            if ![" ", ":", "Some", "("].contains(&token) && !token.eq_ignore_ascii_case(label) {
+                label = if token.starts_with(char::is_lowercase) { token } else { "" };
+            }
+            return None;
+        }
+        let (label, token) = (std::mem::take(&mut label), short_number(token));
+        let is_node = interregnum_sim::run::stored_text::node_number(&token).is_some();
+        match token.parse::<u64>() {
+            Ok(..1000) if label == "client" => None,
+            Ok(..1000) if !label.is_empty() => Some(format!("{label} {token}")),
+            _ if is_node || token.contains('#') || split_time(&token).is_some() => None,
+            _ => Some(token),
+        }
+    })
+}
+
+/// Shortens a value for people. Clients keep their values apart by putting their number into the upper 32 bits, so
+/// 4294967354 becomes `v1.58`. A hash keeps its first and last digits.
+pub(crate) fn readable(text: &str) -> String {
+    without_repeated_names(&tokens(text).map(short_number).collect::<String>())
+}
+
+fn short_number(token: &str) -> String {
+    let number = token.trim_start_matches('v').parse::<u64>().ok();
+    match number.map(|number| (number >> 32, number & 0xffff_ffff)) {
+        Some((client @ 1..=1_000, count @ ..100_000)) => format!("v{client}.{count}"),
+        _ if token.len() >= 16 && token.bytes().all(|byte| byte.is_ascii_hexdigit()) => {
+            format!("{}…{}", &token[..4], &token[token.len() - 4..])
+        }
+        _ => token.to_owned(),
+    }
+}
+
+/// Cuts a text that is longer than `max_chars`. Its first fields remain, the last one, and two with one of `names`.
+pub(crate) fn cut(text: &str, max_chars: usize, names: &BTreeSet<String>) -> String {
+    let Some(beginning) = shortened(text, max_chars) else { return text.to_owned() };
+    let end =
+        beginning.rfind(", ").filter(|end| *end > beginning.len() / 2).unwrap_or(beginning.len());
+    let rest: Vec<_> = text[end..].split(", ").skip(1).collect();
+    let (mut cut, mut has_gap, mut named_count) =
+        (text[..end].to_owned(), end == beginning.len(), 0);
+    let mut shown: BTreeSet<_> = names_in(&cut).collect();
+    for (index, field) in rest.iter().enumerate() {
+        let is_named = named_count < 2
+            && names_in(field).any(|name| names.contains(&name) && shown.insert(name));
+        if (is_named || index + 1 == rest.len()) && field.len() < max_chars / 2 {
+            cut += if std::mem::take(&mut has_gap) { " … " } else { ", " };
+            cut += field;
+            named_count += 1;
+        } else {
+            has_gap = true;
+        }
+    }
+    cut + if has_gap { " …" } else { "" }
+}
+
+/// Splits a time such as `2.5031ms` into its whole part, its decimals and its unit.
+fn split_time(token: &str) -> Option<(&str, &str, &str)> {
+    let number = token.strip_suffix('s')?.trim_end_matches(['m', 'u', 'n']);
+    let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
+    let is_number = !whole.is_empty()
+        && whole.bytes().chain(decimals.bytes()).all(|byte| byte.is_ascii_digit());
+    is_number.then(|| (whole, decimals, &token[number.len()..]))
+}
+
+/// Rounds the times in a text down to milliseconds, or keeps the decimals that tell a time from another one in the text.
+pub(super) fn round_times(text: &str) -> String {
+    let times: Vec<_> = tokens(text).filter_map(split_time).collect();
+    let rounded = |token| {
+        let (whole, decimals, unit) = split_time(token)?;
+        let similar =
+            times.iter().filter(|other| (other.0, other.2) == (whole, unit) && other.1 != decimals);
+        let common = |other: &str| {
+            decimals.bytes().zip(other.bytes().chain([b'0'; 9])).take_while(|(a, b)| a == b).count()
+        };
+        let least = if unit == "s" { 3 } else { usize::from(whole.len() == 1) };
+        let needed = similar.map(|other| common(other.1) + 1).fold(least, usize::max);
+        let decimals = decimals[..needed.min(decimals.len())].trim_end_matches('0');
+        Some(format!("{whole}{}{decimals}{unit}", if decimals.is_empty() { "" } else { "." }))
+    };
+    tokens(text).map(|token| rounded(token).unwrap_or_else(|| token.to_owned())).collect()
+}
+
+/// Returns the names of the types and variants in a value, such as `Accept`.
+pub(super) fn variants(text: &str) -> impl Iterator<Item = &str> {
+    tokens(text).filter(|word| word.starts_with(char::is_uppercase))
+}
+
+/// Makes a sentence of a check readable. A test with a single key has the key `()`.
+pub(super) fn sentence(text: &str, names: &BTreeSet<String>) -> String {
+    round_times(&cut(&readable(text).replace(" on () ", " "), MAX_SENTENCE_CHARS, names))
+}
+
+/// Leaves out names that only repeat a field: `held: Held { value: Some(7) }` becomes `held: {value: 7}`, and
+/// `block: block 4` becomes `block: 4`. Braces have no spaces inside.
+fn without_repeated_names(text: &str) -> String {
+    let (mut shown, mut rest) = (String::with_capacity(text.len()), text);
+    // For each open parenthesis, true if it is left out.
+    let mut parentheses = Vec::new();
+    while let Some(next) = rest.chars().next() {
+        let is_start_of_word = !shown.ends_with(|c: char| c.is_alphanumeric() || c == '_');
+        let repeated = if is_start_of_word { repeated_name(&shown, rest) } else { None };
+        if let Some(length) = repeated {
+            rest = &rest[length..];
+            if let Some(content) = rest.strip_prefix('(') {
+                let is_omitted = has_one_value(content);
+                parentheses.push(is_omitted);
+                shown.push_str(if is_omitted { "" } else { "(" });
+                rest = content;
+            }
+            continue;
+        }
+        let is_omitted = match next {
+            '(' => {
+                parentheses.push(false);
+                false
+            }
+            ')' => parentheses.pop().unwrap_or(false),
+            _ => false,
+        };
+        if next == '}' && shown.ends_with(' ') {
+            shown.pop();
+        }
+        if !is_omitted {
+            shown.push(next);
+        }
+        rest = &rest[next.len_utf8()..];
+        if next == '{' {
+            rest = rest.strip_prefix(' ').unwrap_or(rest);
+        }
+    }
+    shown
+}
+
+/// Returns the length of the name at the beginning of `rest`, if it only repeats the field before it, or is `Some`.
+fn repeated_name(before: &str, rest: &str) -> Option<usize> {
+    if rest.starts_with("Some(") {
+        return Some("Some".len());
+    }
+    let field = before.strip_suffix(": ")?;
+    let field = field.rsplit(|c: char| !(c.is_ascii_alphanumeric() || c == '_')).next()?;
+    let length = rest.find(|c: char| !c.is_ascii_alphanumeric())?;
+    let (name, after) = rest.split_at(length);
+    if name.is_empty() || !field.replace('_', "").eq_ignore_ascii_case(name) {
+        return None;
+    }
+    match after.chars().next()? {
+        '(' => Some(length),
+        ' ' => Some(length + 1),
+        _ => None,
+    }
+}
+
+/// Returns true if there is no comma between the values in these parentheses.
+fn has_one_value(content: &str) -> bool {
+    let mut depth = 0;
+    for c in content.chars().take(MAX_SEARCHED_CHARS) {
+        match c {
+            '(' | '{' | '[' => depth += 1,
+            ')' | '}' | ']' if depth == 0 => return true,
+            ')' | '}' | ']' => depth -= 1,
+            ',' if depth == 0 => return false,
+            _ => {}
+        }
+    }
+    false
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_that_only_repeat_a_field_are_left_out() {
+        for (text, shown) in [
+            (
+                "Answer { round: Round { restart: Restart(9), number: 23 }, ok: false }",
+                "Answer {round: {restart: 9, number: 23}, ok: false}",
+            ),
+            ("on n4 Block(Held { value: Some(17) })", "on n4 Block(Held {value: 17})"),
+            ("block: block 4, ordered: t1.n2", "block: 4, ordered: t1.n2"),
+            ("pair: Pair(1, 2), next: Some((3, 4))", "pair: (1, 2), next: (3, 4)"),
+            (
+                "Status(Status { life: Life(1) }) (sent at 6s)",
+                "Status(Status {life: 1}) (sent at 6s)",
+            ),
+            ("n2 ended: )", "n2 ended: )"),
+        ] {
+            assert_eq!(without_repeated_names(text), shown);
+        }
+    }
+}

@@ -1,0 +1,410 @@
+//! Compares several systems under the same faults, in a table and on a page.
+
+mod pictures;
+
+use crate::formats::report_file::ReportFile;
+use crate::formatting::{format_number, format_time};
+use crate::terminal::{TerminalStyle, table};
+use interregnum_core::Span;
+use interregnum_sim::campaign::compare::{FailedRun, Measurements};
+use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::scenario::to_formatted_json;
+use interregnum_sim::system::{Recommendation, TimingFigure};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// One system and its results in all runs.
+#[derive(Clone, Debug)]
+pub struct ComparisonRow {
+    /// The name of the row, which is that of its file.
+    pub name: String,
+    /// The system.
+    pub system: String,
+    /// The name of the protocol below the system, if its settings give one.
+    pub substrate: Option<String>,
+    /// The sums of the system's results.
+    pub sum: Measurements,
+    /// The measured times, if values of a setting are compared.
+    pub figures: Vec<TimingFigure>,
+}
+
+/// The results of a comparison.
+#[derive(Clone, Debug)]
+pub struct ComparisonResults {
+    /// True if the comparison was interrupted before all seeds were run.
+    pub interrupted: bool,
+    /// The rows.
+    pub rows: Vec<ComparisonRow>,
+    /// The kinds of random faults.
+    pub kinds: Vec<String>,
+    /// The kinds of faults that were left out, because not all systems tolerate them or because they affect systems
+    /// differently.
+    pub left_out: Vec<String>,
+    /// The path of the setting that differs between the rows, if all rows have the same system.
+    pub setting: Option<String>,
+    /// The recommended values of that setting according to formulas.
+    pub optimum: Option<Recommendation>,
+    /// The length of the shortest outage that is counted.
+    pub outage: Span,
+}
+
+/// A run that failed.
+#[derive(Clone, Debug)]
+pub struct FailureReport {
+    /// The name of the run's row.
+    pub row: String,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The reason why the run failed.
+    pub why: String,
+    /// The scenario file that repeats the run, relative to the comparison's folder.
+    pub file: ReportFile,
+}
+
+/// The names of the columns. Those that begin with `>` contain numbers, and are aligned to the right.
+const COLUMNS: [&str; 9] =
+    ["System", ">Served", ">Outages", ">Median", ">95 %", ">Worst", ">Sent", ">Writes", ">Failed"];
+
+impl ComparisonRow {
+    fn cells(&self) -> Vec<String> {
+        let sum = &self.sum;
+        const TEN_MILLIS: u64 = 10_000_000;
+        let outage_length = |per_mille| match sum.outage_percentile_ns(per_mille) {
+            Some(ns) => format_time(ns / TEN_MILLIS * TEN_MILLIS),
+            None => "–".to_owned(),
+        };
+        let per_answer = |count: u64| {
+            let tenths = (count * 10).checked_div(sum.served).unwrap_or(0);
+            format!("{}.{}", format_number(tenths / 10), tenths % 10)
+        };
+        let percent = |ppm| format!("{}.{:02} %", ppm / 10_000, ppm % 10_000 / 100);
+        vec![
+            self.name.clone(),
+            sum.availability_ppm().map_or("–".to_owned(), percent),
+            format_number(sum.outages.len() as u64),
+            outage_length(500),
+            outage_length(950),
+            outage_length(1_000),
+            per_answer(sum.messages),
+            per_answer(sum.writes),
+            format_number(sum.failed),
+        ]
+    }
+
+    /// Returns the cells of a row that compares values of a setting.
+    fn figure_cells(&self) -> Vec<String> {
+        let mut cells = vec![self.name.clone()];
+        for TimingFigure { measured, formula, .. } in &self.figures {
+            cells.push(measured.map_or_else(|| "–".to_owned(), format_rounded));
+            cells.extend(formula.map(format_rounded));
+        }
+        cells.push(format_number(self.sum.failed));
+        cells
+    }
+
+    fn json(&self) -> Value {
+        let sum = &self.sum;
+        json!({
+            "name": self.name,
+            "system": self.system,
+            "substrate": self.substrate,
+            "runs": sum.runs,
+            "availability_ppm": sum.availability_ppm(),
+            "failovers": sum.leaders,
+            "leaderless_ns": {
+                "count": sum.outages.len(),
+                "median": sum.outage_percentile_ns(500),
+                "p95": sum.outage_percentile_ns(950),
+                "worst": sum.outage_percentile_ns(1_000),
+            },
+            "served": sum.served,
+            "messages": sum.messages,
+            "disk_ops": sum.writes,
+            "violations": sum.failed,
+            "spared": sum.spared,
+            "figures_ns": self.figures.iter().map(figure_json).collect::<BTreeMap<_, _>>(),
+        })
+    }
+}
+
+fn figure_json(figure: &TimingFigure) -> (&'static str, Value) {
+    let ns = |span: Option<Span>| span.map(Span::as_nanos);
+    (figure.name, json!({ "measured": ns(figure.measured), "formula": ns(figure.formula) }))
+}
+
+/// Formats a time rounded down to three digits.
+fn format_rounded(time: Span) -> String {
+    let mut unit = 1;
+    while time.as_nanos() / unit >= 1_000 {
+        unit *= 10;
+    }
+    format_time(time.as_nanos() / unit * unit)
+}
+
+impl ComparisonResults {
+    /// Returns true if no run of any system failed.
+    #[must_use]
+    pub fn is_passed(&self) -> bool {
+        self.rows.iter().all(|row| row.sum.failed == 0)
+    }
+
+    /// Returns the verdict: inconclusive if the comparison was interrupted or if there are doubts.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        self.verdict_with(&self.doubts())
+    }
+
+    /// Like [`Self::verdict`], with these doubts instead of [`Self::doubts`], which knows only the measurements.
+    #[must_use]
+    pub fn verdict_with(&self, doubts: &[String]) -> Verdict {
+        if !self.is_passed() {
+            Verdict::Failed
+        } else if self.interrupted || !doubts.is_empty() {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Passed
+        }
+    }
+
+    /// Describes the rows with too little data for a comparison, because their runs ended early or served no client.
+    #[must_use]
+    pub fn doubts(&self) -> Vec<String> {
+        let doubt = |row: &ComparisonRow| {
+            let Measurements { runs, failed, cut_short, served, .. } = row.sum;
+            let name = &row.name;
+            if cut_short > 0 {
+                Some(format!(
+                    "{name}: {cut_short} of {runs} runs ended early, because they reached `max_events`"
+                ))
+            } else if served == 0 && runs > failed {
+                Some(format!("{name}: no client was served"))
+            } else {
+                None
+            }
+        };
+        self.rows.iter().filter_map(doubt).collect()
+    }
+
+    /// Returns the names of the columns, and the cells of the rows.
+    fn columns_and_cells(&self) -> (Vec<String>, Vec<Vec<String>>) {
+        let mut columns = COLUMNS.map(str::to_owned).to_vec();
+        if let Some(setting) = &self.setting {
+            columns[0] = setting.split('.').next_back().unwrap_or_default().to_owned();
+        }
+        let figures = self.rows.first().map_or(&[][..], |row| &row.figures);
+        if figures.is_empty() {
+            return (columns, self.rows.iter().map(ComparisonRow::cells).collect());
+        }
+        columns.truncate(1);
+        for figure in figures {
+            columns.push(format!(">{}", figure.name));
+            columns.extend(figure.formula.map(|_| ">Formula".to_owned()));
+        }
+        columns.push(">Failed".to_owned());
+        (columns, self.rows.iter().map(ComparisonRow::figure_cells).collect())
+    }
+
+    /// Returns the first failed runs of each row.
+    #[must_use]
+    pub fn failures(&self) -> Vec<FailureReport> {
+        let rows = self.rows.iter().enumerate();
+        let failures = rows.flat_map(|(number, row)| {
+            row.sum.failures.iter().map(move |FailedRun { scenario, outcome }| {
+                let seed = outcome.seed;
+                let why = judge(scenario, outcome).reasons.into_iter().next().unwrap_or_default();
+                let name = crate::html::bug_file_name(&row.name, &format!("-{seed:#x}"));
+                let text = to_formatted_json(scenario);
+                let file = ReportFile::new(format!("failed/{number}-{name}.json"), text);
+                FailureReport { row: row.name.clone(), seed, why, file }
+            })
+        });
+        failures.collect()
+    }
+
+    /// Explains the columns, or names the best values of the compared setting.
+    fn legend(&self) -> String {
+        let has_figures = self.rows.iter().any(|row| !row.figures.is_empty());
+        let Some(optimum) = &self.optimum else {
+            let outage = format_time(self.outage.as_nanos());
+            return if has_figures { String::new() } else { LEGEND.replace("{outage}", &outage) };
+        };
+        let values = optimum.values.iter().map(|(name, value)| format!("{value} ({name})"));
+        let values = values.collect::<Vec<_>>().join(", ");
+        format!("The best value according to formulas: {values}. {}", optimum.assumed)
+    }
+
+    /// Describes the faults of the runs, and those that were left out.
+    fn describe_faults(&self) -> String {
+        let mut text = match self.kinds.is_empty() {
+            true => "Faults: those of the first file".to_owned(),
+            false => format!("Random faults: {}", self.kinds.join(", ")),
+        };
+        if !self.left_out.is_empty() {
+            text += "; left out because they would affect the systems differently: ";
+            text += &self.left_out.join(", ");
+        }
+        let impossible = self.impossible_faults();
+        if !impossible.is_empty() {
+            text +=
+                ". Some faults were left out because their targets do not exist in the system: ";
+            text += &impossible.join("; ");
+        }
+        text
+    }
+
+    /// Returns the faults whose targets do not exist in some systems, each list with the names of its rows. So rows
+    /// without the same faults are listed together.
+    fn impossible_faults(&self) -> Vec<String> {
+        let mut rows_by_faults: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+        for row in self.rows.iter().filter(|row| !row.sum.spared.is_empty()) {
+            let faults = row.sum.spared.iter();
+            let faults: Vec<_> =
+                faults.map(|(kind, times)| format!("{} `{kind}`", format_number(*times))).collect();
+            rows_by_faults.entry(faults.join(", ")).or_default().push(&row.name);
+        }
+        let lists = rows_by_faults.iter();
+        lists.map(|(faults, rows)| format!("{faults} for {}", rows.join(", "))).collect()
+    }
+}
+
+const LEGEND: &str = "Served: the share of time without an outage. Outage: a time of {outage} or more in which \
+                      clients waited and none was served. The start-up does not count. Sent, Writes: messages and disk \
+                      writes per answer. Failed: runs in which a property did not hold. The other columns ignore \
+                      these runs.";
+
+/// Formats the comparison for the terminal.
+#[must_use]
+pub fn comparison_text(style: TerminalStyle, compared: &ComparisonResults) -> String {
+    let (columns, mut rows) = compared.columns_and_cells();
+    rows.iter_mut().flatten().for_each(|cell| *cell = style.printable(cell));
+    let columns: Vec<_> = columns.iter().map(String::as_str).collect();
+    let table = table(style, &columns, &rows);
+    let faults = style.printable(&compared.describe_faults());
+    format!("{table}\n  {faults}\n  {}\n", compared.legend())
+}
+
+/// Returns the comparison as JSON.
+#[must_use]
+pub fn comparison_json(compared: &ComparisonResults) -> Value {
+    comparison_json_with(compared, &compared.doubts())
+}
+
+/// Like [`comparison_json`], with these doubts.
+#[must_use]
+pub fn comparison_json_with(compared: &ComparisonResults, doubts: &[String]) -> Value {
+    json!({
+        "version": 1,
+        "verdict": compared.verdict_with(doubts).to_string(),
+        "doubts": doubts,
+        "interrupted": compared.interrupted,
+        "rows": compared.rows.iter().map(ComparisonRow::json).collect::<Vec<_>>(),
+        "kinds": compared.kinds,
+        "left_out": compared.left_out,
+        "setting": compared.setting,
+        "outage_ns": compared.outage.as_nanos(),
+        "failures": compared.failures().iter().map(failure_json).collect::<Vec<_>>(),
+        "optimum": compared.optimum.as_ref().map(|optimum| {
+            optimum.values.iter().copied().collect::<BTreeMap<_, _>>()
+        }),
+    })
+}
+
+fn failure_json(failure: &FailureReport) -> Value {
+    let FailureReport { row, seed, why, file } = failure;
+    json!({ "name": row, "seed": format!("{seed:#x}"), "why": why, "scenario": file.path })
+}
+
+/// Returns the files of the comparison: the scenarios of failed runs, the results as JSON, and the page.
+#[must_use]
+pub fn comparison_files(compared: &ComparisonResults) -> Vec<ReportFile> {
+    comparison_files_with(compared, &compared.doubts())
+}
+
+/// Like [`comparison_files`], with these doubts.
+#[must_use]
+pub fn comparison_files_with(compared: &ComparisonResults, doubts: &[String]) -> Vec<ReportFile> {
+    let json = comparison_json_with(compared, doubts);
+    let page = crate::html::html_page("Comparison", &page_body(compared, doubts));
+    let mut files: Vec<_> = compared.failures().into_iter().map(|failure| failure.file).collect();
+    files.push(ReportFile::new("compare.json", format!("{json:#}\n")));
+    files.push(ReportFile::new("index.html", page));
+    files
+}
+
+fn page_body(compared: &ComparisonResults, doubts: &[String]) -> Markup {
+    html! {
+        main {
+            h1 {
+                @match &compared.setting {
+                    Some(setting) => { "The same faults, " (compared.rows.len()) " values of " code { (setting) } }
+                    None => { "The same faults, " (compared.rows.len()) " systems" }
+                }
+            }
+            p.soft { (with_code(&compared.describe_faults())) ". " (compared.legend()) }
+            @for doubt in doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
+            (results_table(compared))
+            (failures_list(&compared.failures()))
+            @if compared.rows.iter().any(|row| !row.figures.is_empty()) {
+                h2 { "Times for each value" }
+                p.soft { "Solid lines are measured times. Dashed lines are computed by a formula." }
+                (pictures::times_by_value(compared))
+            } @else {
+                h2 { "The first run" }
+                p.soft { "Grey: faults. Red: outages, in which no client was served." }
+                (pictures::time_lines(compared))
+                h2 { "Length of outages" }
+                p.soft { "For each length, the share of outages that lasted longer. Lower curves are better." }
+                (pictures::outage_lengths(compared))
+            }
+        }
+    }
+}
+
+/// Lists the failed runs, each with the scenario that repeats it.
+fn failures_list(failures: &[FailureReport]) -> Markup {
+    html! {
+        @if !failures.is_empty() {
+            h2 { "Failed runs" }
+            ul { @for FailureReport { row, seed, why, file } in failures { li {
+                b { (row) } ", seed " (format!("{seed:#x}")) ": " (why) ". "
+                "To repeat it, run " a href=(file.path) { "this scenario" } " with the command " code { "run" } "."
+            } } }
+        }
+    }
+}
+
+/// Formats the names between backticks as code.
+fn with_code(text: &str) -> Markup {
+    html! {
+        @for (index, piece) in text.split('`').enumerate() {
+            @if index % 2 == 0 { (piece) } @else { code { (piece) } }
+        }
+    }
+}
+
+fn results_table(compared: &ComparisonResults) -> Markup {
+    let (columns, rows) = compared.columns_and_cells();
+    html! {
+        table {
+            thead {
+                tr {
+                    @for name in &columns {
+                        th.n[name.starts_with('>')] { (name.trim_start_matches('>')) }
+                    }
+                }
+            }
+            tbody {
+                @for row in &rows {
+                    tr {
+                        @for (cell, name) in row.iter().zip(&columns) {
+                            td.n[name.starts_with('>')] { (cell) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub use crate::compat::compare::*;

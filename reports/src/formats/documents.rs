@@ -1,0 +1,127 @@
+//! Creates the files of a report from stored results alone. So a report is the same whether it is written after a run
+//! or later from the stored JSON.
+
+use super::{github, html, size_limits};
+use crate::audit::AuditResults;
+use crate::explanation::Explanation;
+use crate::formats::report_file::trace_files;
+use crate::fuzz::{CampaignResults, Course, FindingFile};
+use crate::html::{ShownRun, finding_page};
+use crate::json::{CommandResults, FORMAT_VERSION};
+use serde::Serialize;
+use std::io;
+
+pub use crate::formats::report_file::ReportFile;
+
+/// Returns the files for the results of `run`. `index.html` comes last.
+///
+/// # Errors
+/// Returns an error of the XML serializer.
+pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<ReportFile>> {
+    of_scenarios(results, None, version)
+}
+
+/// Returns the files for a campaign. `index.html` comes last.
+///
+/// # Errors
+/// Returns an error of the XML serializer.
+pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<ReportFile>> {
+    of_campaign((campaign, &Course::default()), version)
+}
+
+/// Like [`of_fuzz`], with the course of the campaign.
+///
+/// # Errors
+/// Returns an error of the XML serializer.
+pub fn of_campaign(
+    (campaign, course): (&CampaignResults, &Course),
+    version: &str,
+) -> io::Result<Vec<ReportFile>> {
+    of_scenarios(&campaign.command_results(&campaign.doubts()), Some((campaign, course)), version)
+}
+
+fn of_scenarios(
+    results: &CommandResults<'_>,
+    campaign: Option<(&CampaignResults, &Course)>,
+    version: &str,
+) -> io::Result<Vec<ReportFile>> {
+    let summaries = size_limits::limit_summaries(results.summaries);
+    let results = CommandResults { summaries: &summaries, ..*results };
+    let mut files = vec![
+        #[cfg(feature = "command")]
+        ReportFile::new("junit.xml", super::junit::of_run(&results, version)?),
+        ReportFile::new(
+            "summary.md",
+            github::summary_of(&results, campaign, version, github::MAX_SUMMARY_BYTES),
+        ),
+    ];
+    files.extend(html::of_run(&results, campaign, version));
+    Ok(files)
+}
+
+/// Returns the files for an audit. `index.html` comes last.
+///
+/// # Errors
+/// Returns an error of the XML serializer.
+pub fn of_audit(audit: &AuditResults) -> io::Result<Vec<ReportFile>> {
+    let audit = &size_limits::limit_audit(audit);
+    let mut files = vec![
+        #[cfg(feature = "command")]
+        ReportFile::new("junit.xml", super::junit::of_audit(audit)?),
+        ReportFile::new("summary.md", github::audit_summary(audit, github::MAX_SUMMARY_BYTES)),
+    ];
+    for row in &audit.rows {
+        for (run, suffix) in [(row.failed.as_ref(), ""), (row.failed_twin_run(), "-sound")] {
+            let name = html::bug_file_name(&row.bug.id, suffix);
+            files.extend(run.into_iter().flat_map(|run| trace_files(&name, run)));
+        }
+    }
+    files.extend(html::of_audit(audit));
+    Ok(files)
+}
+
+impl FindingFile {
+    /// Returns the files that explain the finding. Their folder is two levels below the report.
+    ///
+    /// # Errors
+    /// Returns an error of the JSON serializer.
+    pub fn documents(&self, version: &str) -> serde_json::Result<Vec<ReportFile>> {
+        self.explained_documents(None, version)
+    }
+
+    /// Like [`FindingFile::documents`]. `finding.json` gets the field `explanation`.
+    ///
+    /// # Errors
+    /// Returns an error of the JSON serializer.
+    pub fn explained_documents(
+        &self,
+        explanation: Option<&Explanation>,
+        version: &str,
+    ) -> serde_json::Result<Vec<ReportFile>> {
+        let document = FindingDocument {
+            version: FORMAT_VERSION,
+            command: "fuzz",
+            finding: self,
+            explanation,
+        };
+        let shown = ShownRun { run: &self.run, explanation };
+        let mut files =
+            vec![ReportFile::new("finding.json", serde_json::to_string(&document)? + "\n")];
+        files.extend(trace_files("run", shown.explained()));
+        files.push(ReportFile::new("index.html", finding_page(&self.case, shown, version)));
+        Ok(files)
+    }
+}
+
+/// The JSON document for a finding.
+#[derive(Serialize)]
+struct FindingDocument<'f> {
+    version: u32,
+    command: &'f str,
+    #[serde(flatten)]
+    finding: &'f FindingFile,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<&'f Explanation>,
+}
+
+pub use crate::compat::documents::*;

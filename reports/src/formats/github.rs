@@ -1,0 +1,304 @@
+//! Writes results for GitHub Actions: a step summary in Markdown, and annotations.
+//!
+//! GitHub treats some printed lines as commands, and accepts many forms of Markdown. So all text from scenarios and
+//! machines is escaped, and never begins a line.
+//!
+//! GitHub refuses a summary that is too large. So the least important parts are left out if necessary, and the last
+//! line says so.
+
+use crate::ScenarioSummary;
+use crate::audit::{AuditResults, AuditedBug};
+use crate::formatting::format_count;
+use crate::fuzz::{CampaignResults, Course};
+use crate::json::CommandResults;
+use crate::tables::overview::Overview;
+use crate::tables::reasons;
+use crate::tables::{self, Section, Text, Tone};
+use crate::terminal::{TerminalStyle, failure, failure_in};
+use interregnum_sim::run::verdict::Verdict;
+use std::cmp::Reverse;
+use std::path::Path;
+
+mod escape;
+
+use escape::{code_block, escape_inline, escape_message, escape_property};
+
+/// The highest size of a summary in bytes. GitHub refuses more than 1 MiB.
+pub const MAX_SUMMARY_BYTES: usize = 999_999;
+/// The highest number of annotations. GitHub shows no more for one step.
+const MAX_ANNOTATIONS: usize = 10;
+/// The highest number of failures shown for one scenario.
+const MAX_FAILURES: usize = 3;
+/// The number of bytes reserved for the note about parts that were left out. A table may use a quarter of the rest.
+const RESERVED_BYTES: usize = 200;
+const TABLE_SHARE: usize = 4;
+
+/// Returns the summary of a command's results, in at most `max_bytes` bytes.
+#[must_use]
+pub fn summary(results: &CommandResults<'_>, version: &str, max_bytes: usize) -> String {
+    summary_of(results, None, version, max_bytes)
+}
+
+/// Like [`summary`], for the results of a campaign.
+#[must_use]
+pub fn campaign_summary(
+    (campaign, course): (&CampaignResults, &Course),
+    version: &str,
+    max_bytes: usize,
+) -> String {
+    let doubts = campaign.doubts();
+    summary_of(&campaign.command_results(&doubts), Some((campaign, course)), version, max_bytes)
+}
+
+/// The order is that of the page.
+pub(crate) fn summary_of(
+    results: &CommandResults<'_>,
+    campaign: Option<(&CampaignResults, &Course)>,
+    version: &str,
+    max_bytes: usize,
+) -> String {
+    let (command, overview) = match campaign {
+        Some(campaign) => ("fuzz", Overview::of_campaign(results, campaign, Path::new(""))),
+        None => ("run", Overview::of(results, &|_| None)),
+    };
+    let totals = format!("{}; {}", overview.totals, overview.effort);
+    let mut page = SummaryPage::new(command, &overview.verdict, &totals, version, max_bytes);
+    page.add_section(&sentences(&overview.doubts));
+    let is_alone = results.summaries.len() == 1 && campaign.is_none();
+    let room = page.max_bytes / TABLE_SHARE;
+    for section in
+        [&overview.failures, &overview.systems].into_iter().filter(|it| !is_alone && !it.is_empty())
+    {
+        page.add_section(&format!("### {}\n\n{}", section.title, table(section, room)));
+    }
+    let explained = worst_first(results.summaries).into_iter();
+    for summary in explained.filter(|summary| is_alone || summary.is_explained(campaign.is_some()))
+    {
+        page.add_section_with(|| scenario_section(summary, room));
+    }
+    for section in overview.details.iter().filter(|it| !is_alone && !it.is_empty()) {
+        page.add_section_with(|| {
+            format!(
+                "<details><summary>{}</summary>\n\n{}</details>\n\n",
+                section.title,
+                table(section, room)
+            )
+        });
+    }
+    page.finish()
+}
+
+/// Returns the summary of an audit, in at most `max_bytes` bytes.
+#[must_use]
+pub fn audit_summary(audit: &AuditResults, max_bytes: usize) -> String {
+    let mut rows: Vec<_> = audit.rows.iter().collect();
+    rows.sort_by_key(|row| Reverse(row.verdict()));
+    let (verdict, totals) =
+        (Text::command_verdict(audit.command_verdict()), tables::count_bugs(audit));
+    let mut page = SummaryPage::new("audit", &verdict, &totals, &audit.of, max_bytes);
+    let interrupted =
+        audit.interrupted.then(|| Text::toned(Tone::Doubtful, "Interrupted: rows may be missing"));
+    let error = audit.error.as_ref().map(|error| Text::toned(Tone::Bad, error));
+    page.add_section(&sentences(interrupted.iter().chain(&error)));
+    page.add_section(&table(
+        &tables::planted_bugs(rows.iter().copied(), |_, _| None),
+        page.max_bytes / TABLE_SHARE,
+    ));
+    for row in rows.iter().filter(|row| row.verdict() != Verdict::Passed) {
+        page.add_section_with(|| bug_section(row));
+    }
+    for exempt in &audit.exempt {
+        let (id, why) = (escape_inline(&exempt.id), escape_inline(&exempt.why));
+        page.add_section(&format!("{id} does not apply: {why}\n\n"));
+    }
+    page.finish()
+}
+
+/// Returns annotations for scenarios that did not pass, the worst first, and the number of further ones.
+#[must_use]
+pub fn annotations(results: &CommandResults<'_>) -> String {
+    let not_passed = worst_first(results.summaries);
+    let not_passed = not_passed.iter().filter(|summary| summary.verdict() != Some(Verdict::Passed));
+    let scenarios = not_passed.map(|summary| {
+        let title = format!("{}: {}", Text::verdict(summary.verdict()).text, summary.case.title);
+        let replay = summary.runs_to_explain().next().map(|run| run.replay.as_str());
+        annotation(Some(&summary.case.path), &title, &reasons::of_scenario(summary), replay)
+    });
+    join_annotations(results.error, scenarios)
+}
+
+/// Returns annotations for planted bugs that were not caught as required.
+#[must_use]
+pub fn audit_annotations(audit: &AuditResults) -> String {
+    let mut rows: Vec<_> = audit.rows.iter().collect();
+    rows.retain(|row| row.verdict() != Verdict::Passed);
+    rows.sort_by_key(|row| Reverse(row.verdict()));
+    let rows = rows.into_iter().map(|row| {
+        let title = format!("{}: {}", row.result_text(), row.bug.id);
+        annotation(None, &title, &bug_reasons(row).join("; "), replay_command(row))
+    });
+    join_annotations(audit.error.as_deref(), rows)
+}
+
+fn worst_first(summaries: &[ScenarioSummary]) -> Vec<&ScenarioSummary> {
+    let mut sorted: Vec<_> = summaries.iter().collect();
+    // A scenario without runs comes after failed ones, but before those that passed.
+    sorted.sort_by_key(|s| Reverse(s.verdict().unwrap_or(Verdict::Inconclusive)));
+    sorted
+}
+
+/// `replay` is the command line that repeats the run.
+fn annotation(file: Option<&str>, title: &str, reason: &str, replay: Option<&str>) -> String {
+    let message = replay.map_or_else(|| reason.to_owned(), |replay| format!("{reason}\n{replay}"));
+    let file = file.map_or(String::new(), |file| format!("file={},", escape_property(file)));
+    format!("::error {file}title={}::{}\n", escape_property(title), escape_message(&message))
+}
+
+fn join_annotations(error: Option<&str>, others: impl Iterator<Item = String>) -> String {
+    let error = error.map(|error| annotation(None, "internal error", error, None));
+    let annotations: Vec<_> = error.into_iter().chain(others).collect();
+    let shown = annotations.len().min(MAX_ANNOTATIONS);
+    let mut text = annotations[..shown].concat();
+    if annotations.len() > shown {
+        let hidden = annotations.len() - shown;
+        text.push_str(&format!("{hidden} more did not pass; the summary lists them\n"));
+    }
+    text
+}
+
+fn text(text: &Text) -> String {
+    let sign = match text.tone {
+        Some(Tone::Good) => "✅ ",
+        Some(Tone::Bad) => "❌ ",
+        Some(Tone::Doubtful) => "⚠️ ",
+        Some(Tone::Untested) => "➖ ",
+        None => "",
+    };
+    format!("{sign}{}", escape_inline(&text.text))
+}
+
+/// Each sentence has a sign or begins with our own words, so users' text never begins a line.
+fn sentences<'t>(texts: impl IntoIterator<Item = &'t Text>) -> String {
+    let sentence = |whole: &Text| {
+        // Each item of a list has its own limit of length.
+        let mut items = whole.text.splitn(100, ", ");
+        let first = text(&Text { tone: whole.tone, ..items.next().unwrap_or_default().into() });
+        items.fold(first, |list, item| list + ", " + &escape_inline(item)) + "\n\n"
+    };
+    texts.into_iter().map(sentence).collect()
+}
+
+/// Returns the table of a section in at most `max_bytes`, and its sentences.
+fn table(section: &Section, max_bytes: usize) -> String {
+    let line = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
+    let names = section.columns.iter().map(|name| escape_inline(name.trim_start_matches('>')));
+    let rules = section
+        .columns
+        .iter()
+        .map(|name| if name.starts_with('>') { "---:" } else { "---" }.to_owned());
+    let mut table = line(names.collect()) + &line(rules.collect());
+    for (shown, row) in section.rows.iter().enumerate() {
+        let row = line(row.iter().map(text).collect());
+        if table.len() + row.len() > max_bytes {
+            table += &format!("\n{} more rows are not listed here.\n", section.rows.len() - shown);
+            break;
+        }
+        table += &row;
+    }
+    (if section.rows.is_empty() { String::new() } else { table + "\n" })
+        + &sentences(&section.notes)
+}
+
+/// Describes one scenario: its failures, its properties and its faults.
+fn scenario_section(summary: &ScenarioSummary, max_table_bytes: usize) -> String {
+    let (scenario, seeds) = (&summary.case, summary.describe_seeds());
+    let [title, path, seeds, expected] =
+        [&scenario.title, &scenario.path, &seeds, &scenario.expectation]
+            .map(|text| escape_inline(text));
+    let verdict = text(&Text::scenario_verdict(summary));
+    let mut text =
+        format!("### {verdict} · {title}\n\nFile {path}, {seeds}; expected: {expected}.\n\n");
+    if summary.verdict() != Some(Verdict::Passed) {
+        text.push_str(&format!("Why: {}\n\n", escape_inline(&reasons::of_scenario(summary))));
+        for run in summary.runs_to_explain().take(MAX_FAILURES) {
+            text.push_str(&code_block(&failure_in(TerminalStyle::PLAIN, summary, run)));
+        }
+    }
+    text.extend(tables::of_scenario(summary).iter().map(|section| table(section, max_table_bytes)));
+    text
+}
+
+fn bug_section(row: &AuditedBug) -> String {
+    let mut text = format!("### {}\n\n", escape_inline(&row.bug.id));
+    text.push_str(&format!("Defect: {}\n\n", escape_inline(&row.bug.defect)));
+    text.push_str(&format!("Why: {}\n\n", escape_inline(&bug_reasons(row).join("; "))));
+    let failed_run = row.failed.as_ref().filter(|_| reasons::of_bug(row).is_some());
+    let failed_runs: Vec<_> = failed_run.into_iter().chain(row.failed_twin_run()).collect();
+    for run in &failed_runs {
+        text.push_str(&code_block(&failure(TerminalStyle::PLAIN, run)));
+    }
+    if let Some(line) = row.replay.as_ref().filter(|_| failed_runs.is_empty()) {
+        text.push_str(&code_block(line));
+    }
+    text
+}
+
+fn bug_reasons(row: &AuditedBug) -> Vec<String> {
+    let twin = row.twin.as_ref().and_then(reasons::of_twin);
+    reasons::of_bug(row).into_iter().chain(twin).collect()
+}
+
+fn replay_command(row: &AuditedBug) -> Option<&str> {
+    if reasons::of_bug(row).is_none() { row.twin_replay() } else { row.replay.as_deref() }
+}
+
+/// A summary with a limited size. Each section is added completely or not at all.
+struct SummaryPage {
+    text: String,
+    max_bytes: usize,
+    left_out: u64,
+}
+
+impl SummaryPage {
+    /// Begins a page with its heading.
+    fn new(command: &str, verdict: &Text, totals: &str, version: &str, max_bytes: usize) -> Self {
+        let max_bytes = max_bytes.saturating_sub(RESERVED_BYTES);
+        let mut page = Self { text: String::new(), max_bytes, left_out: 0 };
+        let (verdict, version) = (text(verdict), escape_inline(version));
+        page.add_section(&format!(
+            "## Interregnum {command}: {verdict}\n\nCommand {version}: {totals}.\n\n"
+        ));
+        page
+    }
+
+    fn add_section(&mut self, text: &str) {
+        // Later parts are less important. After one that did not fit, no further ones are added.
+        if self.left_out == 0 && self.text.len() + text.len() <= self.max_bytes {
+            self.text.push_str(text);
+        } else {
+            self.left_out += 1;
+        }
+    }
+
+    /// Adds a section whose text is computed only if no earlier section was left out.
+    fn add_section_with(&mut self, text: impl FnOnce() -> String) {
+        let text = if self.left_out == 0 { text() } else { String::new() };
+        self.add_section(&text);
+    }
+
+    /// Returns the document. If sections were left out, its last line says how many.
+    fn finish(mut self) -> String {
+        if self.left_out > 0 {
+            let sections = format_count(self.left_out, "more section");
+            self.text.push_str(&format!(
+                "{sections} did not fit, because GitHub accepts no summary above 1 MiB.\n"
+            ));
+        }
+        self.text
+    }
+}
+
+pub use crate::compat::github::*;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,247 @@
+//! Shows one run: the failure, its evidence, and how to repeat it.
+
+use super::{ShownRun, StepsLocation, footer, html_page, spacetime, table, timeline};
+use crate::explanation::Explanation;
+use crate::formatting::{format_count, format_number, format_time, highlight_text, observed_text};
+use crate::tables::reasons;
+use crate::tables::{Text, Tone};
+use crate::{KeptRun, ScenarioInfo};
+use interregnum_sim::check::Highlight;
+use interregnum_sim::run::outcome::{Outcome, PropertyOutcome, Violation};
+use interregnum_sim::run::verdict::Verdict;
+use maud::{Markup, html};
+use std::collections::BTreeSet;
+
+/// The number of first events in the table of events.
+const FIRST_EVENTS: usize = 100;
+/// The number of last events in that table. With the first ones, these are all that a run keeps.
+const LAST_EVENTS: usize = 400;
+
+/// Returns the page for one run. `traces` is the path of the exported traces without their file extensions. The last
+/// pair has the path of the whole report's folder and the name of its results.
+pub(super) fn page(
+    scenario: &ScenarioInfo,
+    shown: ShownRun<'_>,
+    traces: &str,
+    (report_folder, results_file): (&str, &str),
+    version: &str,
+) -> String {
+    let run = shown.run;
+    let title = format!("{} under seed {:#x}", scenario.title, run.outcome.seed);
+    let nodes = run.outcome.nodes_drawn().unwrap_or(scenario.nodes);
+    let steps = StepsLocation::ThisPage { prefix: String::new(), traces: traces.to_owned() };
+    let body = html! {
+        header {
+            p.soft { "Interregnum " (version) " · " a href={ (report_folder) "/index.html" } { "All results" } }
+            h1 { (title) }
+            @if !scenario.why.is_empty() { p.why { (scenario.why) } }
+        }
+        main {
+            (article(shown, Some(scenario), &steps))
+            dl {
+                dt { "File" } dd { code { (scenario.path) } }
+                dt { "System" } dd { (scenario.system) ", " (format_count(u64::from(nodes), "node")) }
+                @if let Some(mutant) = &scenario.mutant { dt { "Planted bug" } dd { code { (mutant) } } }
+                dt { "Expected" } dd { (scenario.expectation) }
+            }
+        }
+        (footer(&format!("{report_folder}/{results_file}")))
+    };
+    html_page(&title, &body)
+}
+
+/// Shows one run: the explanation of its failure, and then the details of the explained run.
+pub(super) fn article(
+    shown: ShownRun<'_>,
+    scenario: Option<&ScenarioInfo>,
+    steps: &StepsLocation,
+) -> Markup {
+    let (run, outcome) = (shown.run, &shown.run.outcome);
+    let nodes = outcome.nodes_drawn().or(scenario.map(|scenario| scenario.nodes)).unwrap_or(0);
+    let class = match run.judgement.verdict {
+        Verdict::Passed => "run passed",
+        Verdict::Failed => "run failed",
+        Verdict::Inconclusive => "run inconclusive",
+    };
+    let explanation = shown.explanation.cloned().unwrap_or_else(|| Explanation::of_recording(run));
+    let prefix = match steps {
+        StepsLocation::ThisPage { prefix, .. } => Some(prefix.as_str()),
+        _ => None,
+    };
+    html! {
+        article class=(class) {
+            h4 {
+                (run_badge(run, scenario)) " · seed "
+                (format!("{:#x}", outcome.seed)) ", " (observed_text(&outcome.observed))
+                @if let Some(drawn) = outcome.nodes_drawn() { ", " (format_count(u64::from(drawn), "node")) }
+            }
+            @for reason in reasons::beside_violation(run) { p { (reason) } }
+            (failure(run, &explanation, prefix))
+            @if let StepsLocation::OtherPage(address) = steps {
+                p { a href=(address) { "Show the steps that led to the failure" } }
+            }
+            @if let Some(shrunk) = &run.reduction {
+                @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { shrunk.describe_size() };
+                (command(&heading, &run.shrunk_command(shrunk)))
+            }
+            @if let Some(reduced) = &explanation.reduced {
+                (details(&reduced.run, reduced.nodes, scenario, steps))
+                details.original {
+                    summary { "The original run" }
+                    (command("To repeat it", &run.replay))
+                    (details(run, nodes, scenario, &StepsLocation::NotRecorded))
+                }
+            } @else {
+                // Without a failure, the time line is the answer and comes first.
+                @let repeat = command("To repeat this run", &run.replay);
+                @if outcome.violation.is_some() { (repeat) }
+                (details(run, nodes, scenario, steps))
+                @if outcome.violation.is_none() { (repeat) }
+            }
+        }
+    }
+}
+
+/// Shows what is wrong, the faults and the definition. Shows the steps if their addresses have a prefix.
+fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
+    let outcome = &explanation.explained(run).outcome;
+    let Some(violation) = &outcome.violation else { return html! {} };
+    let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
+    html! {
+        p.sentence { b { (reasons::property_title(violation)) ": " } (marked(&explanation.sentence)) "." }
+        @if let Some(reduction) = explanation.describe_reduction(run) { p.soft { (reduction) } }
+        @if let Some(broken) = &violation.broken { p { (broken) "." } }
+        @if !explanation.faults.is_empty() {
+            ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
+        }
+        @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
+        @if !explanation.leads.is_empty() { ul.leads { @for lead in &explanation.leads { li { (marked(lead)) } } } }
+        @if violation.formula != violation.name { p.soft { "Definition: " (violation.formula) "." } }
+        @for property in mentioned_properties(outcome, violation) {
+            p.soft { (property.id) ", " (property.name) ": " (property.formula) "." }
+        }
+    }
+}
+
+/// Shows the time line of a run, its recording if that belongs on this page, and its size.
+fn details(
+    run: &KeptRun,
+    nodes: u8,
+    scenario: Option<&ScenarioInfo>,
+    steps: &StepsLocation,
+) -> Markup {
+    let outcome = &run.outcome;
+    html! {
+        (timeline::figures(run, nodes))
+        (timeline::odds_section(outcome, &run.odds))
+        (events_table(outcome))
+        @if let (StepsLocation::ThisPage { prefix, traces }, Some(recording)) = (steps, &run.recording) {
+            (spacetime::recorded(recording, prefix, scenario.map_or(&[], |scenario| &scenario.notation)))
+            p.soft {
+                "Open these events in other tools: "
+                a href={ (traces) ".trace.json" } { "trace events" } " for Perfetto and "
+                a href={ (traces) ".shiviz.log" } { "a log" } " for ShiViz."
+            }
+        }
+        @if !outcome.drawn.is_empty() {
+            details {
+                summary { "Random choices" }
+                dl { @for (name, value) in &outcome.drawn { dt { (name) } dd { (value) } } }
+            }
+        }
+        dl {
+            dt { "Length" }
+            dd { (format_count(outcome.events, "event")) ", " (format_time(outcome.virtual_ns)) }
+            dt { "Fingerprint" } dd { code { (outcome.fingerprint) } }
+        }
+    }
+}
+
+/// Returns the badge of a run. If a scenario with a planted bug passes with a violation, it expects this violation.
+fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Markup {
+    let has_planted_bug = scenario.is_some_and(|scenario| scenario.mutant.is_some());
+    table::text(&match run.judgement.verdict {
+        Verdict::Passed if has_planted_bug && run.outcome.violation.is_some() => {
+            Text::toned(Tone::Good, "caught")
+        }
+        verdict => Text::verdict(Some(verdict)),
+    })
+}
+
+/// Shows a command line that can be copied.
+fn command(heading: &str, line: &str) -> Markup {
+    html! {
+        div.again {
+            (heading) ":"
+            pre { code { (command_words(line)) } }
+            button.copy type="button" hidden { "Copy" }
+        }
+    }
+}
+
+/// Returns a command line whose options and versions are not broken at a hyphen.
+fn command_words(command: &str) -> Markup {
+    html! {
+        @for (index, word) in command.split(' ').enumerate() {
+            @if index > 0 { " " }
+            @if word.contains('-') && !word.contains('/') { span.word { (word) } } @else { (word) }
+        }
+    }
+}
+
+/// Returns the other properties that the definition of the violated one mentions, such as `RI1`.
+fn mentioned_properties<'o>(
+    outcome: &'o Outcome,
+    violation: &Violation,
+) -> impl Iterator<Item = &'o PropertyOutcome> {
+    let words: BTreeSet<&str> = violation.formula.split(|c: char| !c.is_alphanumeric()).collect();
+    outcome.properties.iter().filter(move |property| {
+        property.id != violation.invariant && words.contains(property.id.as_str())
+    })
+}
+
+/// Shows the time line as a table, for readers who cannot see the picture.
+pub(super) fn events_table(outcome: &Outcome) -> Markup {
+    let (first, last) = first_and_last(outcome);
+    let event_count = (outcome.highlights.len() as u64).saturating_add(outcome.highlights_left_out);
+    let left_out = event_count - (first.len() + last.len()) as u64;
+    html! {
+        @if event_count > 0 {
+            details {
+                summary { "Time line as a table" }
+                div.scroll { table {
+                    thead { tr {
+                        th.n { "Time" } th { "Node" } th { "Event" } th { "Details" }
+                    } }
+                    tbody {
+                        @for event in first { (event_row(event)) }
+                        @if left_out > 0 {
+                            tr { td {} td {} td colspan="2" { "… " (format_number(left_out)) " events not shown …" } }
+                        }
+                        @for event in last { (event_row(event)) }
+                    }
+                } }
+            }
+        }
+    }
+}
+
+/// Returns the first and the last events, without those that were left out between them.
+fn first_and_last(outcome: &Outcome) -> (&[Highlight], &[Highlight]) {
+    let events = &outcome.highlights;
+    let gap_start =
+        if outcome.highlights_left_out > 0 { outcome.highlights_gap } else { events.len() };
+    let first = &events[..gap_start.min(FIRST_EVENTS).min(events.len())];
+    let after_gap = if gap_start < events.len() { gap_start } else { first.len() };
+    (first, &events[after_gap.max(events.len().saturating_sub(LAST_EVENTS))..])
+}
+
+fn event_row(event: &Highlight) -> Markup {
+    html! {
+        tr {
+            td.n { (format_time(event.at_ns)) }
+            td { @if let Some(node) = event.node { "n" (node) } }
+            td { (highlight_text(event.kind)) } td { (event.what) }
+        }
+    }
+}

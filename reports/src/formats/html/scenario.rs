@@ -1,0 +1,147 @@
+//! Shows the results of one scenario.
+
+use super::{PageBudget, ShownRun, run, table};
+use crate::formatting::{format_count, format_number, format_time};
+use crate::tables::{self, Section, Text};
+use crate::{KeptRun, ScenarioSummary};
+use interregnum_sim::run::verdict::Verdict;
+use maud::{Markup, html};
+
+/// The highest number of runs of one scenario that are shown in detail, because further ones rarely add anything.
+const MAX_RUNS_OF_SCENARIO: usize = 6;
+
+/// Shows the results of the scenario with this index: its verdict, its properties and faults, and some of its runs.
+pub(super) fn section(
+    index: usize,
+    summary: &ScenarioSummary,
+    budget: &mut PageBudget<'_>,
+    is_only: bool,
+) -> Markup {
+    let scenario = &summary.case;
+    let runs = runs_section(index, summary, budget);
+    let runs_come_first =
+        summary.runs == 1 || summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
+    html! {
+        section.scenario id={ "s" (index) } {
+            // The title of the page is that of its only scenario.
+            @if !is_only || summary.verdict().is_none() { h2 { (table::text(&Text::scenario_verdict(summary))) " · " (scenario.title) } }
+            @if !scenario.why.is_empty() { p.why { (scenario.why) } }
+            @if runs_come_first { (runs) }
+            dl {
+                dt { "File" } dd { code { (scenario.path) } }
+                dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
+                @if let Some(mutant) = &scenario.mutant { dt { "Planted bug" } dd { code { (mutant) } } }
+                dt { "Expected" } dd { (scenario.expectation) }
+                dt { "Ran" }
+                dd {
+                    (summary.describe_seeds()) ", " (format_count(summary.events, "event")) ", "
+                    (format_time(summary.virtual_ns)) " of " (summary.kind_of_time())
+                }
+                @if summary.runs > 1 { dt { "Result" } dd { (tables::describe_runs(summary)) } }
+                @if !summary.findings.is_empty() {
+                    dt { "Findings" }
+                    dd { @for id in &summary.findings { a href={ "findings/" (id) "/index.html" } { (id) } " " } }
+                }
+            }
+            @for section in &tables::of_scenario(summary) { (table::section(section)) }
+            (counts_table(summary))
+            @if !runs_come_first { (runs) }
+            (runs_table(summary, budget))
+        }
+    }
+}
+
+fn counts_table(summary: &ScenarioSummary) -> Markup {
+    html! {
+        @if !summary.counts.is_empty() {
+            details {
+                summary { "Counts" }
+                table { @for (name, count) in &summary.counts {
+                    tr { td { code { (name) } } td.n { (format_number(*count)) } }
+                } }
+            }
+        }
+    }
+}
+
+/// Shows the most informative runs, and one that passed.
+///
+/// [`ScenarioSummary::runs_to_explain`] returns runs that did not pass, and after them a run with the failure that the
+/// scenario expects. So the first `shown_count` articles belong below the first heading, and the rest below the second.
+/// The page has room for only a few runs. If further ones were recorded, they get pages of their own, and a link.
+fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget<'_>) -> Markup {
+    let explained: Vec<_> =
+        summary.runs_to_explain().take(budget.runs.min(MAX_RUNS_OF_SCENARIO)).collect();
+    let did_not_pass = |run: &&KeptRun| run.judgement.verdict != Verdict::Passed;
+    budget.runs -= explained.len();
+    let not_passed_count = summary.failed.saturating_add(summary.undecided());
+    let example = summary.example.as_ref().filter(|example| {
+        budget.runs > 0 && !explained.iter().any(|run| run.outcome.seed == example.outcome.seed)
+    });
+    budget.runs -= usize::from(example.is_some());
+    let shown_count = explained.iter().copied().filter(did_not_pass).count();
+    let scenario = &summary.case;
+    let mut to_article = |run: &KeptRun| {
+        let name = super::run_file_name(index, run);
+        let run = ShownRun { run, explanation: summary.explanation(run) };
+        let steps = budget.place_steps(&name, scenario, run);
+        run::article(run, Some(scenario), &steps)
+    };
+    let articles: Vec<_> = explained.iter().map(|run| to_article(run)).collect();
+    let example = example.map(&mut to_article);
+    // Recorded runs without room on this page get their own pages.
+    let further = summary.runs_to_explain().skip(explained.len());
+    let mut run_pages = Vec::new();
+    for run in further.filter(|run| run.recording.is_some()) {
+        let name = super::run_file_name(index, run);
+        let shown = ShownRun { run, explanation: summary.explanation(run) };
+        run_pages.push((run, budget.add_run_page(&name, scenario, shown)));
+    }
+    html! {
+        @if shown_count > 0 {
+            h3.unseen[summary.runs == 1] {
+                @if not_passed_count > shown_count as u64 {
+                    (shown_count) " of the " (format_number(not_passed_count)) " runs that did not pass"
+                }
+                @else if not_passed_count == 1 { "The run that did not pass" }
+                @else { "The runs that did not pass" }
+            }
+            @for article in &articles[..shown_count] { (article) }
+        }
+        @if shown_count < articles.len() {
+            h3.unseen[summary.runs == 1] { "The expected failure" }
+            @for article in &articles[shown_count..] { (article) }
+        }
+        @for (run, address) in &run_pages {
+            p { a href=(address) {
+                "Seed " (format!("{:#x}", run.outcome.seed)) ", with its steps: " (run.failure_name())
+            } }
+        }
+        @if let Some(article) = example {
+            @if summary.runs > 1 { h3 { "A run that passed" } }
+            (article)
+        }
+    }
+}
+
+fn runs_table(summary: &ScenarioSummary, budget: &mut PageBudget<'_>) -> Markup {
+    if summary.runs < 2 {
+        return html! {};
+    }
+    let shown = summary.lines.len().min(budget.table_rows);
+    budget.table_rows -= shown;
+    let rows = summary.lines[..shown].iter().map(|line| {
+        let seed = Text { value: Some(line.seed), ..format!("{:#x}", line.seed).into() };
+        let (time, events) = (Text::time(Some(line.virtual_ns)), Text::number(line.events));
+        vec![seed, Text::verdict(Some(line.verdict)), Text::from(&line.observed), time, events]
+    });
+    html! {
+        details {
+            summary {
+                "All runs"
+                @if (shown as u64) < summary.runs { ": the first " (format_number(shown as u64)) }
+            }
+            (table::section(&Section::new("", &[">Seed", "Verdict", "Result", ">Virtual time", ">Events"], rows)))
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! Shows the sections of a report on a page. The script makes long tables sortable, and adds a filter.
+
+use crate::tables::{Section, Text, Tone};
+use maud::{Markup, html};
+
+/// The most rows of a table.
+const MAX_ROWS: usize = 5_000;
+
+pub(super) fn section(section: &Section) -> Markup {
+    let is_right =
+        |column: usize| section.columns.get(column).is_some_and(|name| name.starts_with('>'));
+    html! {
+        @if !section.is_empty() && !section.title.is_empty() { h3 { (section.title) } }
+        @if !section.rows.is_empty() {
+            div.scroll { table.data {
+                thead { tr { @for (column, name) in section.columns.iter().enumerate() {
+                    th.n[is_right(column)] { (name.trim_start_matches('>')) }
+                } } }
+                tbody { @for row in section.rows.iter().take(MAX_ROWS) { tr { @for (column, cell) in row.iter().enumerate() {
+                    @if is_right(column) { td.n data-value=[cell.value] { (text(cell)) } } @else { td { (text(cell)) } }
+                } } } }
+            } }
+        }
+        @if section.rows.len() > MAX_ROWS { p.soft { "The JSON has " (section.rows.len() - MAX_ROWS) " more rows." } }
+        @for note in &section.notes { p.note { (text(note)) } }
+    }
+}
+
+pub(super) fn text(text: &Text) -> Markup {
+    let linked = html! { @if let Some(link) = &text.link { a href=(link) { (text.text) } } @else { (text.text) } };
+    let class = |tone| match tone {
+        Tone::Good => "badge passed",
+        Tone::Bad => "badge failed",
+        Tone::Doubtful => "badge inconclusive",
+        Tone::Untested => "badge unexercised",
+    };
+    html! {
+        @if let Some(tone) = text.tone { span class=(class(tone)) { (tone.sign()) " " (linked) } } @else { (linked) }
+        @if !text.detail.is_empty() { span.formula { (text.detail) } }
+    }
+}

@@ -1,0 +1,164 @@
+//! Limits the size of the data from which reports are made.
+//!
+//! Results are read from files, which may contain anything of any size. Reports show some data in several places, so
+//! the data is cut before any report is made. The results of `run` and `audit` normally stay complete. Only very long
+//! texts of machines or scenarios are cut.
+//!
+//! Cut texts say so at their end. Other omissions are listed among the reasons of their run.
+
+use crate::audit::AuditResults;
+use crate::explanation::Explanation;
+use crate::formatting::{abridged, format_number, shortened};
+use crate::tables::counted;
+use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
+use interregnum_sim::campaign::recording::FailureRecording;
+use interregnum_sim::run::outcome::{Outcome, TraceLine};
+use std::collections::BTreeSet;
+
+/// The highest number of lines kept of a recording. The last ones are kept.
+const MAX_LINES: usize = 700;
+/// The highest number of lines kept of each run in a comparison of two runs.
+const MAX_COMPARED_LINES: usize = 60;
+/// The highest number of facts kept as evidence.
+const MAX_FACTS: usize = 300;
+/// The highest number of runs kept of a scenario.
+const MAX_KEPT_RUNS: usize = 24;
+/// The number of first and of last events kept of a time line.
+const FIRST_EVENTS: usize = 200;
+const LAST_EVENTS: usize = 800;
+/// The highest number of buckets with the waiting times of clients.
+const MAX_BUCKETS: usize = 256;
+/// The highest number of explained notations.
+const MAX_NOTATIONS: usize = 60;
+/// The highest number of characters in a text.
+const MAX_TEXT_CHARS: usize = 20_000;
+/// The highest number of characters in a text that appears on many pages or beside many others.
+const MAX_SENTENCE_CHARS: usize = 2_000;
+/// The highest number of characters in a name, which may appear in every line.
+const MAX_NAME_CHARS: usize = 100;
+
+/// Returns the summaries with limited sizes.
+pub(crate) fn limit_summaries(all: &[ScenarioSummary]) -> Vec<ScenarioSummary> {
+    all.iter().map(limit_summary).collect()
+}
+
+/// Returns the audit with limited sizes.
+pub(crate) fn limit_audit(audit: &AuditResults) -> AuditResults {
+    let mut audit = audit.clone();
+    for row in &mut audit.rows {
+        row.case.iter_mut().for_each(shorten_scenario);
+        let twin = row.twin.as_mut().and_then(|twin| twin.failed.as_mut());
+        row.failed.iter_mut().chain(twin).for_each(shorten_run);
+    }
+    audit
+}
+
+fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
+    let mut summary = summary.clone();
+    shorten_scenario(&mut summary.case);
+    summary.kept.truncate(MAX_KEPT_RUNS);
+    summary.kept.iter_mut().chain(&mut summary.example).for_each(shorten_run);
+    summary.explanations.truncate(MAX_KEPT_RUNS);
+    summary.explanations.iter_mut().for_each(shorten_explanation);
+    // Reports show the failures of a property with each entry of its id, so duplicates would multiply their size.
+    let mut ids = BTreeSet::new();
+    summary.properties.retain(|sum| ids.insert(sum.total.id.clone()));
+    summary
+}
+
+fn shorten_scenario(scenario: &mut ScenarioInfo) {
+    for text in
+        [&mut scenario.path, &mut scenario.title, &mut scenario.system, &mut scenario.expectation]
+    {
+        cut_text(text, MAX_SENTENCE_CHARS);
+    }
+    cut_text(&mut scenario.why, MAX_TEXT_CHARS);
+    scenario.mutant.iter_mut().for_each(|mutant| cut_text(mutant, MAX_SENTENCE_CHARS));
+    scenario.notation.truncate(MAX_NOTATIONS);
+    for (name, what) in &mut scenario.notation {
+        shorten_name(name);
+        cut_text(what, MAX_SENTENCE_CHARS);
+    }
+}
+
+fn shorten_explanation(explanation: &mut Explanation) {
+    let Explanation { sentence, faults, steps, leads, processes, reduced, not_reduced, .. } =
+        explanation;
+    reduced.iter_mut().for_each(|reduced| shorten_run(&mut reduced.run));
+    [&mut *faults, &mut *leads].into_iter().for_each(|lines| lines.truncate(MAX_COMPARED_LINES));
+    steps.truncate(MAX_COMPARED_LINES);
+    steps.iter_mut().flat_map(|step| &mut step.peer).for_each(shorten_name);
+    let steps = steps.iter_mut().flat_map(|step| {
+        [&mut step.process, &mut step.what, &mut step.change].into_iter().chain(&mut step.evidence)
+    });
+    let texts =
+        faults.iter_mut().chain(leads).chain([sentence, processes]).chain(not_reduced).chain(steps);
+    texts.for_each(|text| cut_text(text, MAX_TEXT_CHARS));
+}
+
+fn shorten_run(run: &mut KeptRun) {
+    let omitted = counted([
+        (run.recording.as_mut().map_or(0, limit_recording), "of its recorded lines"),
+        (limit_outcome(&mut run.outcome), "of the facts in its evidence"),
+    ]);
+    if !omitted.is_empty() {
+        run.judgement.reasons.push(format!("to keep this report short, it leaves out {omitted}"));
+    }
+}
+
+/// Returns the number of facts that were left out.
+fn limit_outcome(outcome: &mut Outcome) -> u64 {
+    let event_count = outcome.highlights.len();
+    let omitted = event_count.saturating_sub(FIRST_EVENTS + LAST_EVENTS);
+    if omitted > 0 {
+        outcome.highlights.drain(FIRST_EVENTS..event_count - LAST_EVENTS);
+        outcome.highlights_gap = FIRST_EVENTS;
+        outcome.highlights_left_out = outcome.highlights_left_out.saturating_add(omitted as u64);
+    }
+    outcome.latency.buckets.truncate(MAX_BUCKETS);
+    let Some(violation) = &mut outcome.violation else { return 0 };
+    let omitted_facts = violation.evidence.len().saturating_sub(MAX_FACTS) as u64;
+    violation.evidence.truncate(MAX_FACTS);
+    violation.evidence.iter_mut().for_each(|fact| cut_text(&mut fact.what, MAX_SENTENCE_CHARS));
+    for text in [&mut violation.name, &mut violation.formula, &mut violation.what] {
+        cut_text(text, MAX_TEXT_CHARS);
+    }
+    omitted_facts
+}
+
+/// Returns the number of lines that were left out.
+fn limit_recording(recording: &mut FailureRecording) -> u64 {
+    let mut removed = recording.lines.len().saturating_sub(MAX_LINES);
+    recording.lines.drain(..removed);
+    recording.lines.iter_mut().for_each(limit_line);
+    if let Some(neighbour) = &mut recording.neighbour {
+        for lines in [&mut neighbour.here, &mut neighbour.there, &mut neighbour.meanwhile] {
+            removed += lines.len().saturating_sub(MAX_COMPARED_LINES);
+            lines.truncate(MAX_COMPARED_LINES);
+            lines.iter_mut().for_each(limit_line);
+        }
+    }
+    removed as u64
+}
+
+fn limit_line(line: &mut TraceLine) {
+    shorten_name(&mut line.kind);
+    line.process.iter_mut().chain(&mut line.peer).for_each(shorten_name);
+    cut_text(&mut line.what, MAX_TEXT_CHARS);
+    line.state.iter_mut().for_each(|state| cut_text(state, MAX_TEXT_CHARS));
+}
+
+/// Cuts a text that is too long, and says so at its end.
+fn cut_text(text: &mut String, max_chars: usize) {
+    if let Some(short) = shortened(text, max_chars) {
+        let removed = format_number(text[short.len()..].chars().count() as u64);
+        *text = format!("{short}… ({removed} more characters are not part of this report)");
+    }
+}
+
+fn shorten_name(name: &mut String) {
+    *name = abridged(name, MAX_NAME_CHARS);
+}
+
+#[cfg(test)]
+mod tests;

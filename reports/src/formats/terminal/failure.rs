@@ -1,0 +1,151 @@
+//! Prints one run that did not pass, or that shows an expected failure.
+
+use super::TerminalStyle;
+use crate::explanation::{Explanation, Step};
+use crate::formatting::{format_instant, format_time, observed_text};
+use crate::tables::reasons;
+use crate::{KeptRun, ScenarioSummary};
+use interregnum_sim::run::outcome::Observed;
+use interregnum_sim::run::stored_text::Replayer;
+use interregnum_sim::run::verdict::Verdict;
+use std::fmt::Write;
+
+/// Prints the failure with its evidence, the verdict, and the command line that repeats the run.
+#[must_use]
+pub fn failure(style: TerminalStyle, run: &KeptRun) -> String {
+    explained_failure(style, run, &Explanation::of_recording(run))
+}
+
+/// Prints the explanation of a failure, the verdict, and the command line that repeats the run.
+#[must_use]
+pub fn explained_failure(style: TerminalStyle, run: &KeptRun, explanation: &Explanation) -> String {
+    self::explanation(style, run, explanation) + &verdict_and_commands(style, run, explanation)
+}
+
+/// Prints a kept run of `summary`, with its explanation if it has one.
+pub(crate) fn failure_in(style: TerminalStyle, summary: &ScenarioSummary, run: &KeptRun) -> String {
+    summary
+        .explanation(run)
+        .map_or_else(|| failure(style, run), |known| explained_failure(style, run, known))
+}
+
+/// Prints a failure in brief, as soon as it is found.
+#[must_use]
+pub fn short_failure(style: TerminalStyle, run_name: &str, reason: &str, replay: &str) -> String {
+    let verdict = style.verdict(Some(Verdict::Failed));
+    format!(
+        "{verdict}  {}: {}\n{}\n",
+        style.printable(run_name),
+        style.printable(reason),
+        style.cyan(replay)
+    )
+}
+
+/// Prints what is wrong, the faults and the steps. Returns nothing if no property has failed.
+#[must_use]
+pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanation) -> String {
+    let Some(violation) = &explanation.explained(run).outcome.violation else {
+        return String::new();
+    };
+    let name = style.bold(style.printable(&reasons::property_title(violation)));
+    let mut text = format!("{name}: {}\n", style.printable(&explanation.sentence));
+    let definition =
+        (violation.formula != violation.name).then(|| format!("Definition: {}", violation.formula));
+    for line in definition.into_iter().chain(explanation.describe_reduction(run)) {
+        let _ = writeln!(text, "  {}", style.dim(style.printable(&line)));
+    }
+    if let Some(broken) = &violation.broken {
+        let _ =
+            writeln!(text, "  {} {}", style.bold("Assumption not met:"), style.printable(broken));
+    }
+    let printable = |lines: &[String]| {
+        lines.iter().map(|line| format!("  {}", style.printable(line))).collect()
+    };
+    let width =
+        explanation.steps.iter().map(|step| step.process.chars().count()).max().unwrap_or(0);
+    let steps = explanation.steps.iter().map(|step| step_line(style, step, width));
+    let separator = if explanation.processes.is_empty() { "" } else { "; " };
+    let heading = format!(
+        "Steps (✘ evidence, [change of state]{separator}{}):",
+        style.printable(&explanation.processes)
+    );
+    let sections: [(_, Vec<_>); 3] = [
+        ("Faults:", printable(&explanation.faults)),
+        (&*heading, steps.collect()),
+        (
+            if explanation.steps.is_empty() { "Evidence:" } else { "Further evidence:" },
+            printable(&explanation.leads),
+        ),
+    ];
+    for (heading, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
+        let _ = writeln!(text, "  {}", style.bold(heading));
+        text.extend(lines.iter().map(|line| format!("  {line}\n")));
+    }
+    text
+}
+
+fn step_line(style: TerminalStyle, step: &Step, width: usize) -> String {
+    let wrong = |text| style.verdict_color(Verdict::Failed, text);
+    let mark = if step.evidence.is_some() { wrong("✘".to_owned()) } else { " ".to_owned() };
+    let time = style.dim(format!("{:>8}", format_instant(step.at_ns)));
+    let process = style.bold(format!("{:<width$}", style.printable(&step.process)));
+    let mut line = format!("{mark} {time} {process} {}", style.printable(&step.what));
+    if !step.change.is_empty() {
+        let _ = write!(line, "  {}", style.dim(format!("[{}]", style.printable(&step.change))));
+    }
+    line.extend(step.has_bug.then(|| wrong("  ← the planted bug acts".to_owned())));
+    if let Some(note) = step.evidence.as_ref().filter(|note| !note.is_empty()) {
+        let _ = write!(line, "  {}", wrong(format!("✘ {}", style.printable(note))));
+    }
+    line
+}
+
+/// Prints the verdict with its reasons. The last line is the command that repeats the run.
+pub(super) fn verdict_and_commands(
+    style: TerminalStyle,
+    run: &KeptRun,
+    explanation: &Explanation,
+) -> String {
+    let outcome = &run.outcome;
+    let mut reasons = reasons::beside_violation(run);
+    let name = outcome.violation.as_ref().map(reasons::property_id);
+    let headline = match (name, &outcome.observed) {
+        (Some(_), Observed::Panicked(_)) => "a process panicked".to_owned(),
+        (Some(name), Observed::Stalled) => format!("{name} was not met in time"),
+        (Some(name), observed) => format!("{name} {}", observed_text(observed)),
+        (None, observed) => {
+            reasons.next().map_or(observed_text(observed), String::as_str).to_owned()
+        }
+    };
+    let verdict = match run.judgement.verdict {
+        Verdict::Passed => style.verdict_color(Verdict::Passed, "✔ found as expected"),
+        verdict => style.verdict(Some(verdict)),
+    };
+    let is_reduced = explanation.reduced.is_some();
+    // The steps of a reduced run have other times and nodes.
+    let place =
+        outcome.violation.as_ref().filter(|_| !is_reduced).map_or(String::new(), |violation| {
+            let nodes: Vec<_> = violation.nodes.iter().map(|node| format!("n{node}")).collect();
+            let on =
+                if nodes.is_empty() { String::new() } else { format!(" on {}", nodes.join(", ")) };
+            format!(", at {}, event {}{on}", format_time(violation.at_ns), violation.event)
+        });
+    let seed = style.dim(format!("seed {:#x}{place}", outcome.seed));
+    let mut text = format!("{verdict}: {}  {seed}\n", style.printable(&headline));
+    text.extend(reasons.map(|reason| format!("  {}\n", style.printable(reason))));
+    if let Some(shrunk) = &run.reduction {
+        let command = style.printable(&run.shrunk_command(shrunk));
+        let heading = if is_reduced {
+            "To repeat the reduced run".to_owned()
+        } else {
+            shrunk.describe_size()
+        };
+        let _ = writeln!(text, "  {heading}:\n{}", style.cyan(command));
+    }
+    if is_reduced || run.reduction.is_some() {
+        let has_steps = matches!(Replayer::of(&run.replay), Some(Replayer::Program(_)));
+        let hint = if has_steps { " (with --steps: only the explanation)" } else { "" };
+        let _ = writeln!(text, "  To repeat the original run{hint}:");
+    }
+    text + &style.cyan(&run.replay) + "\n"
+}

@@ -1,0 +1,103 @@
+//! Prints reports to a terminal: tables, failures and traces.
+
+#[cfg(feature = "command")]
+mod audit;
+mod failure;
+#[cfg(feature = "command")]
+mod overview;
+#[cfg(feature = "command")]
+mod run;
+#[cfg(feature = "command")]
+mod table;
+mod trace;
+
+#[cfg(feature = "command")]
+pub use audit::audit;
+pub(crate) use failure::failure_in;
+pub use failure::{explained_failure, explanation, failure, short_failure};
+#[cfg(feature = "command")]
+pub use overview::{Verbosity, campaign, fuzz, overview, overview_parts};
+#[cfg(feature = "command")]
+pub use run::{brief_summary, short_summary, summary};
+#[cfg(feature = "command")]
+pub use table::table;
+pub use trace::{trace_header, trace_line};
+
+use crate::formatting::printable_text;
+use crate::tables::{Text, Tone};
+use anstyle::{AnsiColor, Style};
+use interregnum_sim::run::verdict::Verdict;
+use std::fmt::Display;
+
+/// The properties of the terminal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TerminalStyle {
+    /// True to use colours. No information is given by colour alone.
+    pub color: bool,
+    /// The width in columns.
+    pub width: u16,
+}
+
+impl TerminalStyle {
+    /// The settings for files, pipes and tests.
+    pub const PLAIN: Self = Self { color: false, width: 100 };
+
+    /// Returns the same settings without a limit on the width, for output that other programs filter.
+    #[must_use]
+    pub const fn unwrapped(self) -> Self {
+        Self { width: u16::MAX, ..self }
+    }
+
+    fn paint(self, style: Style, text: impl Display) -> String {
+        if self.color { format!("{style}{text}{style:#}") } else { text.to_string() }
+    }
+
+    pub(crate) fn bold(self, text: impl Display) -> String {
+        self.paint(Style::new().bold(), text)
+    }
+
+    pub(crate) fn dim(self, text: impl Display) -> String {
+        self.paint(Style::new().dimmed(), text)
+    }
+
+    pub(crate) fn cyan(self, text: impl Display) -> String {
+        self.paint(AnsiColor::Cyan.on_default(), text)
+    }
+
+    /// Formats a verdict as a sign and a word.
+    pub(crate) fn verdict(self, verdict: Option<Verdict>) -> String {
+        self.bold(self.signed(&Text::verdict(verdict)))
+    }
+
+    /// Formats a text in the colour of its verdict.
+    pub(crate) fn verdict_color(self, verdict: Verdict, text: impl Display) -> String {
+        self.toned(Tone::of(verdict), text)
+    }
+
+    fn toned(self, tone: Tone, text: impl Display) -> String {
+        let style = match tone {
+            Tone::Good => AnsiColor::Green.on_default(),
+            Tone::Bad => AnsiColor::Red.on_default(),
+            Tone::Doubtful => AnsiColor::Yellow.on_default(),
+            Tone::Untested => Style::new().dimmed(),
+        };
+        self.paint(style, text)
+    }
+
+    pub(crate) fn signed(self, text: &Text) -> String {
+        let printable = self.printable(&text.text);
+        text.tone.map_or(printable.clone(), |tone| {
+            self.toned(tone, format!("{} {printable}", tone.sign()))
+        })
+    }
+
+    /// Replaces characters that could control the terminal, and breaks up `##[`, which begins a command for GitHub's
+    /// runner anywhere in a line.
+    #[must_use]
+    pub fn printable(self, text: &str) -> String {
+        printable_text(text).replace("##[", "##·[")
+    }
+}
+
+#[cfg(feature = "command")]
+pub use crate::compat::terminal::*;

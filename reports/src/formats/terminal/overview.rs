@@ -1,0 +1,129 @@
+//! Prints several scenarios together, or a campaign: a line for each system, and last the verdict.
+
+use super::TerminalStyle;
+use super::table::section;
+use crate::ScenarioSummary;
+use crate::formatting::format_count;
+use crate::fuzz::{CampaignResults, Course, FoundBug, Smallest};
+use crate::json::CommandResults;
+use crate::tables::overview::Overview;
+use crate::tables::{Section, Text};
+use interregnum_sim::run::verdict::Verdict;
+use std::fmt::Write;
+use std::path::Path;
+
+/// How much a command prints.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Verbosity {
+    /// Only what did not pass.
+    Quiet,
+    /// A line for each system.
+    Normal,
+    /// Also each property, kind of fault, unreached probe and scenario.
+    Verbose,
+}
+
+/// Prints a summary of several scenarios: a line for each system, and one for all planted bugs. The last line is the
+/// total.
+#[must_use]
+pub fn overview(
+    style: TerminalStyle,
+    summaries: &[ScenarioSummary],
+    verdict: Option<Verdict>,
+) -> String {
+    overview_parts(style, summaries, verdict, Verbosity::Normal).concat()
+}
+
+/// Like [`overview`], but returns the tables and the last line separately.
+#[must_use]
+pub fn overview_parts(
+    style: TerminalStyle,
+    summaries: &[ScenarioSummary],
+    verdict: Option<Verdict>,
+    verbosity: Verbosity,
+) -> [String; 2] {
+    let results = CommandResults::of(summaries);
+    let mut overview =
+        Overview { verdict: Text::verdict(verdict), ..Overview::of(&results, &|_| None) };
+    // Each scenario was printed when it ended.
+    overview.details.pop();
+    [tables(style, &overview, verbosity), verdict_line(style, &overview)]
+}
+
+/// Prints a summary of a campaign, and each finding with the command line that repeats it. `out` is the campaign's
+/// folder.
+#[must_use]
+pub fn fuzz(style: TerminalStyle, results: &CampaignResults, out: &Path, quiet: bool) -> String {
+    let verbosity = if quiet { Verbosity::Quiet } else { Verbosity::Normal };
+    campaign(style, (results, &Course::default()), out, verbosity)
+}
+
+/// Like [`fuzz`], with the course of the campaign. The last line is the verdict.
+#[must_use]
+pub fn campaign(
+    style: TerminalStyle,
+    (campaign, course): (&CampaignResults, &Course),
+    out: &Path,
+    verbosity: Verbosity,
+) -> String {
+    if verbosity == Verbosity::Quiet && campaign.verdict() == Some(Verdict::Passed) {
+        return String::new();
+    }
+    let doubts = campaign.doubts();
+    let overview =
+        Overview::of_campaign(&campaign.command_results(&doubts), (campaign, course), out);
+    let mut text = tables(style, &overview, verbosity);
+    text.extend(campaign.findings.iter().map(|finding| finding_text(style, finding, out) + "\n"));
+    let notes = overview.failures.notes.iter().chain(&overview.doubts);
+    text + &section(style, &Section::default().with_notes(notes.cloned()))
+        + &verdict_line(style, &overview)
+}
+
+fn tables(style: TerminalStyle, overview: &Overview, verbosity: Verbosity) -> String {
+    let details = overview
+        .details
+        .iter()
+        .filter(|detail| verbosity == Verbosity::Verbose && !detail.is_empty());
+    let details =
+        details.map(|detail| format!("  {}\n{}", style.bold(detail.title), section(style, detail)));
+    details
+        .chain((verbosity != Verbosity::Quiet).then(|| section(style, &overview.systems)))
+        .collect()
+}
+
+fn verdict_line(style: TerminalStyle, overview: &Overview) -> String {
+    format!(
+        "{}  {}  {}\n",
+        style.bold(style.signed(&overview.verdict)),
+        overview.totals,
+        style.dim(&overview.effort)
+    )
+}
+
+fn finding_text(style: TerminalStyle, finding: &FoundBug, out: &Path) -> String {
+    let FoundBug { id, runs, what, replay, scenario, smallest, known, .. } = finding;
+    let known = if *known { " (known)" } else { "" };
+    let (head, what) = (style.bold(id), style.printable(what));
+    let (runs, scenario) = (format_count(*runs, "run"), style.printable(scenario));
+    let mut text = format!("{head}{known}  {what}\n  {runs}, first in {scenario}\n");
+    match smallest {
+        None => {}
+        Some(Smallest::Nothing(why)) => {
+            let _ = writeln!(text, "  not reduced: {why}");
+        }
+        Some(Smallest::Scenario { nodes, faults, planned, tried, gave_up }) => {
+            let note = if *gave_up { "; a smaller one may exist" } else { "" };
+            let smallest =
+                out.join("findings").join(id).join("smallest.json").display().to_string();
+            let _ = writeln!(
+                text,
+                "  {}: {nodes} nodes and {faults} of {planned} faults, the smallest of {}{note}",
+                style.printable(&smallest),
+                format_count(*tried as u64, "reduced run")
+            );
+        }
+    }
+    let _ = writeln!(text, "{}", style.cyan(replay));
+    text
+}

@@ -1,0 +1,88 @@
+//! Formats tables with a line below the header.
+
+use super::TerminalStyle;
+use crate::tables::Section;
+use comfy_table::{
+    Cell, CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, Table, TableStyle, Width,
+    presets::NOTHING,
+};
+
+const STYLE: TableStyle = NOTHING.header_separator(LineStyle::new('─', '─', '─', '─'));
+
+/// Formats a table with these columns. Columns are aligned to the right if their names begin with `>`.
+///
+/// ```
+/// use interregnum_reports::terminal::{TerminalStyle, table};
+///
+/// let rows = [vec!["paxos".to_owned(), "50".to_owned()]];
+/// let text = table(TerminalStyle::PLAIN, &["System", ">Runs"], &rows);
+/// assert!(text.contains("System") && text.contains("paxos"));
+/// ```
+#[must_use]
+pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> String {
+    let mut table = Table::new();
+    table.load_style(STYLE).force_no_tty().set_width(style.width);
+    table.set_content_arrangement(ContentArrangement::Dynamic);
+    let names = header.iter().map(|name| {
+        let name = name.trim_start_matches('>');
+        Cell::new(style.bold(name))
+    });
+    table.set_header(names.collect::<Vec<_>>());
+    for row in rows {
+        table.add_row(row.iter().map(Cell::new).collect::<Vec<_>>());
+    }
+    for (index, name) in header.iter().enumerate() {
+        if let Some(column) = table.column_mut(index) {
+            column.set_padding((u16::from(index == 0), 2));
+            if let Some(name) = name.strip_prefix('>') {
+                column.set_cell_alignment(CellAlignment::Right);
+                // A number is never split, even if the line is then longer than the terminal.
+                let cells = rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
+                let width = longest_word(cells.chain([name])).saturating_add(2);
+                column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
+            }
+            if index == 0 {
+                // The first column names the subject of the row, so it is never wrapped.
+                column.set_constraint(ColumnConstraint::ContentWidth);
+            }
+        }
+    }
+    let mut text = String::new();
+    for line in table.lines() {
+        // The line begins where the text begins.
+        match line.strip_prefix("──") {
+            Some(rule) => text.push_str(&format!("  {}", rule.strip_suffix("──").unwrap_or(rule))),
+            None => text.push_str(line.trim_end()),
+        }
+        text.push('\n');
+    }
+    text
+}
+
+/// Formats the table of a section and its sentences, each followed by an empty line.
+pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
+    let columns: Vec<_> = section.columns.iter().map(|name| style.printable(name)).collect();
+    let columns: Vec<_> = columns.iter().map(String::as_str).collect();
+    let rows = section.rows.iter().map(|row| row.iter().map(|cell| style.signed(cell)).collect());
+    let rows: Vec<_> = rows.collect();
+    let table = if rows.is_empty() { String::new() } else { table(style, &columns, &rows) };
+    let notes = section.notes.iter().map(|note| format!("  {}\n", style.signed(note))).collect();
+    [table, notes].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect()
+}
+
+fn longest_word<'a>(texts: impl Iterator<Item = &'a str>) -> u16 {
+    let lengths = texts.flat_map(str::split_whitespace).map(|word| word.chars().count());
+    u16::try_from(lengths.max().unwrap_or(0)).unwrap_or(u16::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_subject_does_not_split_numbers() {
+        let rows = [vec!["a".repeat(90), "1,462,939".to_owned(), "0".to_owned()]];
+        let text = table(TerminalStyle::PLAIN, &["Scenario", ">Events", ">Inconclusive"], &rows);
+        assert!(text.contains("1,462,939") && text.contains("Inconclusive"), "{text}");
+    }
+}

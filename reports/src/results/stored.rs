@@ -1,0 +1,150 @@
+//! Reads stored results.
+
+use crate::audit::AuditResults;
+use crate::json::{FORMAT_VERSION, StoredRunResults};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use std::io::{self, Read};
+
+/// Stored results.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StoredResults {
+    /// Results of `run`.
+    Run(StoredRunResults),
+    /// Results of `audit`.
+    Audit(AuditResults),
+}
+
+/// The fields that identify the document. They are read first.
+#[derive(Deserialize)]
+struct DocumentHead {
+    version: u32,
+    command: String,
+    /// The version of the program that wrote the results.
+    of: Option<String>,
+}
+
+/// Reads stored results. `open` is called twice, because the file is read twice.
+///
+/// # Errors
+/// Returns an error if the file does not contain results that this version can read. The message says what to do.
+pub fn read<R: Read>(open: impl Fn() -> io::Result<R>) -> Result<StoredResults, String> {
+    let head: DocumentHead = parse(&open)?;
+    if head.version != FORMAT_VERSION {
+        let version = head.version;
+        return Err(format!(
+            "results in format {version}, but this version reads format {FORMAT_VERSION}: use the version that wrote \
+             them"
+        ));
+    }
+    let results = match head.command.as_str() {
+        "run" => parse(&open).map(StoredResults::Run),
+        "audit" => parse(&open).map(StoredResults::Audit),
+        other => Err(format!(
+            "results of `{}`, but reports can be made only for `run` and `audit`",
+            other.escape_debug()
+        )),
+    };
+    results.map_err(|error| explain_missing_field(&head, error))
+}
+
+/// Explains a missing field. The file is not damaged, but another version wrote it, because new fields do not change
+/// the format's version.
+fn explain_missing_field(head: &DocumentHead, error: String) -> String {
+    let Some(field) = error.strip_prefix("missing field ") else { return error };
+    let field = field.split([' ', ';']).next().unwrap_or_default();
+    let version =
+        head.of.as_deref().map_or(String::new(), |version| format!(", {}", version.escape_debug()));
+    format!(
+        "written by another version{version}: the field {field} is missing; use the version that wrote them"
+    )
+}
+
+fn parse<R: Read, T: DeserializeOwned>(open: impl Fn() -> io::Result<R>) -> Result<T, String> {
+    let reader = open().map_err(|error| error.to_string())?;
+    serde_json::from_reader(reader).map_err(|error| {
+        format!(
+            "{error}; expected a file written by `run --out` or `audit --out`: create it again if it is incomplete \
+             or was changed"
+        )
+    })
+}
+
+pub use crate::compat::stored::*;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::json::{CommandResults, RunDocument};
+    use crate::{documents, test_data};
+
+    fn read_text(text: &str) -> Result<StoredResults, String> {
+        read(|| Ok(text.as_bytes()))
+    }
+
+    /// Reports made from stored results are the same, byte for byte.
+    #[test]
+    fn reports_of_stored_results_are_the_same() {
+        let mut summaries = test_data::summaries();
+        for kept in &mut summaries[1].kept {
+            kept.recording = Some(test_data::recording(40));
+        }
+        let command_results = CommandResults {
+            summaries: &summaries,
+            interrupted: true,
+            error: Some(test_data::HOSTILE),
+            doubts: &[],
+        };
+        let bytes = RunDocument::begin(Vec::new(), "9.9.9").unwrap().end(&command_results).unwrap();
+        let text = String::from_utf8(bytes).unwrap();
+        let Ok(StoredResults::Run(results)) = read_text(&text) else { panic!("{text}") };
+        assert_eq!(results.scenarios, summaries);
+        let (first, again) = (
+            documents::of_run(&command_results, "9.9.9").unwrap(),
+            documents::of_run(&results.command_results(), &results.of).unwrap(),
+        );
+        assert_eq!(first, again);
+        // Of twelve recorded runs, three are shown on the first page, and the others on pages of their own.
+        let pages = first.iter().filter(|file| file.path.starts_with("runs/")).count();
+        assert_eq!(pages, 9);
+        let index = first.last().unwrap();
+        assert_eq!(
+            (index.path.as_str(), index.text.matches("href=\"runs/").count()),
+            ("index.html", 9)
+        );
+
+        let audit = test_data::audit();
+        let text = audit.document().unwrap();
+        let Ok(StoredResults::Audit(stored)) = read_text(&text) else { panic!("{text}") };
+        assert_eq!(stored, audit);
+        let first = documents::of_audit(&audit).unwrap();
+        assert_eq!(first, documents::of_audit(&stored).unwrap());
+        let paths: Vec<_> = first.iter().map(|file| file.path.as_str()).collect();
+        assert!(paths.contains(&"runs/z-bug-sound.html"), "{paths:?}");
+    }
+
+    #[test]
+    fn other_files_are_refused() {
+        for (text, expected) in [
+            ("", "EOF while parsing a value at line 1 column 0; expected a file"),
+            ("7", "invalid type: integer"),
+            (r#"{"version": 1}"#, "missing field `command`"),
+            (r#"{"version": 7, "command": "run"}"#, "format 7, but this version reads format 1"),
+            (r#"{"version": 1, "command": "x\u001b"}"#, "results of `x\\u{1b}`, but reports can"),
+            (
+                r#"{"version": 1, "command": "run"}"#,
+                "written by another version: the field `of` is missing; use the version that wrote them",
+            ),
+            (
+                r#"{"version": 1, "command": "audit", "of": "0.1\n", "mutants": []}"#,
+                "written by another version, 0.1\\n: the field `exempt` is missing; use the version that wrote them",
+            ),
+            (r#"{"version": 1, "command": "run", "of": "9""#, "line 1 column 42; expected a file"),
+        ] {
+            let error = read_text(text).unwrap_err();
+            assert!(error.contains(expected), "{text}: {error}");
+        }
+        let deep = format!("{{\"version\":1,\"command\":\"run\",\"x\":{}", "[".repeat(1 << 20));
+        assert!(read_text(&deep).unwrap_err().contains("EOF while parsing"));
+    }
+}

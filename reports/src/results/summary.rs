@@ -1,0 +1,513 @@
+//! Sums up all runs of one scenario in a limited amount of memory.
+
+use crate::doubts::{InconclusiveRun, PlannedChanges};
+use crate::explanation::Explanation;
+use crate::failure::Investigation;
+use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
+use interregnum_sim::campaign::Seeds;
+use interregnum_sim::check::PropertyKind;
+use interregnum_sim::run::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
+use interregnum_sim::run::verdict::{Verdict, VerdictTally};
+use interregnum_sim::scenario::Scenario;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use sums::{add_counts, add_property};
+
+mod sums;
+
+pub(crate) use sums::combine_properties;
+
+/// The highest number of complete runs that are kept because they did not pass.
+const MAX_KEPT: usize = 12;
+/// The highest number of runs of one scenario that are recorded step by step.
+const MAX_RECORDED: usize = 3;
+/// The highest number of runs that are kept as one line each.
+const MAX_LINES: usize = 1_000;
+
+/// The results of all runs of one scenario. All reports are made from this data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ScenarioSummary {
+    /// The scenario.
+    #[serde(flatten)]
+    pub case: ScenarioInfo,
+    /// The requested seeds.
+    pub seeds: Seeds,
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of runs that met the expectation.
+    pub passed: u64,
+    /// The number of runs that failed the expectation.
+    pub failed: u64,
+    /// The number of runs that could not be judged.
+    pub inconclusive: u64,
+    /// The number of runs that did not show the expected failure. Another seed may show it.
+    pub silent: u64,
+    /// The number of runs by kind of result.
+    pub observed: BTreeMap<String, u64>,
+    /// The number of delivered events in all runs.
+    pub events: u64,
+    /// The virtual time of all runs together.
+    pub virtual_ns: u64,
+    /// The properties, in the order of the first run.
+    pub properties: Vec<PropertySum>,
+    /// The number of faults, by kind.
+    pub faults: BTreeMap<String, FaultSum>,
+    /// The sums of the runs' counts, by name. Of a count whose name begins with `max_`, this is the greatest.
+    pub counts: BTreeMap<String, u64>,
+    /// The reasons why the findings cover less than usual.
+    pub caveats: BTreeMap<String, CaveatSum>,
+    /// The first runs that did not pass. Failed ones come before inconclusive ones.
+    pub kept: Vec<KeptRun>,
+    /// The first run that passed.
+    pub example: Option<KeptRun>,
+    /// The first runs, one line each.
+    pub lines: Vec<RunLine>,
+    /// The names of the findings that the runs showed. Used only by campaigns, which keep no runs here.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub findings: BTreeSet<String>,
+    /// The explanations of some of the kept runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) explanations: Vec<Explanation>,
+    /// The probes that the system lists for this scenario and for no earlier one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) probes: BTreeSet<String>,
+    /// The first inconclusive run of a campaign, which keeps no runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) first_inconclusive: Option<InconclusiveRun>,
+    /// The changes of members that the scenario asks for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    changes: Option<PlannedChanges>,
+    /// The counts on which the verdict is based.
+    tally: VerdictTally,
+    /// True if the runs had real processes, so that their times are real.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    live: bool,
+}
+
+/// The number of runs with a certain caveat.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CaveatSum {
+    /// The number of runs.
+    pub runs: u64,
+    /// The earliest virtual time at which the caveat applied.
+    pub first_ns: u64,
+}
+
+/// The results of one property in all runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PropertySum {
+    /// The property with the sums of its counts. `verdict` is the most important one.
+    #[serde(flatten)]
+    pub total: PropertyOutcome,
+    /// The number of runs in which the property was exercised.
+    pub exercised_runs: u64,
+    /// The number of runs in which the property failed.
+    pub violated_runs: u64,
+}
+
+/// The number of faults of one kind in all runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FaultSum {
+    /// The number of planned faults.
+    pub offered: u64,
+    /// The number of faults that found a target.
+    pub fired: u64,
+    /// The number of faults that had an effect.
+    pub bit: u64,
+}
+
+/// A run of which only one line is kept.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunLine {
+    /// The seed.
+    #[serde(with = "as_hex")]
+    #[schemars(with = "String")]
+    pub seed: u64,
+    /// The verdict on the run.
+    pub verdict: Verdict,
+    /// The kind of result.
+    pub observed: String,
+    /// The virtual time at the end of the run.
+    pub virtual_ns: u64,
+    /// The number of delivered events.
+    pub events: u64,
+}
+
+impl ScenarioSummary {
+    /// Returns a summary without runs.
+    #[must_use]
+    pub fn new(case: ScenarioInfo, scenario: &Scenario, seeds: Seeds) -> Self {
+        Self {
+            case,
+            seeds,
+            runs: 0,
+            passed: 0,
+            failed: 0,
+            inconclusive: 0,
+            silent: 0,
+            observed: BTreeMap::new(),
+            events: 0,
+            virtual_ns: 0,
+            properties: Vec::new(),
+            faults: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            caveats: BTreeMap::new(),
+            kept: Vec::new(),
+            example: None,
+            lines: Vec::new(),
+            findings: BTreeSet::new(),
+            explanations: Vec::new(),
+            probes: BTreeSet::new(),
+            first_inconclusive: None,
+            changes: PlannedChanges::of(scenario),
+            tally: VerdictTally::new(scenario),
+            live: false,
+        }
+    }
+
+    /// Lists the probes that runs of the scenario can reach, so that reports can name those that none did.
+    #[must_use]
+    pub fn with_probes(self, probes: &[&str], earlier: &[Self]) -> Self {
+        let listing: Vec<_> = earlier
+            .iter()
+            .filter(|it| !it.probes.is_empty() && it.case.system == self.case.system)
+            .collect();
+        let new =
+            probes.iter().filter(|probe| listing.iter().all(|it| !it.probes.contains(**probe)));
+        Self { probes: new.map(|probe| (*probe).to_owned()).collect(), ..self }
+    }
+
+    /// Marks the runs as those of real processes.
+    #[must_use]
+    pub fn of_real_processes(self) -> Self {
+        Self { live: true, ..self }
+    }
+
+    /// Returns the name of the time that the runs took.
+    pub(crate) const fn kind_of_time(&self) -> &'static str {
+        if self.live { "real time" } else { "virtual time" }
+    }
+
+    /// Returns the verdict on all runs, or None without runs. If requested seeds were not run or there is a doubt,
+    /// the verdict is inconclusive unless a run failed.
+    #[must_use]
+    pub fn verdict(&self) -> Option<Verdict> {
+        let is_decided = self.is_complete() && self.doubt().is_none() || self.failed > 0;
+        (self.runs > 0)
+            .then(|| if is_decided { self.tally.verdict() } else { Verdict::Inconclusive })
+    }
+
+    /// Returns the reason if the runs together prove too little, although each may have passed.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        self.changes.filter(|_| !self.expects_failure())?.doubt(self.passed, &self.counts)
+    }
+
+    /// Returns true if the scenario failed only because no seed showed the failure that it expects.
+    fn lacks_expected_failure(&self) -> bool {
+        self.failed == 0 && self.verdict() == Some(Verdict::Failed)
+    }
+
+    /// Returns the numbers of runs that reports show as failed, as inconclusive, and as without the expected failure.
+    /// If no seed showed that failure, every run has failed.
+    pub(crate) fn not_passed_counts(&self) -> [u64; 3] {
+        if self.lacks_expected_failure() {
+            return [self.undecided(), 0, 0];
+        }
+        [self.failed, self.inconclusive, self.silent]
+    }
+
+    /// Returns true if every requested seed was run.
+    #[must_use]
+    pub const fn is_complete(&self) -> bool {
+        self.runs >= self.seeds.count
+    }
+
+    /// Describes the number of nodes, which seeds may choose at random.
+    pub(crate) fn describe_nodes(&self) -> String {
+        let mut runs = self.runs_to_explain().chain(&self.example);
+        match runs.find_map(|run| run.outcome.nodes_drawn()) {
+            None => format_count(u64::from(self.case.nodes), "node"),
+            Some(nodes) if self.runs == 1 => format_count(u64::from(nodes), "node"),
+            Some(_) => "clusters of random sizes".to_owned(),
+        }
+    }
+
+    /// Describes the seeds, and how many of them were run if that is not all.
+    #[must_use]
+    pub fn describe_seeds(&self) -> String {
+        if self.is_complete() {
+            self.seeds.to_string()
+        } else {
+            format!("{} of {}", self.runs, self.seeds)
+        }
+    }
+
+    /// Returns the number of runs that neither passed nor failed. The sum saturates, because a stored file may contain
+    /// any numbers.
+    #[must_use]
+    pub const fn undecided(&self) -> u64 {
+        self.inconclusive.saturating_add(self.silent)
+    }
+
+    /// Returns true if the scenario expects a failure.
+    #[must_use]
+    pub const fn expects_failure(&self) -> bool {
+        self.tally.expects_failure()
+    }
+
+    /// Returns true if the scenario expects that its planted bug is caught.
+    #[must_use]
+    pub const fn expects_planted_bug(&self) -> bool {
+        self.expects_failure() && self.case.mutant.is_some()
+    }
+
+    /// Returns true if the planted bug was caught, as the scenario expects. The verdict is then `Passed`.
+    #[must_use]
+    pub fn is_bug_caught(&self) -> bool {
+        self.expects_planted_bug() && self.verdict() == Some(Verdict::Passed)
+    }
+
+    /// Returns how many of the `passed` runs caught a planted bug: all of them or none.
+    #[must_use]
+    pub const fn caught(&self) -> u64 {
+        if self.expects_planted_bug() { self.passed } else { 0 }
+    }
+
+    /// Adds a run.
+    pub fn add_run(&mut self, record: &RunRecord<'_>) {
+        let RunRecord { outcome, judgement, .. } = *record;
+        self.tally.add(outcome, judgement);
+        self.add_to_sums(record);
+        if self.lines.len() < MAX_LINES {
+            let Outcome { seed, virtual_ns, events, .. } = *outcome;
+            let observed = crate::formatting::observed_text(&outcome.observed).to_owned();
+            let verdict = judgement.verdict;
+            self.lines.push(RunLine { seed, verdict, observed, virtual_ns, events });
+        }
+        self.keep_run(record);
+        if self.lacks_expected_failure() {
+            self.kept.iter_mut().for_each(|run| run.judgement.verdict = Verdict::Failed);
+            self.lines.iter_mut().for_each(|line| line.verdict = Verdict::Failed);
+        }
+    }
+
+    /// Adds a run of a campaign, which keeps only sums. A few inconclusive runs do not affect the verdict, but if all
+    /// runs are inconclusive, so is the verdict.
+    pub fn add_campaign_run(&mut self, record: &RunRecord<'_>) {
+        if record.judgement.verdict != Verdict::Inconclusive {
+            self.tally.add(record.outcome, record.judgement);
+        } else if self.first_inconclusive.is_none() {
+            let reason = record.judgement.reasons.first().cloned().unwrap_or_default();
+            self.first_inconclusive = Some(InconclusiveRun { seed: record.outcome.seed, reason });
+        }
+        self.add_to_sums(record);
+        self.seeds.count = self.runs;
+    }
+
+    /// Adds the results of a run to all sums. [`Self::merge`] must add the same fields.
+    fn add_to_sums(&mut self, record: &RunRecord<'_>) {
+        let RunRecord { outcome, judgement, .. } = *record;
+        self.runs += 1;
+        match judgement.verdict {
+            Verdict::Inconclusive if self.is_silent(record) => self.silent += 1,
+            Verdict::Passed => self.passed += 1,
+            Verdict::Failed => self.failed += 1,
+            Verdict::Inconclusive => self.inconclusive += 1,
+        }
+        let observed = crate::formatting::observed_text(&outcome.observed).to_owned();
+        *self.observed.entry(observed).or_default() += 1;
+        self.events = self.events.saturating_add(outcome.events);
+        self.virtual_ns = self.virtual_ns.saturating_add(outcome.virtual_ns);
+        for property in &outcome.properties {
+            add_property(&mut self.properties, PropertySum::of(property));
+        }
+        for fault in &outcome.faults {
+            let FaultCount { offered, fired, bit, .. } = *fault;
+            let sum = self.faults.entry(fault.kind.clone()).or_default();
+            sum.add(FaultSum { offered, fired, bit });
+        }
+        add_counts(&mut self.counts, &outcome.counts);
+        // The reasons of the verdict name the faults without an effect.
+        for caveat in outcome.caveats.iter().filter(|caveat| caveat.idle_fault().is_none()) {
+            let empty = CaveatSum { runs: 0, first_ns: caveat.at_ns };
+            let sum = self.caveats.entry(caveat.what.clone()).or_insert(empty);
+            sum.runs += 1;
+            sum.first_ns = caveat.at_ns.min(sum.first_ns);
+        }
+    }
+
+    /// Adds the sums of another summary of the same scenario.
+    pub fn merge(&mut self, other: &Self) {
+        for (sum, added) in [
+            (&mut self.runs, other.runs),
+            (&mut self.passed, other.passed),
+            (&mut self.failed, other.failed),
+            (&mut self.inconclusive, other.inconclusive),
+            (&mut self.silent, other.silent),
+            (&mut self.events, other.events),
+            (&mut self.virtual_ns, other.virtual_ns),
+        ] {
+            *sum = sum.saturating_add(added);
+        }
+        self.seeds.count = self.runs;
+        self.tally.merge(&other.tally);
+        add_counts(&mut self.observed, &other.observed);
+        add_counts(&mut self.counts, &other.counts);
+        for (kind, added) in &other.faults {
+            self.faults.entry(kind.clone()).or_default().add(*added);
+        }
+        for (what, added) in &other.caveats {
+            let sum = self.caveats.entry(what.clone()).or_insert(CaveatSum { runs: 0, ..*added });
+            sum.runs += added.runs;
+            sum.first_ns = sum.first_ns.min(added.first_ns);
+        }
+        for property in &other.properties {
+            add_property(&mut self.properties, property.clone());
+        }
+        self.findings.extend(other.findings.iter().cloned());
+        let inconclusive =
+            self.first_inconclusive.take().into_iter().chain(other.first_inconclusive.clone());
+        self.first_inconclusive =
+            inconclusive.min_by_key(|run| run.seed.wrapping_sub(self.seeds.first));
+    }
+
+    /// Keeps the run if it is one of the first that did not pass, ordered from the worst verdict, or the first that
+    /// passed.
+    fn keep_run(&mut self, record: &RunRecord<'_>) {
+        let verdict = record.judgement.verdict;
+        let to_kept_run = || {
+            let RunRecord { outcome, judgement, replay, .. } = *record;
+            KeptRun::new(outcome.clone(), judgement.clone(), replay.to_owned())
+        };
+        // One run that passed is enough as an example.
+        if verdict == Verdict::Passed {
+            self.example.get_or_insert_with(to_kept_run);
+            return;
+        }
+        if self.is_silent(record) && !self.kept.is_empty() {
+            return;
+        }
+        let index = self.kept.partition_point(|run| run.judgement.verdict >= verdict);
+        if index < MAX_KEPT {
+            self.kept.insert(index, to_kept_run());
+            self.kept.truncate(MAX_KEPT);
+        }
+    }
+
+    /// Returns true if the scenario expects a failure that this run did not show.
+    fn is_silent(&self, record: &RunRecord<'_>) -> bool {
+        record.judgement.verdict == Verdict::Inconclusive
+            && record.outcome.observed == Observed::Held
+            && self.tally.expects_failure()
+    }
+
+    /// Returns the runs to explain: those that did not pass, or the first run that shows the expected failure.
+    pub fn runs_to_explain(&self) -> impl Iterator<Item = &KeptRun> {
+        let expected_failure = self.example.iter().filter(|run| run.outcome.violation.is_some());
+        let not_passed = self.kept.iter().filter(|_| self.verdict() != Some(Verdict::Passed));
+        not_passed.chain(expected_failure)
+    }
+
+    /// Returns the failing runs to record step by step: the first of each property, and then those that exceeded a limit
+    /// of the scenario. There are at most three.
+    pub fn runs_to_record(&mut self) -> Vec<&mut KeptRun> {
+        let is_not_passed = self.verdict() != Some(Verdict::Passed);
+        let has_limits = !self.expects_failure();
+        let not_passed = self.kept.iter_mut().filter(|_| is_not_passed).chain(&mut self.example);
+        let (mut chosen, mut over_limit) = (Vec::<&mut KeptRun>::new(), Vec::new());
+        for run in not_passed {
+            if run.outcome.observed == Observed::Held {
+                over_limit.extend(
+                    (has_limits && run.judgement.verdict == Verdict::Failed).then_some(run),
+                );
+            } else if chosen.iter().all(|other| other.failure_name() != run.failure_name()) {
+                chosen.push(run);
+            }
+        }
+        chosen.append(&mut over_limit);
+        chosen.truncate(MAX_RECORDED);
+        chosen
+    }
+
+    /// Returns true if a report on several scenarios gives this one a section. In a campaign it needs a finding.
+    pub(crate) fn is_explained(&self, is_campaign: bool) -> bool {
+        if is_campaign {
+            !self.findings.is_empty() || !self.kept.is_empty()
+        } else {
+            self.verdict() != Some(Verdict::Passed)
+        }
+    }
+
+    /// Explains the [runs to record](Self::runs_to_record).
+    pub fn investigate(&mut self, investigation: &Investigation<'_>) {
+        let failures = self.runs_to_record().into_iter().map(|run| investigation.investigate(run));
+        self.explanations = failures.map(|failure| failure.explanation).collect();
+    }
+
+    /// Adds the explanations of kept runs.
+    pub fn add_explanations(&mut self, explanations: impl IntoIterator<Item = Explanation>) {
+        self.explanations.extend(explanations);
+    }
+
+    /// Returns the explanation of a kept run.
+    pub(crate) fn explanation(&self, run: &KeptRun) -> Option<&Explanation> {
+        self.explanations.iter().find(|explanation| explanation.seed == run.outcome.seed)
+    }
+
+    /// Returns the properties of one kind.
+    pub fn properties_of_kind(&self, kind: PropertyKind) -> impl Iterator<Item = &PropertySum> {
+        self.properties.iter().filter(move |sum| sum.total.kind == kind)
+    }
+
+    /// Describes the caveats, one sentence each.
+    pub fn caveat_lines(&self) -> impl Iterator<Item = String> {
+        let of_runs = self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
+            let first = crate::formatting::format_time(*first_ns);
+            if self.runs == 1 && *first_ns == 0 {
+                what.clone()
+            } else if self.runs == 1 {
+                format!("at {first} {what}")
+            } else {
+                format!("in {runs} of {} runs, from {first} at the earliest: {what}", self.runs)
+            }
+        });
+        self.doubt().into_iter().chain(of_runs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+    use interregnum_sim::check::Finding;
+
+    fn outcome(verdict: Finding, exercised: u64, violated: u64) -> PropertyOutcome {
+        PropertyOutcome { verdict, exercised, violated, ..test_data::property(Finding::Held) }
+    }
+
+    /// Counts of runs that did not judge a property must not be mixed with those that did.
+    #[test]
+    fn only_runs_that_judged_are_counted() {
+        let not_judged = outcome(Finding::NotJudged, 7, 3);
+        let held = outcome(Finding::Held, 5, 0);
+        let orders: [&[&PropertyOutcome]; 3] = [
+            &[&not_judged, &held, &held],
+            &[&held, &not_judged, &held],
+            &[&held, &held, &not_judged],
+        ];
+        for order in orders {
+            let mut sums = Vec::new();
+            order.iter().for_each(|property| add_property(&mut sums, PropertySum::of(property)));
+            let total = &sums[0].total;
+            assert_eq!(
+                (total.verdict, total.exercised, total.violated, sums[0].exercised_runs),
+                (Finding::Held, 10, 0, 2)
+            );
+        }
+        let mut sums = Vec::new();
+        add_property(&mut sums, PropertySum::of(&not_judged));
+        add_property(&mut sums, PropertySum::of(&not_judged));
+        assert_eq!((sums[0].total.verdict, sums[0].total.violated), (Finding::NotJudged, 6));
+    }
+}

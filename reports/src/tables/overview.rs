@@ -1,0 +1,467 @@
+//! Sums up several scenarios, or a campaign, in the order in which a reviewer asks.
+
+use super::scenario::count_runs;
+use super::{Section, Text, Tone, counted, listed};
+use crate::formatting::{abridged, finding_text, format_count, format_number, format_time};
+use crate::fuzz::{CampaignResults, Course, FoundBug};
+use crate::json::CommandResults;
+use crate::results::summary::combine_properties;
+use crate::tables::reasons;
+use crate::{PropertySum, ScenarioSummary};
+use interregnum_sim::check::Finding;
+use interregnum_sim::run::verdict::Verdict;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+/// The most characters of a reason in a table.
+const MAX_REASON_CHARS: usize = 300;
+/// The most examples that a cell or a sentence names.
+const MAX_NAMED: usize = 3;
+
+pub(crate) struct Overview {
+    pub(crate) verdict: Text,
+    /// The counts that follow the verdict, and the effort.
+    pub(crate) totals: String,
+    pub(crate) effort: String,
+    /// The reasons why the results prove less than they seem to.
+    pub(crate) doubts: Vec<Text>,
+    /// The scenarios that did not pass, or the findings of a campaign.
+    pub(crate) failures: Section,
+    pub(crate) systems: Section,
+    /// Properties, faults, probes and scenarios.
+    pub(crate) details: Vec<Section>,
+}
+
+impl Overview {
+    /// `link` gives the address of the explanation of the scenario with an index.
+    pub(crate) fn of(results: &CommandResults<'_>, link: &dyn Fn(usize) -> Option<String>) -> Self {
+        let (all, systems) = (results.summaries, System::all(results.summaries));
+        let sum =
+            |count: fn(&ScenarioSummary) -> u64| all.iter().map(count).fold(0, u64::saturating_add);
+        let interrupted =
+            results.interrupted.then(|| "Interrupted: not every seed was run".to_owned());
+        let doubts = interrupted
+            .iter()
+            .chain(results.doubts)
+            .map(|doubt| Text::toned(Tone::Doubtful, doubt));
+        let mut indices: Vec<_> = (0..all.len()).collect();
+        indices
+            .sort_by_key(|index| Reverse(all[*index].verdict().unwrap_or(Verdict::Inconclusive)));
+        let row = |index: &usize| scenario_row(&all[*index], link(*index));
+        let columns = ["Verdict", "Scenario", "System", ">Runs", "Result"];
+        let not_passed =
+            indices.iter().filter(|index| all[**index].verdict() != Some(Verdict::Passed));
+        Self {
+            verdict: Text::command_verdict(results.command_verdict()),
+            totals: format!(
+                "{}: {}",
+                format_count(all.len() as u64, "scenario"),
+                count_scenarios(all.iter())
+            ),
+            effort: format!(
+                "{}, {}, {} of {}",
+                format_count(sum(|summary| summary.runs), "run"),
+                format_count(sum(|summary| summary.events), "event"),
+                format_time(sum(|summary| summary.virtual_ns) / 1_000_000 * 1_000_000),
+                all.first().map_or("virtual time", ScenarioSummary::kind_of_time)
+            ),
+            doubts: results
+                .error
+                .map(|error| Text::toned(Tone::Bad, error))
+                .into_iter()
+                .chain(doubts)
+                .collect(),
+            failures: Section::new("Not passed", &columns, not_passed.map(row)),
+            systems: systems_section(&systems, planted_bugs_note(all)),
+            details: vec![
+                properties_section(&systems),
+                faults_section(&systems),
+                probes_section(&systems),
+                Section::new("Scenarios", &columns, indices.iter().map(row)),
+            ],
+        }
+    }
+
+    /// `results` are those of the campaign, perhaps shortened. `out` is its folder, as the reader would name it.
+    pub(crate) fn of_campaign(
+        results: &CommandResults<'_>,
+        (campaign, course): (&CampaignResults, &Course),
+        out: &Path,
+    ) -> Self {
+        let mut overview = Self::of(results, &|_| None);
+        let count = campaign.findings.len() as u64;
+        let (runs, scenarios) =
+            (format_count(campaign.runs, "run"), campaign.scenarios.len() as u64);
+        overview.totals = format!(
+            "{} in {runs} of {}",
+            format_count(count, "finding"),
+            format_count(scenarios, "scenario")
+        );
+        overview.effort = format!(
+            "{}; {} repeated to check that they are deterministic",
+            count_runs(&campaign.scenarios),
+            format_number(campaign.verified)
+        );
+        let fixed = campaign.fixed_findings().map(|known| {
+            let advice = "Move it to your scenarios to keep it as a regression test";
+            Text::toned(Tone::Good, format!("Fixed: {} no longer fails. {advice}", known.case.path))
+        });
+        let further = campaign.describe_further_findings(out);
+        let further = further.map(|text| Text::from(text).with_link(campaign.further_file.clone()));
+        let columns = ["Finding", "Failure", ">Runs", "First seen in"];
+        overview.failures =
+            Section::new("Findings", &columns, campaign.findings.iter().map(finding_row))
+                .with_notes(fixed.chain(further));
+        let (example, inconclusive) = inconclusive_runs(results.summaries);
+        let last_new = course.describe().map(Text::from);
+        overview
+            .systems
+            .notes
+            .extend([self_test(campaign), example, last_new].into_iter().flatten());
+        let proofs = campaign.describe_planted_bugs().map(Text::from);
+        overview
+            .details
+            .splice(3..3, [inconclusive, Section::new("Self-test", &[], []).with_notes(proofs)]);
+        overview
+    }
+}
+
+/// Returns a sentence with one example, and a row for each scenario that had such runs.
+fn inconclusive_runs(all: &[ScenarioSummary]) -> (Option<Text>, Section) {
+    let firsts = all.iter().filter_map(|it| Some((it, it.first_inconclusive.as_ref()?)));
+    let mut firsts: Vec<_> = firsts.collect();
+    firsts.sort_by_key(|(summary, _)| Reverse(summary.inconclusive));
+    let total = all.iter().map(|summary| summary.inconclusive).fold(0, u64::saturating_add);
+    let example = firsts.first().map(|(summary, run)| {
+        let (path, total) = (&summary.case.path, format_count(total, "inconclusive run"));
+        let text = format!("{total}, such as seed {:#x} of {path}: {}", run.seed, cut(&run.reason));
+        Text::toned(Tone::Untested, text)
+    });
+    let rows = firsts.iter().map(|(summary, run)| {
+        let (count, seed) = (Text::number(summary.inconclusive), format!("{:#x}", run.seed));
+        vec![Text::from(&summary.case.path), count, seed.into(), cut(&run.reason).into()]
+    });
+    (
+        example,
+        Section::new("Inconclusive runs", &["Scenario", ">Runs", "First seed", "Reason"], rows),
+    )
+}
+
+fn cut(reason: &str) -> String {
+    abridged(reason, MAX_REASON_CHARS)
+}
+
+fn scenario_row(summary: &ScenarioSummary, link: Option<String>) -> Vec<Text> {
+    let case = &summary.case;
+    let caveats = summary.caveat_lines().take(MAX_NAMED);
+    let caveats: String =
+        caveats.map(|line| format!(". Not fully judged: {}", cut(&line))).collect();
+    let result = match summary.verdict() {
+        Some(Verdict::Passed) if summary.expects_failure() => {
+            format!("as expected, {}{caveats}", case.expectation)
+        }
+        Some(Verdict::Passed) => describe_held(&summary.properties) + &caveats,
+        _ if summary.explanations.iter().any(|it| it.reduced.is_some()) => {
+            format!("before the reduction, {}", cut(&reasons::of_scenario(summary)))
+        }
+        _ => cut(&reasons::of_scenario(summary)),
+    };
+    let name = Text::from(&case.path).with_detail(&case.title).with_link(link);
+    let system = case.mutant.as_ref().unwrap_or(&case.system);
+    vec![
+        Text::scenario_verdict(summary),
+        name,
+        system.into(),
+        Text::number(summary.runs),
+        result.into(),
+    ]
+}
+
+/// Returns `12 of 14 properties held (2 not exercised)`.
+pub(crate) fn describe_held(properties: &[PropertySum]) -> String {
+    let mut counts = BTreeMap::<_, u64>::new();
+    properties.iter().for_each(|sum| *counts.entry(sum.total.verdict).or_default() += 1);
+    let (held, total) = (counts.remove(&Finding::Held).unwrap_or(0), properties.len());
+    let noun = if total == 1 { "property" } else { "properties" };
+    let others = counted(counts.into_iter().map(|(finding, count)| (count, finding_text(finding))));
+    let others = if others.is_empty() { others } else { format!(" ({others})") };
+    format!("{held} of {total} {noun} held{others}")
+}
+
+fn finding_row(FoundBug { id, what, runs, scenario, seed, known, .. }: &FoundBug) -> Vec<Text> {
+    let name = Text::toned(Tone::Bad, format!("{id}{}", if *known { " (known)" } else { "" }));
+    let name = name.with_link(Some(format!("findings/{id}/index.html")));
+    vec![name, cut(what).into(), Text::number(*runs), format!("{scenario}, seed {seed:#x}").into()]
+}
+
+/// Says in which systems the campaign has found a planted bug. A system in which it has not is among the doubts.
+fn self_test(campaign: &CampaignResults) -> Option<Text> {
+    let (proofs, untested): (Vec<_>, Vec<_>) =
+        campaign.proofs.iter().partition(|proof| proof.bugs > 0);
+    let found = proofs.iter().filter(|proof| proof.found.is_some()).count();
+    let untested: String =
+        untested.iter().map(|proof| format!("; {} has no planted bugs", proof.system)).collect();
+    let tone = if found > 0 && found == proofs.len() { Tone::Good } else { Tone::Untested };
+    let systems = format_count(proofs.len() as u64, "system");
+    let text = format!(
+        "Self-test: these runs can find bugs, because they found a planted one in {found} of {systems}{untested}"
+    );
+    let text =
+        if found == 0 { format!("Self-test: no planted bug was found{untested}") } else { text };
+    (!campaign.proofs.is_empty()).then(|| Text::toned(tone, text))
+}
+
+/// Counts the planted bugs that were caught. Several scenarios may have the same bug, and all of them must catch it.
+fn planted_bugs_note(all: &[ScenarioSummary]) -> Option<Text> {
+    let planted = || all.iter().filter(|summary| summary.expects_planted_bug());
+    let worst =
+        planted().map(|summary| summary.verdict().unwrap_or(Verdict::Inconclusive)).max()?;
+    let bugs: BTreeSet<_> = planted().map(|summary| &summary.case.mutant).collect();
+    let missed: BTreeSet<_> =
+        planted().filter(|it| !it.is_bug_caught()).map(|it| &it.case.mutant).collect();
+    let (caught, scenarios) =
+        (bugs.len() - missed.len(), format_count(planted().count() as u64, "scenario"));
+    let meaning = "deliberate mistakes that the checks must find";
+    Some(Text::toned(
+        Tone::of(worst),
+        format!("{caught} of {} planted bugs caught in {scenarios}: {meaning}", bugs.len()),
+    ))
+}
+
+/// Counts scenarios by verdict: `64 passed, 1 failed`.
+fn count_scenarios<'s>(summaries: impl Iterator<Item = &'s ScenarioSummary> + Clone) -> String {
+    let verdicts = summaries.map(|summary| (summary.verdict(), summary.is_bug_caught()));
+    let count = |wanted| verdicts.clone().filter(|verdict| *verdict == wanted).count() as u64;
+    counted([
+        (count((Some(Verdict::Passed), false)), "passed"),
+        (count((Some(Verdict::Passed), true)), "caught"),
+        (count((Some(Verdict::Failed), false)), "failed"),
+        (count((Some(Verdict::Inconclusive), false)), "inconclusive"),
+        (count((None, false)), "not run"),
+    ])
+}
+
+/// The scenarios of one system that have no planted bug to catch. A planted bug that is not expected makes a system of its own.
+struct System<'s> {
+    name: &'s str,
+    scenarios: Vec<&'s ScenarioSummary>,
+    /// Without the scenarios that expect a failure, which do not show whether the system works.
+    properties: Vec<PropertySum>,
+    /// The number of faults with an effect, for each kind that was planned.
+    effects: BTreeMap<&'s str, u64>,
+    /// For each known probe, true if it was reached.
+    probes: BTreeMap<&'s str, bool>,
+    /// False if only the reached probes are known.
+    lists_probes: bool,
+}
+
+impl<'s> System<'s> {
+    fn all(summaries: &'s [ScenarioSummary]) -> Vec<Self> {
+        let mut by_name = BTreeMap::<&str, Vec<_>>::new();
+        for summary in summaries.iter().filter(|summary| !summary.expects_planted_bug()) {
+            let name = summary.case.mutant.as_ref().unwrap_or(&summary.case.system);
+            by_name.entry(name).or_default().push(summary);
+        }
+        let systems = by_name.into_iter().map(|(name, scenarios)| {
+            let listing = summaries.iter().filter(|it| it.case.system == scenarios[0].case.system);
+            let listed = listing.flat_map(|summary| &summary.probes);
+            let mut probes: BTreeMap<_, _> = listed.map(|probe| (probe.as_str(), false)).collect();
+            let lists_probes = !probes.is_empty();
+            let counts = scenarios.iter().flat_map(|summary| summary.counts.keys());
+            probes.extend(counts.filter_map(|name| Some((name.strip_prefix("probe:")?, true))));
+            let mut effects = BTreeMap::<_, u64>::new();
+            for (kind, sum) in scenarios.iter().flat_map(|summary| &summary.faults) {
+                let total = effects.entry(kind.as_str()).or_default();
+                *total = total.saturating_add(sum.bit);
+            }
+            let sound = scenarios.iter().filter(|summary| !summary.expects_failure());
+            let properties = combine_properties(sound.flat_map(|summary| &summary.properties));
+            Self { name, scenarios, properties, effects, probes, lists_probes }
+        });
+        systems.collect()
+    }
+
+    /// Lists the properties whose result has this tone. A few also get their names.
+    fn note(&self, tone: Tone, label: &str) -> Option<Text> {
+        let all = self.properties.iter().map(|sum| &sum.total);
+        let with_tone: Vec<_> =
+            all.filter(|it| Text::finding(it.verdict).tone == Some(tone)).collect();
+        let has_names = with_tone.len() < MAX_NAMED;
+        let items = with_tone
+            .iter()
+            .map(|it| if has_names { format!("{} ({})", it.id, it.name) } else { it.id.clone() });
+        listed(tone, &format!("{label} in {}", self.name), items)
+    }
+
+    fn row(&self) -> Vec<Text> {
+        let share = |part: usize, whole: usize| Text {
+            value: Some(part as u64),
+            ..if whole > 0 { format!("{part} of {whole}") } else { "–".to_owned() }.into()
+        };
+        let verdicts =
+            self.scenarios.iter().map(|it| it.verdict().unwrap_or(Verdict::Inconclusive));
+        let not_passed = verdicts.max().map(Tone::of).filter(|tone| *tone != Tone::Good);
+        let tones =
+            || self.properties.iter().filter_map(|sum| Text::finding(sum.total.verdict).tone);
+        let held = share(tones().filter(|tone| *tone == Tone::Good).count(), self.properties.len());
+        // A dash before a count would read as a minus, and a tick beside a failed scenario as a pass.
+        let is_clear =
+            |tone: &Tone| *tone < Tone::Untested || (*tone == Tone::Good && not_passed.is_none());
+        let reached = self.probes.values().filter(|is_reached| **is_reached).count();
+        vec![
+            format!(
+                "{}{}",
+                if self.scenarios[0].case.mutant.is_some() { "planted bug " } else { "" },
+                self.name
+            )
+            .into(),
+            Text { tone: not_passed, ..count_scenarios(self.scenarios.iter().copied()).into() },
+            Text::number(
+                self.scenarios.iter().map(|summary| summary.runs).fold(0, u64::saturating_add),
+            ),
+            Text { tone: tones().min().filter(is_clear), ..held },
+            share(self.effects.values().filter(|count| **count > 0).count(), self.effects.len()),
+            if self.lists_probes || reached == 0 {
+                share(reached, self.probes.len())
+            } else {
+                Text::number(reached as u64)
+            },
+        ]
+    }
+}
+
+fn systems_section(systems: &[System<'_>], planted_bugs: Option<Text>) -> Section {
+    let lists = [
+        (Tone::Bad, "Violated"),
+        (Tone::Doubtful, "Undecided"),
+        (Tone::Untested, "Never exercised or not judged"),
+    ];
+    let notes = lists
+        .into_iter()
+        .flat_map(|(tone, label)| systems.iter().filter_map(move |it| it.note(tone, label)));
+    let scenarios = systems.iter().flat_map(|it| &it.scenarios);
+    let mut caveats = scenarios.filter_map(|it| Some((&it.case.path, it.caveat_lines().next()?)));
+    let with_caveats = caveats.next().map(|(path, line)| {
+        let count = format_count(1 + caveats.count() as u64, "scenario");
+        Text::toned(
+            Tone::Untested,
+            format!("Not fully judged: {count}, such as {path}: {}", cut(&line)),
+        )
+    });
+    let columns = [
+        "System",
+        "Scenarios",
+        ">Runs",
+        ">Properties held",
+        ">Fault kinds with effect",
+        ">Probes reached",
+    ];
+    Section::new("Did it hold, and was it tested?", &columns, systems.iter().map(System::row))
+        .with_notes(notes.chain(with_caveats).chain(planted_bugs))
+}
+
+fn properties_section(systems: &[System<'_>]) -> Section {
+    let row = |system: &System<'_>, sum: &PropertySum| {
+        let sound = system.scenarios.iter().filter(|summary| !summary.expects_failure());
+        let by = sound.filter_map(|summary| {
+            let own = &summary.properties.iter().find(|own| own.total.id == sum.total.id)?.total;
+            let name = Path::new(&summary.case.path).file_stem()?.to_str()?;
+            (own.exercised > 0).then_some((Reverse((own.violated, own.exercised)), name))
+        });
+        let mut by: Vec<_> = by.collect();
+        by.sort_unstable();
+        let names: Vec<_> = by.iter().take(MAX_NAMED).map(|(_, name)| *name).collect();
+        vec![
+            system.name.into(),
+            Text::from(format!("{} {}", sum.total.id, sum.total.name))
+                .with_detail(&sum.total.formula),
+            Text::finding(sum.total.verdict),
+            Text::number(sum.total.exercised),
+            Text::number(by.len() as u64),
+            names.join(", ").into(),
+        ]
+    };
+    let rows =
+        systems.iter().flat_map(|system| system.properties.iter().map(move |sum| row(system, sum)));
+    let mut rows: Vec<Vec<Text>> = rows.collect();
+    rows.sort_by_key(|row| row[2].tone);
+    Section::new(
+        "Properties",
+        &["System", "Property", "Verdict", ">Exercised", ">Scenarios", "Most often by"],
+        rows,
+    )
+}
+
+fn faults_section(systems: &[System<'_>]) -> Section {
+    let kinds: BTreeSet<_> =
+        systems.iter().flat_map(|system| system.effects.keys().copied()).collect();
+    let rows = kinds.into_iter().map(|kind| {
+        let cells = systems.iter().map(|system| match system.effects.get(kind) {
+            None => "–".into(),
+            Some(0) => Text::toned(Tone::Doubtful, "0"),
+            Some(count) => Text::number(*count),
+        });
+        [kind.into()].into_iter().chain(cells).collect()
+    });
+    let mut section = Section::new("Faults that had an effect", &["Kind"], rows);
+    section.columns.extend(systems.iter().map(|system| format!(">{}", system.name)));
+    section
+}
+
+fn probes_section(systems: &[System<'_>]) -> Section {
+    let notes = systems.iter().filter_map(|system| {
+        let unreached = system.probes.iter().filter(|(_, is_reached)| !**is_reached);
+        listed(Tone::Untested, system.name, unreached.map(|(name, _)| (*name).to_owned()))
+    });
+    Section::new("Probes that were never reached: rare branches without a test", &[], [])
+        .with_notes(notes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+    use interregnum_sim::run::outcome::{Caveat, Observed};
+
+    fn systems_of(summaries: &[ScenarioSummary]) -> Overview {
+        Overview::of(&CommandResults::of(summaries), &|_| None)
+    }
+
+    #[test]
+    fn probes_are_a_share_only_if_all_of_them_are_known() {
+        let mut outcome = test_data::outcome(0, Observed::Held, 0);
+        outcome.counts.insert("probe:often".to_owned(), 1);
+        let unlisted = test_data::summary("t", 1, &[outcome]);
+        let listed = systems_of(&[unlisted.clone().with_probes(&["often", "never"], &[])]);
+        assert_eq!(listed.systems.rows[0][5].text, "1 of 2");
+        assert_eq!(listed.details[2].notes[0].text, "none: never");
+        assert_eq!(systems_of(&[unlisted]).systems.rows[0][5].text, "1");
+    }
+
+    #[test]
+    fn a_passed_scenario_keeps_its_caveats() {
+        let mut outcome = test_data::outcome(0, Observed::Held, 0);
+        outcome.caveats = vec![Caveat {
+            at_ns: 0,
+            what: "clocks are too fast".to_owned(),
+            ends_claims: false,
+            kinds: Vec::new(),
+        }];
+        let overview = systems_of(&[test_data::summary("t", 1, &[outcome])]);
+        assert!(
+            overview.systems.notes.iter().any(|it| it.text.starts_with("Not fully judged: 1 "))
+        );
+        assert!(overview.details[3].rows[0][4].text.ends_with("clocks are too fast"));
+    }
+
+    #[test]
+    fn a_planted_bug_that_is_not_expected_is_not_blamed_on_its_system() {
+        let [sound, mut planted] = [Observed::Held, Observed::Violated]
+            .map(|observed| test_data::summary("t", 1, &[test_data::outcome(0, observed, 1)]));
+        planted.case.mutant = Some("none/bug".to_owned());
+        let rows = systems_of(&[sound, planted]).systems.rows;
+        let rows: Vec<_> = rows.iter().map(|row| (&*row[0].text, row[1].tone)).collect();
+        assert_eq!(rows, [("none", None), ("planted bug none/bug", Some(Tone::Bad))]);
+    }
+}

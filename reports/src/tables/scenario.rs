@@ -1,0 +1,134 @@
+//! The tables about one scenario, and about an audit.
+
+use super::{Section, Text, Tone, counted, listed};
+use crate::audit::{AuditResults, AuditedBug, result_label};
+use crate::formatting::{format_count, format_number, format_time};
+use crate::tables::reasons;
+use crate::{FaultSum, ScenarioSummary};
+use interregnum_sim::check::{Finding, PropertyKind};
+use interregnum_sim::run::outcome::PropertyOutcome;
+
+/// Returns the invariants, the liveness properties and the faults of a scenario.
+pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
+    let [invariants, liveness] = properties(summary.properties.iter().map(|sum| &sum.total));
+    let idle = summary.properties.iter().filter(|sum| sum.total.verdict == Finding::NotExercised);
+    let idle = idle.map(|sum| format!("{} ({})", sum.total.id, sum.total.name));
+    let without_effect = summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0);
+    let idle = idle.chain(without_effect.map(|(kind, _)| format!("fault {kind} (had no effect)")));
+    let caveats = summary
+        .caveat_lines()
+        .map(|line| Text::toned(Tone::Doubtful, format!("Not fully judged: {line}")));
+    let notes = listed(Tone::Untested, "Not exercised", idle).into_iter().chain(caveats);
+    [
+        invariants,
+        liveness,
+        faults(summary.faults.iter().map(|(kind, sum)| (&**kind, *sum))).with_notes(notes),
+    ]
+}
+
+/// Returns the invariants and the liveness properties.
+pub(crate) fn properties<'p>(all: impl Iterator<Item = &'p PropertyOutcome>) -> [Section; 2] {
+    let (invariants, liveness): (Vec<_>, Vec<_>) =
+        all.partition(|it| it.kind == PropertyKind::Invariant);
+    let row = |property: &PropertyOutcome, counts: Vec<Text>| {
+        let last =
+            property.last_exercised_ns.map(|at| format!(". Last exercised at {}", format_time(at)));
+        let name = Text::from(&property.name)
+            .with_detail(property.formula.clone() + &last.unwrap_or_default());
+        [vec![Text::from(&property.id), name, Text::finding(property.verdict)], counts].concat()
+    };
+    let invariants = invariants
+        .into_iter()
+        .map(|it| row(it, [it.checked, it.exercised, it.violated].map(Text::number).into()));
+    let liveness = liveness.into_iter().map(|it| {
+        let counts = [it.exercised, it.violated].map(Text::number);
+        row(it, [counts, [it.took_ns, it.bound_ns].map(Text::time)].concat())
+    });
+    [
+        Section::new(
+            "Invariants: these must hold at all times",
+            &["Invariant", "Name", "Verdict", ">Checked", ">Exercised", ">Violated"],
+            invariants,
+        ),
+        Section::new(
+            "Liveness: this must happen in time after the faults",
+            &["Liveness", "Name", "Verdict", ">Exercised", ">Missed", ">Longest time", ">Limit"],
+            liveness,
+        ),
+    ]
+}
+
+pub(crate) fn faults<'f>(kinds: impl Iterator<Item = (&'f str, FaultSum)>) -> Section {
+    let rows = kinds.map(|(kind, sum)| {
+        vec![kind.into(), Text::number(sum.offered), Text::number(sum.fired), Text::number(sum.bit)]
+    });
+    Section::new("Injected faults", &["Fault", ">Planned", ">Began", ">Had effect"], rows)
+}
+
+/// Counts the runs of scenarios by verdict: `97 passed, 3 failed`.
+pub(crate) fn count_runs(summaries: &[ScenarioSummary]) -> String {
+    let counts = summaries.iter().fold([0_u64; 5], |sums, summary| {
+        let [failed, inconclusive, silent] = summary.not_passed_counts();
+        let own =
+            [summary.passed - summary.caught(), summary.caught(), failed, inconclusive, silent];
+        std::array::from_fn(|index| sums[index].saturating_add(own[index]))
+    });
+    counted(counts.into_iter().zip([
+        "passed",
+        "caught",
+        "failed",
+        "inconclusive",
+        "without the expected failure",
+    ]))
+}
+
+/// Counts the runs of a scenario by verdict, and then by what happened in them.
+pub(crate) fn describe_runs(summary: &ScenarioSummary) -> String {
+    let observed =
+        summary.observed.iter().map(|(what, count)| format!("{what} in {}", format_number(*count)));
+    format!(
+        "{} ({})",
+        count_runs(std::slice::from_ref(summary)),
+        observed.collect::<Vec<_>>().join(", ")
+    )
+}
+
+/// Returns a row for each planted bug. `link` gives the address of a failed run: true means that of the sound twin.
+pub(crate) fn planted_bugs<'b>(
+    bugs: impl Iterator<Item = &'b AuditedBug>,
+    link: impl Fn(&AuditedBug, bool) -> Option<String>,
+) -> Section {
+    let rows = bugs.map(|row| {
+        let caught_by = match row.caught_by() {
+            Some(caught_by) if caught_by == row.bug.expected => caught_by.to_owned(),
+            other => format!("{} (must: {})", other.unwrap_or("–"), row.bug.expected),
+        };
+        let twin = row.twin.as_ref().map_or("–".into(), |twin| match reasons::of_twin(twin) {
+            None => Text::toned(Tone::Good, format!("{} held", format_number(twin.seeds))),
+            Some(_) if twin.failed.is_some() => {
+                Text::toned(Tone::Bad, "failed").with_link(link(row, true))
+            }
+            Some(why) => Text::toned(Tone::Doubtful, why),
+        });
+        let link = row.failed.as_ref().and_then(|_| link(row, false));
+        vec![
+            Text::from(&row.bug.id).with_detail(&row.bug.defect).with_link(link),
+            Text::toned(Tone::of(row.verdict()), row.result_text()),
+            caught_by.into(),
+            row.catch.map_or("–".into(), |_| Text::number(row.seeds)),
+            row.deviations.map_or("–".into(), Text::number),
+            twin,
+        ]
+    });
+    let columns =
+        ["Planted bug", "Verdict", "Caught by", ">Seeds", ">Had effect", "Without the bug"];
+    Section::new("Planted bugs", &columns, rows)
+}
+
+/// Counts the bugs of an audit by result: `3 planted bugs: 2 caught, 1 survived`.
+pub(crate) fn count_bugs(audit: &AuditResults) -> String {
+    let counts =
+        counted(audit.result_counts().into_iter().map(|(id, count)| (count, result_label(id))));
+    let separator = if counts.is_empty() { "" } else { ": " };
+    format!("{}{separator}{counts}", format_count(audit.rows.len() as u64, "planted bug"))
+}

@@ -1,0 +1,293 @@
+//! The facts that the format of stored results holds in texts. No other code reads a text of ours.
+//!
+//! An [`Outcome`] and a [`TraceLine`] can gain no fields, and stored ones must open in every release. So the texts of this
+//! module are a format, and their wording must stay. A run that can be repeated gives [`TracedEvent`]s without them.
+
+use super::outcome::{Caveat, Outcome, TraceLine};
+use super::traced::{Detail, TracedEvent};
+use crate::check::Curve;
+use crate::cluster::call_id;
+use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
+use std::fmt;
+
+/// Returns the node of a process: 3 for `n3` and for `n3/p1`.
+#[must_use]
+pub fn node_number(process: &str) -> Option<u8> {
+    process.strip_prefix('n')?.split('/').next()?.parse().ok()
+}
+
+/// Returns the number of a process on its node: 1 for `n3/p1`, 0 for `n3`.
+#[must_use]
+pub fn part_number(process: &str) -> Option<u8> {
+    process.split_once("/p").map_or(Some(0), |(_, part)| part.parse().ok())
+}
+
+/// Returns the number of a fault: 3 for `fault 3: crash on {n1}`.
+#[must_use]
+pub fn fault_number(label: &str) -> Option<u64> {
+    label.strip_prefix("fault ")?.split_once(':')?.0.parse().ok()
+}
+
+/// Returns the kind of a trace line. Only a line from a file can have none.
+#[must_use]
+pub fn kind_named(name: &str) -> Option<EventKind> {
+    EventKind::ALL.iter().copied().find(|kind| kind.name() == name)
+}
+
+/// Ends the description of a reduced scenario that is perhaps far from the smallest one.
+pub const STOPPED_AT_BUDGET: &str =
+    " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
+
+/// Returns true if the description of a reduced scenario has that end.
+#[must_use]
+pub fn has_stopped_at_budget(description: &str) -> bool {
+    description.ends_with(STOPPED_AT_BUDGET)
+}
+
+/// What the command line that repeats a run calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Replayer<'t> {
+    /// A Rust test, with this command after its seed.
+    Test(&'t str),
+    /// The subcommand `replay` of this program.
+    Program(&'t str),
+}
+
+impl<'t> Replayer<'t> {
+    /// Returns `None` for other lines.
+    #[must_use]
+    pub fn of(line: &'t str) -> Option<Self> {
+        match line.strip_prefix("INTERREGNUM_SEED=") {
+            Some(rest) => Some(Self::Test(rest.split_once(' ')?.1)),
+            None => Some(Self::Program(line.split_once(" replay ")?.0)),
+        }
+    }
+}
+
+const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
+const NO_RANDOM_FAULT: &str =
+    "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
+/// The reason for a fault without an effect whose time never came.
+pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
+
+/// A part of a scenario that a run has not tested. It is stored as a [`Caveat`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Untested<'t> {
+    PlantedBug,
+    RandomFaults,
+    Fault { index: usize, reason: &'t str },
+    Change { field: &'t str, reason: &'t str },
+    Limit { count: &'t str, reason: &'t str },
+}
+
+impl fmt::Display for Untested<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::PlantedBug => f.write_str(BUG_NEVER_ACTED),
+            Self::RandomFaults => f.write_str(NO_RANDOM_FAULT),
+            Self::Fault { index, reason } => write!(f, "fault {index} had no effect: {reason}"),
+            Self::Change { field, reason } => {
+                write!(f, "workload.members.{field} had no effect: {reason}")
+            }
+            Self::Limit { count, reason } => {
+                write!(f, "the limit on `{count}` could not be exceeded: {reason}")
+            }
+        }
+    }
+}
+
+impl<'t> Untested<'t> {
+    pub(super) fn caveat(self) -> Caveat {
+        Caveat { at_ns: 0, what: self.to_string(), ends_claims: false, kinds: Vec::new() }
+    }
+
+    pub(super) fn read(text: &'t str) -> Option<Self> {
+        let parts = |start, middle| text.strip_prefix(start)?.split_once(middle);
+        Some(if text == BUG_NEVER_ACTED {
+            Self::PlantedBug
+        } else if text == NO_RANDOM_FAULT {
+            Self::RandomFaults
+        } else if let Some((index, reason)) = parts("fault ", " had no effect: ") {
+            Self::Fault { index: index.parse().ok()?, reason }
+        } else if let Some((field, reason)) = parts("workload.members.", " had no effect: ") {
+            Self::Change { field, reason }
+        } else {
+            let (count, reason) = parts("the limit on `", "` could not be exceeded: ")?;
+            Self::Limit { count, reason }
+        })
+    }
+
+    /// Returns true if another seed may test it. Then it does not count against a scenario whose runs mostly passed.
+    pub(super) const fn is_by_chance(self) -> bool {
+        matches!(self, Self::PlantedBug | Self::RandomFaults)
+    }
+}
+
+impl Caveat {
+    /// If the caveat is that a fault of the file had no effect, returns the fault's number and the reason.
+    #[must_use]
+    pub fn idle_fault(&self) -> Option<(usize, &str)> {
+        let Untested::Fault { index, reason } = Untested::read(&self.what)? else { return None };
+        Some((index, reason))
+    }
+}
+
+impl Outcome {
+    pub(super) fn untested(&self) -> impl Iterator<Item = Untested<'_>> {
+        self.caveats.iter().filter_map(|caveat| Untested::read(&caveat.what))
+    }
+
+    /// Returns true if the run ended before the time of this fault of the file.
+    #[must_use]
+    pub fn ended_before(&self, fault: usize) -> bool {
+        self.untested().any(|part| part == Untested::Fault { index: fault, reason: AFTER_THE_END })
+    }
+
+    /// Returns the rows of the time line with their points. They are stored as the last `curves`.
+    pub fn time_line(&self) -> impl Iterator<Item = (TimeLineRow, &[(u64, u64)])> {
+        self.curves
+            .iter()
+            .filter_map(|curve| Some((TimeLineRow::read(curve.time_line_row()?)?, &*curve.points)))
+    }
+}
+
+/// A row of the time line. Its points give the share of the time until the next point, in per cent. They exist only if
+/// highlights were left out.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum TimeLineRow {
+    /// The faults are over.
+    Calm,
+    /// This node is stopped.
+    Down(u8),
+    /// A fault of this kind lasts.
+    Fault(String),
+    /// This node leads.
+    Leads(u8),
+    /// This node is paused.
+    Paused(u8),
+    /// Unlike the others, counts the replies without a result until the next point, in any run that has some.
+    Refused,
+}
+
+impl TimeLineRow {
+    /// Returns the row for `fault 3: crash on {n1}` and `fault 3: crash ended`.
+    #[must_use]
+    pub fn of_fault(label: &str) -> Self {
+        let kind = label.split_once(": ").and_then(|(_, rest)| rest.split(' ').next());
+        Self::Fault(kind.unwrap_or("other").to_owned())
+    }
+
+    pub(super) fn curve(&self, points: Vec<(u64, u64)>) -> Curve {
+        let (name, unit) = match self {
+            Self::Calm => ("calm phase".to_owned(), "%"),
+            Self::Down(node) => (format!("down {node}"), "%"),
+            Self::Fault(kind) => (format!("fault {kind}"), "%"),
+            Self::Leads(node) => (format!("leads {node}"), "%"),
+            Self::Paused(node) => (format!("paused {node}"), "%"),
+            Self::Refused => ("refused".to_owned(), "calls"),
+        };
+        Curve {
+            pushed: points.len() as u64,
+            points,
+            ..Curve::new(&format!("time line: {name}"), unit, 0)
+        }
+    }
+
+    fn read(name: &str) -> Option<Self> {
+        match name.split_once(' ').unwrap_or((name, "")) {
+            ("calm", _) => Some(Self::Calm),
+            ("down", node) => node.parse().ok().map(Self::Down),
+            ("fault", kind) => Some(Self::Fault(kind.to_owned())),
+            ("leads", node) => node.parse().ok().map(Self::Leads),
+            ("paused", node) => node.parse().ok().map(Self::Paused),
+            (other, _) => (other == "refused").then_some(Self::Refused),
+        }
+    }
+}
+
+impl Curve {
+    /// If this curve is a [`TimeLineRow`], returns its name: `refused`, `fault crash`, `down 3`, `paused 3`, `leads 3` or
+    /// `calm phase`.
+    #[must_use]
+    pub fn time_line_row(&self) -> Option<&str> {
+        self.title.strip_prefix("time line: ")
+    }
+}
+
+impl TraceLine {
+    /// Returns the process or client at which the line happened, and the one at its other end. Calls and answers happen at
+    /// the client.
+    #[must_use]
+    pub fn ends(&self) -> [Option<&str>; 2] {
+        let (process, peer) = (self.process.as_deref(), self.peer.as_deref());
+        match kind_named(&self.kind) {
+            Some(EventKind::Asked) => [peer, process],
+            Some(EventKind::Answered) => [peer, None],
+            _ => [process, peer],
+        }
+    }
+}
+
+impl TracedEvent {
+    /// Reads a stored line. Returns `None` if its kind is unknown.
+    #[must_use]
+    pub fn of_stored(line: &TraceLine) -> Option<Self> {
+        use EventKind as Kind;
+        let (kind, whole) = (kind_named(&line.kind)?, &*line.what);
+        let (head, rest) = whole.split_once(' ').unwrap_or((whole, ""));
+        let call = || {
+            let (client, number) = head.strip_prefix("call-")?.split_once('.')?;
+            Some(Detail::Call(call_id(Client(client.parse().ok()?), number.parse().ok()?)))
+        };
+        let life = || Some(Detail::Life(whole.rsplit(' ').next()?.parse().ok()?));
+        let (detail, value) = match (kind, head) {
+            (Kind::Asked | Kind::Called | Kind::Replied | Kind::Answered, _) => (call(), rest),
+            (Kind::Written | Kind::Damaged, _) => (
+                Some(Detail::Place { name: head.to_owned(), is_shared: head.starts_with("disk@") }),
+                rest,
+            ),
+            (Kind::Booted | Kind::ToldExit, _) => (life(), whole),
+            (Kind::Dropped, "Down:") => (Some(Detail::Drop(DropCause::Down)), rest),
+            (Kind::DiskDone, "Synced") => (Some(Detail::Disk(DiskResult::Synced)), rest),
+            (Kind::DiskDone, "Read") => (Some(Detail::Disk(DiskResult::Read)), rest),
+            (Kind::Crashed, "Crash") => (Some(Detail::Stop(CrashCause::Crash)), whole),
+            (Kind::Crashed, "Power") => (Some(Detail::Stop(CrashCause::Power)), whole),
+            (Kind::Crashed, "SwitchedOff") => (Some(Detail::SwitchedOff), whole),
+            (Kind::ClockChanged, "Restarted") => (Some(Detail::ClockRestart), whole),
+            _ => (None, whole),
+        };
+        let value = whole.len() - value.len()..whole.len();
+        Some(Self { text: line.clone(), kind, detail, value, sent_at_ns: None, has_bug: false })
+    }
+
+    /// If this fact is a line of a module's standard error, and no claim, returns that line.
+    #[must_use]
+    pub fn logged(&self) -> Option<&str> {
+        self.value().strip_prefix("stderr: ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn facts_are_read_as_they_were_written(name in "[a-z_]{1,9}", reason in "(fault 1| had no effect: |`|.){0,6}", node: u8) {
+            use {TimeLineRow as Row, Untested::*};
+            let (reason, index) = (&*reason, node.into());
+            for part in [PlantedBug, RandomFaults, Fault { index, reason }, Change { field: &name, reason }, Limit { count: &name, reason }] {
+                let caveat = part.caveat();
+                prop_assert_eq!(Untested::read(&caveat.what), Some(part));
+            }
+            for row in [Row::Calm, Row::Down(node), Row::Fault(name), Row::Leads(node), Row::Paused(node), Row::Refused] {
+                prop_assert_eq!(row.curve(Vec::new()).time_line_row().and_then(Row::read), Some(row));
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! The facts of a repeated run, without the types of its machine. Failures are explained from them.
+
+use super::outcome::TraceLine;
+use crate::cluster::event::{CrashCause, DiskResult, DropCause, EventKind};
+use crate::scenario::{Fault, MemberChange};
+use interregnum_core::CallId;
+use std::ops::{Deref, Range};
+
+/// A line of a trace, with the facts from which its text was made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TracedEvent {
+    /// The line as it is printed and stored.
+    pub text: TraceLine,
+    /// The kind of the event.
+    pub kind: EventKind,
+    /// What the simulator knows about it.
+    pub detail: Option<Detail>,
+    /// For an arrival, the time of its sending. A stored line has none.
+    pub sent_at_ns: Option<u64>,
+    /// True if `has_bug` was true between this event and the next.
+    pub has_bug: bool,
+    pub(super) value: Range<usize>,
+}
+
+impl TracedEvent {
+    /// Returns the machine's own message, timer, call, reply, record or ticket. For other events, returns their description.
+    #[must_use]
+    pub fn value(&self) -> &str {
+        self.text.what.get(self.value.clone()).unwrap_or_default()
+    }
+
+    /// Returns the call that the event makes or answers.
+    #[must_use]
+    pub const fn call(&self) -> Option<CallId> {
+        if let Some(Detail::Call(id)) = self.detail { Some(id) } else { None }
+    }
+}
+
+impl Deref for TracedEvent {
+    type Target = TraceLine;
+
+    fn deref(&self) -> &TraceLine {
+        &self.text
+    }
+}
+
+/// A fact about an event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Detail {
+    /// It makes or answers this call.
+    Call(CallId),
+    /// It writes or damages a place on a disk.
+    Place {
+        /// Such as `vol0#3`.
+        name: String,
+        /// False for a node's own disk.
+        is_shared: bool,
+    },
+    /// This life of a process has begun or ended. The first one is 1.
+    Life(u32),
+    /// The message was dropped for this reason.
+    Drop(DropCause),
+    /// The operation of the disk has ended in this way.
+    Disk(DiskResult),
+    /// The process was stopped in this way.
+    Stop(CrashCause),
+    /// The operator has switched a removed node off. For the node, that is a power failure.
+    SwitchedOff,
+    /// The clock has restarted, as in each power failure.
+    ClockRestart,
+}
+
+/// A fault or a change of members that has begun.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TracedFault {
+    /// The virtual time of its beginning.
+    pub at_ns: u64,
+    /// The fault as a scenario lists it. For a change, only its time counts.
+    pub fault: Fault,
+    /// The change of members, if it is one.
+    pub change: Option<MemberChange>,
+    /// The nodes, clients or links that it hit, or the new members.
+    pub whom: String,
+}
