@@ -117,11 +117,12 @@ fn a_fault_waits_from_its_own_time_on() {
 }
 
 #[test]
-fn the_end_of_a_change_is_the_cause_of_switching_off() {
+fn a_trace_tells_switching_off_from_a_power_failure() {
     let change = json!({ "at": "1s", "remove": { "node": 1 }, "switch_off": true });
     let scenario = cluster(2, &json!({ "changes": [change] }), &json!({ "duration": "2s" }));
     let mut lines = Vec::new();
     prepare(&scenario).trace(0, &mut |line| lines.push(line));
     let first = |kind| lines.iter().find(|line| line.kind == kind).unwrap();
-    assert_eq!(first("crashed").cause, Some(first("fault-ended").line));
+    assert_eq!(first("crashed").what, "SwitchedOff");
+    assert_eq!(first("crashed").line, first("fault-ended").line + 1);
 }
