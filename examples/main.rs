@@ -1,6 +1,7 @@
 //! Complete protocols with their tests. `cargo test -p interregnum-testkit --test examples` runs them.
 
 mod election;
+mod lease;
 mod numbers;
 mod raft;
 mod register;

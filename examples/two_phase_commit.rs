@@ -1,16 +1,10 @@
-//! Two-phase commit. The node that gets a call coordinates its transaction, and all nodes take part.
+//! Two-phase commit, with two kinds of nodes: a coordinator and its participants. Each call is a transaction.
 //!
 //! A participant that has voted for a transaction asks for the decision until it has it. A coordinator that has no record of
 //! the transaction then aborts it ("presumed abort").
 
 use interregnum_testkit::prelude::*;
 use std::collections::BTreeMap;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
-struct Transaction {
-    call: CallId,
-    coordinator: ProcessId,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
 enum State {
@@ -21,157 +15,158 @@ enum State {
 
 #[derive(Clone, Debug, StableHash)]
 enum Message {
-    Prepare,
+    Prepare(CallId),
     /// `Prepared` or `Aborted`.
-    Vote(State),
-    Inquire,
-    Decision(State),
+    Vote(CallId, State),
+    Inquire(CallId),
+    Decision(CallId, State),
 }
 
-const INQUIRY: Window = Window::exactly(Span::millis(200));
-
 #[derive(Debug)]
-struct Node {
-    /// The log of the changes of `states`.
-    storage: Storage<Self>,
-    states: BTreeMap<Transaction, State>,
-    /// The participants that have agreed, for each transaction that this node still has to decide.
-    votes: BTreeMap<Transaction, NodeSet>,
+struct Coordinator {
+    committed: Storage<Self>,
+    /// The participants that have agreed, for each open transaction.
+    votes: BTreeMap<CallId, NodeSet>,
 }
 
 #[machine]
-impl Machine for Node {
+impl Machine for Coordinator {
+    /// The participants.
     type Config = NodeSet;
-    type Message = (Transaction, Message);
-    type Record = Stored<(), (Transaction, State)>;
+    type Message = Message;
+    type Record = Stored<(), CallId>;
     type Reply = State;
 
     fn boot(_: &NodeSet, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
-        cx.arm((), INQUIRY);
-        Self { storage: Storage::open(disk, cx), states: BTreeMap::new(), votes: BTreeMap::new() }
+        Self { committed: Storage::open(disk, cx), votes: BTreeMap::new() }
     }
 
-    fn step(&mut self, nodes: &NodeSet, input: Input<Self>, cx: &mut Context<'_, Self>) {
-        let input = self.storage.step(input, cx);
-        if self.storage.is_ready() && self.states.is_empty() {
-            self.states.extend(self.storage.entries().iter().copied());
-        }
-        let Some(input) = input else { return };
-        match input {
-            Input::Call { id, .. } => {
-                let transaction = Transaction { call: id, coordinator: cx.me() };
-                self.votes.insert(transaction, NodeSet::EMPTY);
-                cx.broadcast(*nodes, (transaction, Message::Prepare));
+    fn step(&mut self, all: &NodeSet, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        match self.committed.step(input, cx) {
+            Some(Input::Call { id, .. }) => {
+                self.votes.insert(id, NodeSet::EMPTY);
+                cx.broadcast(*all, Message::Prepare(id));
             }
-            Input::Timer(()) => {
-                for transaction in self.in_doubt().collect::<Vec<_>>() {
-                    if cx.has_bug("aborts-after-timeout") {
-                        self.store(transaction, State::Aborted, cx);
-                    }
-                    cx.send(transaction.coordinator, (transaction, Message::Inquire));
+            Some(Input::Message { from, message: Message::Vote(id, State::Prepared) }) => {
+                let Some(votes) = self.votes.get_mut(&id) else { return };
+                votes.insert(from.node);
+                if votes == all || votes.is_majority_of(*all) && cx.has_bug("commits-with-majority")
+                {
+                    self.committed.append(id, cx);
+                    self.announce(*all, id, cx);
                 }
-                cx.arm((), INQUIRY);
             }
-            Input::Message { from, message } => self.receive(*nodes, from, message, cx),
+            Some(Input::Message {
+                message: Message::Vote(id, _) | Message::Inquire(id), ..
+            }) => {
+                self.announce(*all, id, cx);
+            }
             _ => {}
         }
     }
 }
 
-impl Node {
-    fn in_doubt(&self) -> impl Iterator<Item = Transaction> {
-        let prepared = self.states.iter().filter(|(_, state)| **state == State::Prepared);
-        prepared.map(|(transaction, _)| *transaction)
-    }
-
-    fn store(&mut self, transaction: Transaction, state: State, cx: &mut Context<'_, Self>) {
-        if self.states.insert(transaction, state) != Some(state) {
-            self.storage.append((transaction, state), cx);
+impl Coordinator {
+    fn announce(&mut self, all: NodeSet, id: CallId, cx: &mut Context<'_, Self>) {
+        let is_committed = self.committed.entries().contains(&id);
+        let decision = if is_committed { State::Committed } else { State::Aborted };
+        if cx.has_bug("announces-early") {
+            cx.broadcast(all, Message::Decision(id, decision));
+        }
+        self.committed.broadcast(all, Message::Decision(id, decision), cx);
+        if self.votes.remove(&id).is_some() {
+            self.committed.reply(id, decision, cx);
         }
     }
+}
 
-    fn receive(
-        &mut self,
-        nodes: NodeSet,
-        from: ProcessId,
-        (id, message): (Transaction, Message),
-        cx: &mut Context<'_, Self>,
-    ) {
-        let state = self.states.get(&id).copied();
-        match message {
-            Message::Prepare if state.is_none() => {
+#[derive(Debug)]
+struct Participant {
+    /// The changes of `states`.
+    log: Storage<Self>,
+    states: BTreeMap<CallId, State>,
+}
+
+#[machine]
+impl Machine for Participant {
+    /// The coordinator.
+    type Config = ProcessId;
+    type Message = Message;
+    type Record = Stored<(), (CallId, State)>;
+
+    fn boot(_: &ProcessId, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
+        Self { log: Storage::open(disk, cx).when_ready(()), states: BTreeMap::new() }
+    }
+
+    fn step(&mut self, coordinator: &ProcessId, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        match self.log.step(input, cx) {
+            Some(Input::Timer(())) => {
+                if self.states.is_empty() {
+                    self.states.extend(self.log.entries().iter().copied());
+                    cx.sometimes(!self.in_doubt().is_empty(), "a participant restarts in doubt");
+                }
+                for id in self.in_doubt() {
+                    if cx.has_bug("aborts-after-timeout") {
+                        self.store(id, State::Aborted, cx);
+                    }
+                    cx.send(*coordinator, Message::Inquire(id));
+                }
+                cx.arm((), Window::exactly(Span::millis(200)));
+            }
+            Some(Input::Message { message: Message::Prepare(id), .. })
+                if !self.states.contains_key(&id) =>
+            {
                 // Each participant refuses some transactions.
-                let refuses = id.call.0 % 16 == u64::from(cx.me().node.0);
+                let refuses = id.0 % 16 == u64::from(cx.me().node.0);
                 let vote = if refuses { State::Aborted } else { State::Prepared };
                 self.store(id, vote, cx);
-                self.storage.send(from, (id, Message::Vote(vote)), cx);
+                self.log.send(*coordinator, Message::Vote(id, vote), cx);
             }
-            Message::Prepare => {}
-            Message::Vote(vote) => {
-                let Some(votes) = self.votes.get_mut(&id) else { return };
-                votes.insert(from.node);
-                if vote == State::Aborted {
-                    self.decide(nodes, id, State::Aborted, cx);
-                } else if *votes == nodes
-                    || (votes.is_majority_of(nodes) && cx.has_bug("commits-with-majority"))
-                {
-                    self.decide(nodes, id, State::Committed, cx);
-                }
-            }
-            Message::Inquire if state == Some(State::Committed) => {
-                self.decide(nodes, id, State::Committed, cx)
-            }
-            Message::Inquire => self.decide(nodes, id, State::Aborted, cx),
-            Message::Decision(decision) => {
-                cx.always(
-                    decision == State::Aborted || state.is_some(),
-                    "only prepared nodes commit",
-                );
+            Some(Input::Message { message: Message::Decision(id, decision), .. }) => {
+                let has_voted = self.states.contains_key(&id);
+                cx.always(decision == State::Aborted || has_voted, "only prepared nodes commit");
                 self.store(id, decision, cx);
             }
+            _ => {}
         }
     }
+}
 
-    fn decide(
-        &mut self,
-        nodes: NodeSet,
-        id: Transaction,
-        decision: State,
-        cx: &mut Context<'_, Self>,
-    ) {
-        let is_open = self.votes.remove(&id).is_some();
-        cx.sometimes(
-            !is_open && self.states.get(&id) == Some(&State::Prepared),
-            "a restart aborts",
-        );
-        self.store(id, decision, cx);
-        if cx.has_bug("announces-early") {
-            cx.broadcast(nodes, (id, Message::Decision(decision)));
-        }
-        self.storage.broadcast(nodes, (id, Message::Decision(decision)), cx);
-        if is_open {
-            self.storage.reply(id.call, decision, cx);
+impl Participant {
+    fn in_doubt(&self) -> Vec<CallId> {
+        let prepared = self.states.iter().filter(|(_, state)| **state == State::Prepared);
+        prepared.map(|(id, _)| *id).collect()
+    }
+
+    fn store(&mut self, id: CallId, state: State, cx: &mut Context<'_, Self>) {
+        if self.states.insert(id, state) != Some(state) {
+            self.log.append((id, state), cx);
         }
     }
 }
 
 #[test]
 fn all_nodes_decide_alike() {
-    Simulation::<Node>::new(3, |_, nodes| nodes)
-        .needs_all_nodes()
+    Simulation::<Coordinator>::of_kind("coordinator", 1, |_, kinds| kinds.nodes("participant"))
+        .kind::<Participant>("participant", 3, |_, kinds| kinds.first("coordinator"))
+        .needs("participant", 3)
         .clients(2, |_| ())
-        // A coordinator may lose a decision that it has not announced, so only those of participants count.
-        .invariant("nodes decide alike", BTreeMap::new(), |decisions, cluster| {
-            let ready = cluster.nodes().filter(|(_, node)| node.storage.is_ready());
-            let mut latest =
-                ready.filter_map(|(id, node)| Some((id, node.storage.entries().last()?)));
-            latest.all(|(node, (transaction, state))| {
-                let is_final = *state != State::Prepared && node != transaction.coordinator.node;
-                !is_final || decisions.entry(*transaction).or_insert(*state) == state
-            })
-        })
         .eventually("no node is in doubt", Span::secs(5), |cluster| {
-            cluster.all(|node| node.storage.is_ready() && node.in_doubt().count() == 0)
+            cluster.of::<Participant>().all(|(_, it)| it.log.is_ready() && it.in_doubt().is_empty())
+        })
+        // A vote against may be lost before it is sent, so only a commit binds the others.
+        .invariant("nodes decide alike", BTreeMap::new(), |committed, cluster| {
+            let ready = || cluster.of::<Participant>().filter(|(_, it)| it.log.is_ready());
+            for (node, participant) in ready() {
+                let Some((id, state)) = participant.log.entries().last() else { continue };
+                committed.extend((*state == State::Committed).then_some((*id, node)));
+                let is_aborted =
+                    || ready().any(|(_, it)| it.states.get(id) == Some(&State::Aborted));
+                if let Some(node) = committed.get(id).filter(|_| is_aborted()) {
+                    return Err(format!("{id} is aborted, but {node} has committed it"));
+                }
+            }
+            Ok(())
         })
         .planted_bugs(["aborts-after-timeout", "commits-with-majority", "announces-early"])
         .assert_holds(0..200);

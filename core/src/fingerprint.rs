@@ -34,6 +34,11 @@ const K0: u64 = 0x9e37_79b9_7f4a_7c15;
 const K1: u64 = 0xd6e8_feb8_6659_fd93;
 
 /// A value with a portable [`Fingerprint`].
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` does not implement `StableHash`",
+    label = "this type needs a stable hash",
+    note = "add `#[derive(StableHash)]`, or wrap a type of another crate in `HashedByDebug`"
+)]
 pub trait StableHash {
     /// Adds this value to the fingerprint that `into` computes.
     fn fold(&self, into: &mut FingerprintHasher);
@@ -270,6 +275,12 @@ impl<T: StableHash> StableHash for Option<T> {
                 value.fold(into);
             }
         }
+    }
+}
+
+impl<T: StableHash, E: StableHash> StableHash for Result<T, E> {
+    fn fold(&self, into: &mut FingerprintHasher) {
+        (self.as_ref().ok(), self.as_ref().err()).fold(into);
     }
 }
 

@@ -61,7 +61,7 @@
 //! | [`storage`] | a durable value and a durable log; most machines need nothing else of their disks |
 //! | [`copies`], [`starts`] | a record in two copies; the number of a node's starts |
 //! | [`reply_count`] | counts the replies of distinct nodes, for majorities |
-//! | [`layers`] | machines inside other machines |
+//! | [`layers`], [`mixed`] | machines inside other machines; a different machine on each node |
 //! | [`consensus`], [`kv`] | replicated applications, and a small one for tests |
 //!
 //! # Protocols
@@ -104,6 +104,7 @@ pub mod consensus;
 pub mod copies;
 pub mod kv;
 pub mod layers;
+pub mod mixed;
 pub mod reply_count;
 pub mod starts;
 pub mod storage;
@@ -134,6 +135,7 @@ pub use machine::{
     Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine, MachineData, Never,
     OpaqueValue, Window,
 };
+pub use mixed::Mixed;
 pub use networked::{Networked, SharesDisks};
 pub use reply_count::ReplyCount;
 pub use storage::{Storage, Stored};

@@ -46,6 +46,7 @@ enum Change<V, E> {
     Append(E),
     Truncate(u64),
     Snapshot(V, Vec<E>),
+    DropPrefix(u64, V),
 }
 
 impl<V: fmt::Debug, E: fmt::Debug> fmt::Debug for Stored<V, E> {
@@ -76,6 +77,7 @@ pub struct Storage<M: Machine<Record: StoredRecord>> {
     entries: Vec<<M::Record as StoredRecord>::Entry>,
     /// False until the records of earlier lives are synced. After a crash they may be only in the page cache.
     is_ready: bool,
+    ready_timer: Option<M::Timer>,
     snapshot_slot: u64,
     /// The records from this snapshot on are kept, in case the latest one decays.
     previous_snapshot_slot: u64,
@@ -105,6 +107,7 @@ where
             value: V::default(),
             entries: Vec::new(),
             is_ready: false,
+            ready_timer: None,
             snapshot_slot,
             previous_snapshot_slot: 0,
             erased_below: slots().next().unwrap_or(0),
@@ -133,6 +136,12 @@ where
         storage
     }
 
+    /// Lets [`Self::step`] return this timer as its first input, at the moment when the storage becomes ready.
+    #[must_use]
+    pub fn when_ready(self, timer: M::Timer) -> Self {
+        Self { ready_timer: Some(timer), ..self }
+    }
+
     /// Handles the inputs that concern the disk, and returns the others. Call it first in each step.
     ///
     /// Until the first sync completes, messages, calls and notices are dropped, and timers are postponed. If a sync fails, the
@@ -146,7 +155,7 @@ where
             }
             input => return Some(input),
         }
-        None
+        self.ready_timer.take_if(|_| self.is_ready).map(Input::Timer)
     }
 
     /// Returns false until the records of earlier lives are durable. Invariants must ask this before they read.
@@ -189,6 +198,13 @@ where
         if length < self.entries.len() {
             self.change(Change::Truncate(length as u64), cx);
         }
+    }
+
+    /// Removes the first `count` entries, or all if there are fewer, and replaces the value, which should hold their snapshot.
+    /// A power failure keeps both changes or neither. [`Self::entries`] then begins with the next entry.
+    #[doc(alias = "compact")]
+    pub fn drop_prefix(&mut self, count: usize, value: V, cx: &mut Context<'_, M>) {
+        self.change(Change::DropPrefix(count as u64, value), cx);
     }
 
     /// Sends a message once all earlier changes are durable. A machine that must know of that moment sends one to itself.
@@ -264,6 +280,11 @@ where
                 self.entries.truncate(usize::try_from(length).unwrap_or(usize::MAX));
             }
             Change::Snapshot(value, entries) => (self.value, self.entries) = (value, entries),
+            Change::DropPrefix(count, value) => {
+                let count = usize::try_from(count).unwrap_or(usize::MAX);
+                self.entries.drain(..count.min(self.entries.len()));
+                self.value = value;
+            }
         }
     }
 }
@@ -285,7 +306,8 @@ impl<M: Machine<Record: StoredRecord>> fmt::Debug for Storage<M> {
 impl<M: Machine<Record: StoredRecord>> Clone for Storage<M> {
     fn clone(&self) -> Self {
         let (value, entries) = (self.value.clone(), self.entries.clone());
-        Self { value, entries, waiting: self.waiting.clone(), ..*self }
+        let ready_timer = self.ready_timer.clone();
+        Self { value, entries, ready_timer, waiting: self.waiting.clone(), ..*self }
     }
 }
 

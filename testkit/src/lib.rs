@@ -4,28 +4,35 @@
 //!
 //! | module | holds |
 //! | --- | --- |
-//! | `simulation` | the methods that describe a test |
+//! | `simulation`, `kinds`, `faults` | the methods that describe a test |
 //! | `system` | that description as a system of the simulator |
 //! | `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
+//! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
 //! | `explanation` | reduces a failure, and writes its page |
 
 #![forbid(unsafe_code)]
 
+mod coverage;
 mod explanation;
+mod failures;
+mod faults;
+mod kinds;
 mod reply_checks;
 mod simulation;
 mod state_checks;
 mod system;
 mod verdict;
 
-pub use simulation::{Simulation, Turn};
+pub use faults::WallClocks;
+pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::{Cluster, Condition};
 
 /// All names that a protocol and its test need, in one `use`.
 pub mod prelude {
-    pub use crate::{Cluster, Simulation, Turn};
+    pub use crate::{Cluster, NodeKinds, Simulation, Turn, WallClocks};
     pub use interregnum_core::*;
+    pub use interregnum_sim::cluster::ConnectionNews;
     pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
     pub use interregnum_sim::prelude::{Failure, Judge, Property, View};
     pub use interregnum_sim::registry::{Registration, Registry, register};

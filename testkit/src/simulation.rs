@@ -2,24 +2,25 @@
 
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant};
 use crate::state_checks::{Cluster, Committed, Condition, Eventually, StateInvariant};
-use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, Span};
+use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
 use interregnum_sim::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Scenario,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, MemberChange, Scenario, suggest_name,
 };
-use interregnum_sim::system::{ChangeRequest, Workload};
+use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, Workload};
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
+pub(crate) const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
 
 pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
-type NewConfig<M> = Box<dyn Fn(NodeId, NodeSet) -> <M as Machine>::Config + Send + Sync>;
+type NewConfig<M> =
+    Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
 type NewCheck<M> = Box<dyn Fn(&Simulation<M>) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
 type Role<M> = (&'static str, fn(&M) -> bool);
@@ -28,6 +29,43 @@ type Role<M> = (&'static str, fn(&M) -> bool);
 pub(crate) struct MemberFunctions<M: Machine> {
     pub(crate) committed: Committed<M>,
     pub(crate) change_call: fn(ChangeRequest) -> Option<M::Call>,
+}
+
+/// The nodes of each kind, for the configurations of [`Simulation::of_kind`].
+#[derive(Debug)]
+pub struct NodeKinds(pub(crate) Vec<NodeKind>);
+
+impl NodeKinds {
+    /// Returns the nodes of a kind.
+    ///
+    /// # Panics
+    /// If no kind has this name.
+    #[must_use]
+    #[track_caller]
+    pub fn nodes(&self, kind: &str) -> NodeSet {
+        self.0[self.index_of(kind)].nodes
+    }
+
+    /// Returns the address of a service, or of the first node of a kind. It panics like [`Self::nodes`].
+    #[must_use]
+    #[track_caller]
+    pub fn first(&self, kind: &str) -> ProcessId {
+        ProcessId::main(self.nodes(kind).iter().next().unwrap_or(NodeId(0)))
+    }
+
+    /// Returns the name and the nodes of each kind.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, NodeSet)> + Clone {
+        self.0.iter().map(|kind| (kind.name, kind.nodes))
+    }
+
+    #[track_caller]
+    pub(crate) fn index_of(&self, name: &str) -> usize {
+        let Some(index) = self.0.iter().position(|kind| kind.name == name) else {
+            let help = suggest_name(name, "the kinds", self.iter().map(|kind| kind.0));
+            panic!("no kind of nodes has the name `{name}`; {}", help.unwrap_or_default())
+        };
+        index
+    }
 }
 
 /// A client's turn to make a request.
@@ -80,6 +118,10 @@ pub struct Turn {
 pub struct Simulation<M: Machine> {
     pub(crate) name: &'static str,
     pub(crate) config: NewConfig<M>,
+    /// Empty if all nodes run the same machine.
+    pub(crate) node_kinds: NodeKinds,
+    pub(crate) is_ready: Option<fn(&M) -> bool>,
+    pub(crate) kept_ready: u8,
     /// The number of nodes without the spares. `None` if scenarios may have any number.
     pub(crate) required_nodes: Option<u8>,
     /// `None` if the members are fixed.
@@ -87,7 +129,13 @@ pub struct Simulation<M: Machine> {
     pub(crate) scenario: Scenario,
     pub(crate) scenario_file: Option<PathBuf>,
     /// `None` for the default kinds.
-    pub(crate) kinds: Option<&'static [ChaosKind]>,
+    pub(crate) kinds: Option<Vec<ChaosKind>>,
+    pub(crate) further_kinds: Vec<ChaosKind>,
+    pub(crate) clock_kinds: Vec<ChaosKind>,
+    pub(crate) all_kinds: OnceLock<&'static [ChaosKind]>,
+    pub(crate) connection_news: Option<NewsMessage<M>>,
+    /// `None` if the first failure ends the test.
+    pub(crate) known_failures: Option<Vec<&'static str>>,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
     pub(crate) properties: Vec<&'static Property>,
@@ -103,7 +151,7 @@ pub struct Simulation<M: Machine> {
     pub(crate) client_timeout: Option<Span>,
     pub(crate) is_refusal: ReplyTest<M>,
     pub(crate) is_uncertain: ReplyTest<M>,
-    is_read: fn(&M::Call) -> bool,
+    pub(crate) is_read: fn(&M::Call) -> bool,
     pub(crate) bug_names: Vec<&'static str>,
     pub(crate) bugs: OnceLock<&'static [PlantedBug]>,
 }
@@ -115,7 +163,7 @@ impl<M: Machine> Debug for Simulation<M> {
 }
 
 /// Returns the name of a type in kebab-case, without its path and parameters.
-fn name_of<M>() -> &'static str {
+pub(crate) fn name_of<M>() -> &'static str {
     let path = std::any::type_name::<M>().split('<').next().unwrap_or_default();
     let mut name = String::new();
     for character in path.rsplit(':').next().unwrap_or_default().chars() {
@@ -125,7 +173,7 @@ fn name_of<M>() -> &'static str {
     name.leak()
 }
 
-const fn chaos(time: Span) -> Chaos {
+pub(crate) const fn chaos(time: Span) -> Chaos {
     let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Fixed);
     Chaos { lasts: Duration(time), limits, settings, kinds: None }
 }
@@ -142,12 +190,20 @@ impl<M: Machine> Simulation<M> {
         (scenario.cluster.nodes, scenario.chaos) = (nodes, Some(chaos(DEFAULT_CHAOS_TIME)));
         Self {
             name,
-            config: Box::new(config),
+            config: Box::new(move |node, founders, _| config(node, founders)),
+            node_kinds: NodeKinds(Vec::new()),
+            is_ready: None,
+            kept_ready: 0,
             required_nodes: Some(nodes),
             membership: None,
             scenario,
             scenario_file: None,
             kinds: None,
+            further_kinds: Vec::new(),
+            clock_kinds: Vec::new(),
+            all_kinds: OnceLock::new(),
+            connection_news: None,
+            known_failures: None,
             has_ordered_links: false,
             needs_all_nodes: false,
             properties: Vec::new(),
@@ -181,6 +237,17 @@ impl<M: Machine> Simulation<M> {
     /// Heals all nodes after the faults, for protocols that make no progress with only a majority.
     pub fn needs_all_nodes(self) -> Self {
         Self { needs_all_nodes: true, ..self }
+    }
+
+    /// Says when a node has recovered after a start. After the faults, nodes that are down or not ready do not count as
+    /// healed: a majority of ready ones is healed, or else all nodes. With kinds, this concerns the first one.
+    pub fn ready_when(self, is_ready: fn(&M) -> bool) -> Self {
+        Self { is_ready: Some(is_ready), ..self }
+    }
+
+    /// Lets no fault stop a node unless this many others run and are ready. A protocol without a disk needs this.
+    pub fn keeps_ready(self, count: u8) -> Self {
+        Self { kept_ready: count, ..self }
     }
 
     /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
@@ -287,6 +354,13 @@ impl<M: Machine> Simulation<M> {
             let count = custom.or(own.clients.as_ref().map(|(count, _)| *count));
             Box::new(ClientsServed::new(property, within).each_of(count.unwrap_or(0)))
         })
+    }
+
+    /// Lets the test go on after a failure, and report each different one. A failure is known if its description contains one
+    /// of these texts, or its property has that name. It then does not fail the test, but each text must occur.
+    pub fn known_failures(mut self, texts: impl IntoIterator<Item = &'static str>) -> Self {
+        self.known_failures.get_or_insert_default().extend(texts);
+        self
     }
 
     /// Declares a name of `Context::sometimes`, so that the test also fails if no run reaches that code.
@@ -417,49 +491,5 @@ impl<M: Machine> Simulation<M> {
     pub fn changes(mut self, changes: impl IntoIterator<Item = MemberChange>) -> Self {
         self.scenario.edit_members(|members| members.changes.extend(changes));
         self.random_changes(0)
-    }
-}
-
-/// # Faults
-impl<M: Machine> Simulation<M> {
-    /// Chooses random faults of these kinds, in place of the default ones. Without kinds there are none.
-    pub fn random_faults(mut self, kinds: impl IntoIterator<Item = ChaosKind>) -> Self {
-        let kinds = Vec::from_iter(kinds);
-        let time = self.scenario.duration.map_or(DEFAULT_CHAOS_TIME, |time| time.0);
-        self.scenario.chaos = (!kinds.is_empty()).then(|| chaos(time));
-        Self { kinds: Some(kinds.leak()), ..self }
-    }
-
-    /// Lists faults. There are no random ones besides, unless [`Self::random_faults`] asks for them.
-    pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
-        self.scenario.faults.extend(faults);
-        self.scenario.chaos.take_if(|_| self.kinds.is_none());
-        self
-    }
-
-    /// Sets the time of the faults. It should be many times the protocol's longest timeout.
-    pub fn lasting(mut self, time: Span) -> Self {
-        self.scenario.duration = Some(Duration(time));
-        self.scenario.chaos.iter_mut().for_each(|chaos| chaos.lasts = Duration(time));
-        self
-    }
-
-    /// Keeps the messages of each link in order, and duplicates none by default, as TCP does. Messages may still be lost,
-    /// as when a connection breaks.
-    pub fn ordered_links(self) -> Self {
-        Self { has_ordered_links: true, ..self }
-    }
-
-    /// Changes any field of the scenario, such as the delays of the network. A `clocks.rate_ppm` above zero also limits random
-    /// faults of clocks.
-    pub fn scenario(mut self, change: impl FnOnce(&mut Scenario)) -> Self {
-        change(&mut self.scenario);
-        self
-    }
-
-    /// Runs this scenario file, such as the reduced one of an earlier failure. Its own seed is run first. All properties must
-    /// hold, even if the file expects a failure.
-    pub fn scenario_file(self, path: impl Into<PathBuf>) -> Self {
-        Self { scenario_file: Some(path.into()), ..self }
     }
 }

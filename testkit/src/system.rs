@@ -1,15 +1,13 @@
 //! A [`Simulation`] as a system of the simulator.
 
 use crate::simulation::{NewCall, ReplyTest, Simulation, Turn};
+use interregnum_sim::cluster::Readiness;
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{ExpectedResult, Scenario, to_formatted_json};
-use serde_json::Value;
-
-/// The default kinds of random faults. None of them damages a synced record or a clock. `Duplication` must be the last.
-const DEFAULT_KINDS: &[ChaosKind] = {
-    use ChaosKind::*;
-    &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Clog, Slow, SlowDisk, Duplication]
+use interregnum_sim::scenario::{
+    ExpectedResult, MessageFilter, Scenario, SeamTrigger, to_formatted_json,
 };
+use interregnum_sim::system::{NewsMessage, NodeKind};
+use serde_json::Value;
 
 /// The time for which healed nodes run at least, so that invariants see their recovery.
 const MIN_CALM_TIME: Span = Span::millis(500);
@@ -21,6 +19,37 @@ impl<M: Machine> System for Simulation<M> {
 
     const ID: &'static str = "simulation";
     const ABOUT: &'static str = "a protocol with its test";
+
+    const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
+
+    fn seam(event: &Event<'_, M>) -> Option<&'static str> {
+        match event {
+            Event::Sent { .. } => Some(SeamTrigger::SEND),
+            Event::Replied { .. } => Some(SeamTrigger::REPLY),
+            _ => None,
+        }
+    }
+
+    fn listed_classes(&self) -> &'static [&'static str] {
+        if self.has_ordered_links { &[] } else { &[MessageFilter::OLD_REPLIES] }
+    }
+
+    fn connection_news(&self) -> Option<NewsMessage<M>> {
+        self.connection_news
+    }
+
+    fn node_kinds(&self) -> Vec<NodeKind> {
+        let mut kinds = self.node_kinds.0.clone();
+        for kind in kinds.iter_mut().filter(|_| self.needs_all_nodes) {
+            kind.needed = kind.nodes.len();
+        }
+        kinds
+    }
+
+    fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
+        let is_ready = self.is_ready.or((self.kept_ready > 0).then_some(|_| true))?;
+        Some(Readiness::new(self.first_kind(setup), is_ready, self.kept_ready.into()))
+    }
 
     fn system_id(&self) -> &'static str {
         self.name
@@ -40,6 +69,12 @@ impl<M: Machine> System for Simulation<M> {
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
         let (count, founders) = (setup.scenario.cluster.nodes, setup.scenario.founders());
+        if !self.node_kinds.0.is_empty()
+            && (self.membership.is_some() || self.required_nodes.is_none())
+        {
+            let message = "a test with kinds of nodes can have neither `members` nor `any_size`";
+            return Err(vec![Mistake::new("cluster.nodes", message)]);
+        }
         let required =
             self.required_nodes.map(|nodes| nodes.saturating_add(setup.scenario.members().spares));
         if let Some(required) = required.filter(|required| *required != count) {
@@ -47,19 +82,19 @@ impl<M: Machine> System for Simulation<M> {
                 Mistake::new("cluster.nodes", format!("found `{count}`, expected {required}"));
             return Err(vec![mistake.with_help("`Simulation::any_size` allows other numbers")]);
         }
-        Ok(Deployment::one_each(count, |node| (self.config)(node, founders)))
+        Ok(Deployment::one_each(count, |node| (self.config)(node, founders, &self.node_kinds)))
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
         if let Some(new_workload) = &self.custom_workload {
             return Ok(new_workload());
         }
-        let Scenario { network, disks, cluster, .. } = setup.scenario;
+        let Scenario { network, disks, .. } = setup.scenario;
         let answer = network.delay.longest().times(2) + disks.sync.longest();
         let settings = ClientSettings {
             clients: self.clients.as_ref().map_or(0, |(count, _)| *count),
             staying: 0,
-            nodes: cluster.nodes,
+            nodes: self.first_kind(setup).len().try_into().unwrap_or(u8::MAX),
             pause: self.client_pause,
             answer,
             timeout: self.client_timeout.unwrap_or(answer.times(4)),
@@ -81,16 +116,16 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        let default = &DEFAULT_KINDS[..DEFAULT_KINDS.len() - usize::from(self.has_ordered_links)];
-        let mut tolerance = Tolerance::of(self.kinds.unwrap_or(default));
+        let mut tolerance = Tolerance::of(self.fault_kinds());
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority may lose other data.
         use ChaosKind::*;
-        let nodes = setup.scenario.founders().len();
+        let nodes = setup.scenario.founders().intersection(self.first_kind(setup)).len();
         let is_destructive = |kind: &ChaosKind| {
             [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
         };
         let is_limited = tolerance.kinds.iter().any(is_destructive);
-        tolerance.damaged_copies = if is_limited { nodes.saturating_sub(1) / 2 } else { nodes };
+        tolerance.damaged_copies =
+            if is_limited { nodes.saturating_sub(1) / 2 } else { setup.scenario.founders().len() };
         if setup.scenario.clocks.rate_ppm > 0 {
             tolerance.clock_rate_ppm = setup.scenario.clocks.rate_ppm;
         }
@@ -115,7 +150,8 @@ impl<M: Machine> System for Simulation<M> {
 
     fn resolve(&self, role: &str, _: Option<&Value>, view: View<'_, M>) -> Vec<ProcessId> {
         let Some((_, has_role)) = self.roles.iter().find(|(name, _)| *name == role) else {
-            return Vec::new();
+            let kind = self.node_kinds.iter().filter(|(name, _)| *name == role);
+            return kind.flat_map(|(_, nodes)| nodes.iter()).map(ProcessId::main).collect();
         };
         view.processes().filter(|process| view.machine(*process).is_some_and(has_role)).collect()
     }
@@ -148,6 +184,13 @@ impl<M: Machine> Membership<M> for Simulation<M> {
 }
 
 impl<M: Machine> Simulation<M> {
+    fn first_kind(&self, setup: &Setup<'_, Self>) -> NodeSet {
+        self.node_kinds
+            .0
+            .first()
+            .map_or(NodeSet::first(setup.scenario.cluster.nodes), |kind| kind.nodes)
+    }
+
     /// Describes a bug for `audit`, with the test's own scenario.
     fn planted_bug(&self, name: &'static str) -> PlantedBug {
         let id = format!("{}/{name}", self.name);

@@ -1,49 +1,94 @@
 //! Runs the seeds of a test, and decides if it has passed.
 
 use crate::Simulation;
+use crate::coverage::Coverage;
 use crate::explanation::explain;
+use crate::failures::{Failures, known_as};
 use interregnum_core::Machine;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, parse_seed};
-use interregnum_sim::check::PropertyKind;
 use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::run::monitor::NoMonitor;
-use interregnum_sim::run::outcome::{Observed, Outcome};
+use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::with_silent_panics;
-use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
+use interregnum_sim::run::verdict::Verdict;
 use interregnum_sim::scenario::{
     ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
 };
 use rayon::{ThreadPool, ThreadPoolBuilder};
-use std::collections::BTreeMap;
 use std::io::{self, Write as _};
+use std::num::NonZeroU32;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
+/// When its time is over, a test goes on up to this number of seeds before it misses a rare case or a bug. Otherwise a slow
+/// computer would fail it.
+const SEEDS_FOR_RARE_CASES: u64 = 2000;
+/// Each explanation needs a reduction. Further failures are only listed.
+const MAX_EXPLAINED: usize = 3;
 /// Up to this number of seeds, each run is made twice and compared. Of more, only some are.
 const MAX_FULLY_REPEATED: u64 = 16;
 
+/// The seeds of a test, and the time after which it needs no more of them.
+#[derive(Clone, Copy)]
+struct Budget {
+    seeds: Seeds,
+    time: Option<Duration>,
+}
+
+impl Budget {
+    const fn of_seed(seed: u64) -> Self {
+        Self { seeds: Seeds::one(seed), time: None }
+    }
+
+    fn scaled(mut self) -> Result<Self, String> {
+        let Some(text) = variable("INTERREGNUM_SCALE") else { return Ok(self) };
+        let mistake = |_| format!("INTERREGNUM_SCALE={text}: expected a whole number from 1");
+        let factor = text.parse::<NonZeroU32>().map_err(mistake)?.get();
+        self.seeds.count = self.seeds.count.saturating_mul(factor.into());
+        Ok(Self { time: self.time.map(|time| time.saturating_mul(factor)), ..self })
+    }
+}
+
 impl<M: Machine> Simulation<M> {
-    /// Runs these seeds, on all processors. Prints for each planted bug how many events it took to catch it.
+    /// Runs these seeds, on all processors. Prints what they have tested, and how soon each planted bug was caught.
     ///
     /// | variable | effect |
     /// | --- | --- |
     /// | `INTERREGNUM_SEED` | runs only this seed |
     /// | `INTERREGNUM_SCENARIO` | runs this file with its seed, if it is for this system |
-    /// | `INTERREGNUM_BUG` | plants this bug, so that its failure is explained; a test without it prints a warning |
+    /// | `INTERREGNUM_BUG` | plants this bug, so that its failure is explained; a test with only other bugs fails |
+    /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
     ///
     /// # Panics
     /// - If a run fails. The message explains the failure, and names a page about it in cargo's `target` folder.
     /// - If no run has exercised a property, or more than a quarter of the runs are inconclusive, or a twentieth end at a
     ///   limit of the simulator.
     /// - If no run catches one of the planted bugs, unless the scenario is a file.
+    /// - If one of the known failures does not occur.
     #[track_caller]
     pub fn assert_holds(self, seeds: Range<u64>) {
+        let seeds = Seeds { first: seeds.start, count: seeds.end.saturating_sub(seeds.start) };
+        self.assert_within(Budget { seeds, time: None });
+    }
+
+    /// Like [`Self::assert_holds`], with as many seeds from 0 as fit in this real time. The search for planted bugs, known
+    /// failures and rare cases may take longer: it gets at least 2,000 seeds.
+    #[track_caller]
+    pub fn assert_holds_for(self, time: Duration) {
+        self.assert_within(Budget { seeds: Seeds { first: 0, count: u64::MAX }, time: Some(time) });
+    }
+
+    #[track_caller]
+    fn assert_within(self, budget: Budget) {
         let (scenario, file) = (self.scenario.clone(), self.scenario_file.clone());
+        let known = self.known_failures.clone();
         let registry = Registry::new().with(register(self));
-        if let Err(explanation) = run_test(&registry, &scenario, file, seeds) {
+        let test = Test::new(&registry, file, known);
+        if let Err(explanation) = test.and_then(|test| test.run(scenario, budget.scaled()?)) {
             panic!("\n{explanation}");
         }
     }
@@ -54,16 +99,21 @@ fn variable(name: &str) -> Option<String> {
     Some(env::var_os(name)?.to_string_lossy().into_owned()).filter(|text| !text.is_empty())
 }
 
-/// Returns the id of the bug in `INTERREGNUM_BUG`. An unknown name is no failure, because it may belong to another test.
-fn requested_bug(system: &dyn AnySystem) -> Option<String> {
-    let name = variable("INTERREGNUM_BUG")?;
-    let bug = system.mutants().iter().find(|bug| bug.bug == name || bug.id == name);
-    if bug.is_none() {
-        let known = Vec::from_iter(system.mutants().iter().map(|bug| format!("`{}`", bug.bug)));
-        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-        warn(&format!("has no planted bug `{name}`, and ignores INTERREGNUM_BUG; it has {known}"));
+/// Returns the id of the bug in `INTERREGNUM_BUG`. A test without any bugs cannot be meant.
+fn requested_bug(system: &dyn AnySystem) -> Result<Option<String>, String> {
+    let Some(name) = variable("INTERREGNUM_BUG") else { return Ok(None) };
+    let known =
+        Vec::from_iter(system.mutants().iter().map(|bug| format!("`{}`", bug.bug))).join(", ");
+    match system.mutants().iter().find(|bug| bug.bug == name || bug.id == name) {
+        Some(bug) => Ok(Some(bug.id.to_owned())),
+        None if known.is_empty() => {
+            warn("has no planted bugs, and ignores INTERREGNUM_BUG");
+            Ok(None)
+        }
+        None => Err(format!(
+            "INTERREGNUM_BUG={name}: this test has no such bug, only {known}. For a bug of another test, name that test: `cargo test NAME`."
+        )),
     }
-    bug.map(|bug| bug.id.to_owned())
 }
 
 /// Prints a warning about the running test. `cargo test` would hide `eprintln!` if the test passes.
@@ -84,69 +134,95 @@ fn start_threads() -> Result<ThreadPool, String> {
     pool.build().map_err(|error| error.to_string())
 }
 
-fn run_test(
-    registry: &Registry,
-    own: &Scenario,
-    file: Option<PathBuf>,
-    seeds: Range<u64>,
-) -> Result<(), String> {
-    let system = registry.iter().next().ok_or("the test has no system")?;
-    let test = Test { registry, system, pool: start_threads()? };
-    let is_own = |path: &PathBuf| {
-        let json = fs::read(path)
-            .ok()
-            .and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
-        // A file with mistakes is loaded, so that they are shown.
-        let other = json.filter(|json| json["system"] != system.id());
-        let text = format!("ignores INTERREGNUM_SCENARIO, which is not for `{}`", system.id());
-        other.inspect(|_| warn(&text)).is_none()
-    };
-    let requested_file = variable("INTERREGNUM_SCENARIO").map(PathBuf::from).filter(is_own);
-    let mut scenario = match requested_file.as_ref().or(file.as_ref()) {
-        Some(path) => test.read(path)?,
-        None => own.clone(),
-    };
-    (scenario.expect.observed, scenario.expect.invariant) = (ExpectedResult::Held, None);
-    scenario.mutant = requested_bug(system).or(scenario.mutant);
-    let loaded = test.load(&scenario)?;
-    if let Some(text) = variable("INTERREGNUM_SEED") {
-        let seed =
-            parse_seed(&text).map_err(|expected| format!("INTERREGNUM_SEED={text}: {expected}"))?;
-        return test.require_no_failure(&loaded, Seeds::one(seed)).map(drop);
-    }
-    if let Some(seed) = scenario.seed {
-        let coverage = test.require_no_failure(&loaded, Seeds::one(seed.0))?;
-        // After a fix, the faults of a regression may miss. But a limit must not end its run before the bug.
-        if let Some(doubt) = coverage.first_doubt.filter(|_| coverage.unfinished_count > 0) {
-            return Err(format!("the run of the file is inconclusive: {doubt}"));
-        }
-        if requested_file.is_some() || seeds.is_empty() {
-            return Ok(());
-        }
-    }
-    if seeds.is_empty() {
-        return Err(format!("the range of seeds {seeds:?} is empty"));
-    }
-    let seeds = Seeds { first: seeds.start, count: seeds.end - seeds.start };
-    let mut coverage = test.require_no_failure(&loaded, seeds)?;
-    // A few chosen faults need not reach each rare case, or show each bug.
-    let is_narrow = file.is_some() || scenario.chaos.is_none();
-    let is_declared = |id: &str| {
-        id == Members::COUNT || system.properties().iter().any(|property| property.id == id)
-    };
-    coverage.exercised.retain(|id, _| !is_narrow || is_declared(id));
-    coverage.require_enough(seeds)?;
-    let mut bugs = system.mutants().iter().filter(|_| file.is_none());
-    bugs.try_for_each(|bug| test.require_catch(&scenario, bug.id, seeds))
-}
-
 struct Test<'t> {
     registry: &'t Registry,
     system: &'t dyn AnySystem,
     pool: ThreadPool,
+    file: Option<PathBuf>,
+    /// `None` if the first failure ends the test.
+    known: Option<Vec<&'static str>>,
 }
 
-impl Test<'_> {
+impl<'t> Test<'t> {
+    fn new(
+        registry: &'t Registry,
+        file: Option<PathBuf>,
+        known: Option<Vec<&'static str>>,
+    ) -> Result<Self, String> {
+        let system = registry.iter().next().ok_or("the test has no system")?;
+        Ok(Self { registry, system, pool: start_threads()?, file, known })
+    }
+
+    fn run(mut self, own: Scenario, budget: Budget) -> Result<(), String> {
+        let (requested_file, requested_seed) =
+            (self.requested_file(), variable("INTERREGNUM_SEED"));
+        let mut scenario = match requested_file.as_ref().or(self.file.as_ref()) {
+            Some(path) => self.read(path)?,
+            None => own,
+        };
+        (scenario.expect.observed, scenario.expect.invariant) = (ExpectedResult::Held, None);
+        scenario.mutant = requested_bug(self.system)?.or(scenario.mutant);
+        let loaded = self.load(&scenario)?;
+        // Whoever asks for one run wants to see its failure.
+        self.known.take_if(|_| requested_file.is_some() || requested_seed.is_some());
+        if let Some(text) = requested_seed {
+            let seed = parse_seed(&text)
+                .map_err(|expected| format!("INTERREGNUM_SEED={text}: {expected}"))?;
+            return self.require_no_failure(&loaded, Budget::of_seed(seed)).map(drop);
+        }
+        if let Some(seed) = scenario.seed {
+            let (coverage, failures) = self.require_no_failure(&loaded, Budget::of_seed(seed.0))?;
+            // After a fix, the faults of a regression may miss. But a limit must not end its run before the bug.
+            coverage.require_finished()?;
+            if requested_file.is_some() || budget.seeds.count == 0 {
+                return require_known(&failures, coverage.seeds);
+            }
+        }
+        if budget.seeds.count == 0 {
+            return Err("the range of seeds is empty".to_owned());
+        }
+        let (coverage, failures) = self.require_no_failure(&loaded, budget)?;
+        print!("{}{}", coverage.summary(&scenario), failures.lines());
+        self.require_enough(&scenario, &coverage, &failures)?;
+        let mut seeds = coverage.seeds;
+        seeds.count = seeds.count.max(budget.time.map_or(0, |_| SEEDS_FOR_RARE_CASES));
+        for bug in self.system.mutants().iter().filter(|_| self.file.is_none()) {
+            let seed = self.require_catch(&scenario, bug.id, seeds)?;
+            // With a budget of time, that seed may not have run without the bug yet.
+            self.require_no_failure(&loaded, Budget::of_seed(seed))?;
+        }
+        Ok(())
+    }
+
+    fn requested_file(&self) -> Option<PathBuf> {
+        variable("INTERREGNUM_SCENARIO").map(PathBuf::from).filter(|path| {
+            let json = fs::read(path)
+                .ok()
+                .and_then(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
+            // A file with mistakes is loaded, so that they are shown.
+            let other = json.filter(|json| json["system"] != self.system.id());
+            let text =
+                format!("ignores INTERREGNUM_SCENARIO, which is not for `{}`", self.system.id());
+            other.inspect(|_| warn(&text)).is_none()
+        })
+    }
+
+    fn require_enough(
+        &self,
+        scenario: &Scenario,
+        coverage: &Coverage,
+        failures: &Failures<'_>,
+    ) -> Result<(), String> {
+        // A few chosen faults need not reach each rare case.
+        let is_narrow = self.file.is_some() || scenario.chaos.is_none();
+        let is_declared = |id: &str| {
+            id == Members::COUNT
+                || self.system.properties().iter().any(|property| property.id == id)
+        };
+        require_known(failures, coverage.seeds)?;
+        coverage.require_enough(|id| !is_narrow || is_declared(id))
+    }
+
     fn parse(&self, name: &str, text: &[u8]) -> Result<LoadedScenario, String> {
         let describe = |LocatedMistake { line, path, message, help, .. }| {
             let help = help.map_or(String::new(), |help| format!("; {help}"));
@@ -186,24 +262,42 @@ impl Test<'_> {
     fn require_no_failure(
         &self,
         loaded: &LoadedScenario,
-        seeds: Seeds,
-    ) -> Result<Coverage, String> {
+        budget: Budget,
+    ) -> Result<(Coverage, Failures<'_>), String> {
+        let (Budget { seeds, time }, scenario, start) = (budget, &loaded.scenario, Instant::now());
         let verify = if seeds.count <= MAX_FULLY_REPEATED {
             RepeatedRuns::All
         } else {
             RepeatedRuns::Share(0)
         };
-        let mut coverage = Coverage::default();
-        let failed = self.find(loaded, (seeds, verify), |outcome| {
-            coverage.add(&loaded.scenario, outcome) == Verdict::Failed
+        let mut coverage = Coverage::new(seeds.first);
+        let mut failures = Failures::new(self.known.as_deref().unwrap_or_default());
+        self.find(loaded, (seeds, verify), |outcome| {
+            if coverage.add(scenario, outcome) == Verdict::Failed {
+                failures.add(scenario, outcome);
+            }
+            let is_late = time.is_some_and(|time| start.elapsed() >= time);
+            if !failures.new.is_empty() {
+                return is_late || self.known.is_none();
+            }
+            is_late
+                && (coverage.seeds.count >= SEEDS_FOR_RARE_CASES
+                    || self.require_enough(scenario, &coverage, &failures).is_ok())
         })?;
-        if coverage.starved_count > 0 && failed.is_none() {
-            println!("{} of {seeds} have `{CLIENTS_NEVER_SERVED}`", coverage.starved_count);
+        if failures.new.is_empty() {
+            return Ok((coverage, failures));
         }
-        failed.map_or(Ok(coverage), |failed| Err(explain(self.system, loaded, &failed)))
+        let explained = failures.new.iter().take(MAX_EXPLAINED);
+        let mut parts =
+            Vec::from_iter(explained.map(|(_, first, _)| explain(self.system, loaded, first)));
+        parts.extend(
+            self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),
+        );
+        Err(parts.join("\n"))
     }
 
-    fn require_catch(&self, sound: &Scenario, bug: &str, seeds: Seeds) -> Result<(), String> {
+    /// Returns the first seed that catches a planted bug.
+    fn require_catch(&self, sound: &Scenario, bug: &str, seeds: Seeds) -> Result<u64, String> {
         let loaded = self.load(&Scenario { mutant: Some(bug.to_owned()), ..sound.clone() })?;
         let (mut has_acted, mut events, mut dropped) = (false, 0, 0);
         let caught = self.find(&loaded, (seeds, RepeatedRuns::Failed), |outcome| {
@@ -212,7 +306,8 @@ impl Test<'_> {
             let is_dropped =
                 outcome.violation.as_ref().is_some_and(|it| it.invariant == REPEATABLE.id);
             dropped += u64::from(is_dropped);
-            outcome.violation.is_some() && !is_dropped
+            let is_new = known_as(self.known.as_deref().unwrap_or_default(), outcome).is_empty();
+            outcome.violation.is_some() && !is_dropped && is_new
         })?;
         match caught {
             Some(Outcome { seed, faults, .. }) => {
@@ -221,7 +316,7 @@ impl Test<'_> {
                 println!(
                     "{bug}: caught after {events} events, by seed {seed:#x} with {begun} faults, {effective} with an effect"
                 );
-                Ok(())
+                Ok(seed)
             }
             None if dropped > 0 => Err(format!(
                 "with the planted bug `{bug}`, {dropped} of {seeds} failed but could not be repeated, so they do not count; INTERREGNUM_BUG={bug} shows why"
@@ -236,70 +331,8 @@ impl Test<'_> {
     }
 }
 
-/// The evidence that runs without a failure have tested something.
-#[derive(Default)]
-struct Coverage {
-    /// For each property, true if a run has exercised it.
-    exercised: BTreeMap<String, bool>,
-    inconclusive_count: u64,
-    /// The number of those that a limit has cut short, so that they could hide a failure.
-    unfinished_count: u64,
-    first_doubt: Option<String>,
-    /// The number of runs in which a client was never served.
-    starved_count: u64,
-}
-
-impl Coverage {
-    fn add(&mut self, scenario: &Scenario, outcome: &Outcome) -> Verdict {
-        for property in &outcome.properties {
-            *self.exercised.entry(property.id.clone()).or_default() |= property.exercised > 0;
-        }
-        if scenario.members().random > 0 {
-            let has_changed = outcome.counts.contains_key(Members::COUNT);
-            *self.exercised.entry(Members::COUNT.to_owned()).or_default() |= has_changed;
-        }
-        self.starved_count += u64::from(outcome.counts.contains_key(CLIENTS_NEVER_SERVED));
-        let mut judgement = judge(scenario, outcome);
-        // A test may be about liveness alone.
-        if !outcome.properties.is_empty()
-            && outcome.properties.iter().all(|property| property.kind == PropertyKind::Liveness)
-        {
-            judgement.reasons.retain(|reason| reason != NO_INVARIANT);
-        }
-        if let Some(reason) = judgement.reasons.first() {
-            self.inconclusive_count += 1;
-            let is_undecided =
-                outcome.properties.iter().any(|property| property.undecided.is_some());
-            self.unfinished_count += u64::from(is_undecided || outcome.observed != Observed::Held);
-            self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
-        }
-        judgement.verdict
-    }
-
-    fn require_enough(self, seeds: Seeds) -> Result<(), String> {
-        let idle = self.exercised.iter().filter(|(_, is_exercised)| !**is_exercised);
-        let idle: Vec<_> = idle.map(|(id, _)| format!("`{id}`")).collect();
-        if !idle.is_empty() {
-            return Err(format!(
-                "none of {seeds} exercised {}, so the test shows nothing about that",
-                idle.join(", ")
-            ));
-        }
-        let are_many =
-            self.inconclusive_count > seeds.count / 4 || self.unfinished_count > seeds.count / 20;
-        let advice = match self.unfinished_count {
-            0 => "",
-            _ => {
-                "\nTo stay within the limits, shorten the faults with `lasting`, slow the clients down with `client_times`, \
-                  or name the calls that change nothing with `reads`."
-            }
-        };
-        match self.first_doubt.filter(|_| are_many) {
-            Some(doubt) => Err(format!(
-                "{} of {seeds} are inconclusive, such as {doubt}{advice}",
-                self.inconclusive_count
-            )),
-            None => Ok(()),
-        }
-    }
+fn require_known(failures: &Failures<'_>, seeds: Seeds) -> Result<(), String> {
+    failures.missing().map_or(Ok(()), |text| {
+        Err(format!("the known failure `{text}` did not occur in {seeds}; if it is fixed, remove it from `known_failures`"))
+    })
 }

@@ -70,6 +70,7 @@ impl<M: Machine> Cluster<M> {
             PendingAction::SharedDisk(request) => self.handle_disk_request(request, driver),
             PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
             PendingAction::Boot(process_index) => self.boot(process_index, driver),
+            PendingAction::Connection(ends, news) => self.update_connection(ends, news, driver),
             PendingAction::EndDelay(key) => {
                 self.release_delayed(DelaySelector::SlowAction(key), driver)
             }
@@ -107,6 +108,7 @@ impl<M: Machine> Cluster<M> {
             && !process.is_paused()
             && self.seam_watches.is_empty()
             && self.loaded_nodes.is_empty()
+            && self.connections.is_none()
     }
 
     /// Hands an input to its process, or keeps it until the end of a pause. If the process is down, the input is lost.
@@ -117,8 +119,10 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         if let Input::Message { from, .. } = &delivery.input {
-            let (from, to) = (from.node, self.processes[process_index].id.node);
-            if self.record_loss_if_cut(from, to) {
+            let ends = self.process_index(*from).map(|sender_index| [sender_index, process_index]);
+            if self.record_loss_if_cut(from.node, self.processes[process_index].id.node)
+                || ends.is_some_and(|ends| self.is_on_broken_connection(ends, delivery.id))
+            {
                 return self.drop_delivery(process_index, &delivery, DropCause::Cut, driver);
             }
         }
@@ -152,6 +156,9 @@ impl<M: Machine> Cluster<M> {
         if let Input::Message { from, message } = &delivery.input {
             let (id, to) = (delivery.id, self.processes[process_index].id);
             driver.see(self, &Event::Dropped { id, from: *from, to, message, why });
+            if let Some(sender_index) = self.process_index(*from) {
+                self.break_connection([sender_index, process_index], id, driver);
+            }
         }
     }
 
@@ -165,6 +172,9 @@ impl<M: Machine> Cluster<M> {
         let process = &self.processes[process_index];
         if delivery.life.is_some_and(|life| life != process.life) {
             return;
+        }
+        if let (Some(connections), Input::Disk { .. }) = (&mut self.connections, &delivery.input) {
+            connections.starting.remove(&process_index);
         }
         let event = delivery.event_at(process.id);
         let seam = if self.seam_watches.is_empty() { None } else { driver.seam_at(&event) };

@@ -94,6 +94,7 @@ impl<M: Machine> Cluster<M> {
         let process = &mut self.processes[process_index];
         if process.is_up {
             process.machine = Some(Box::new(machine));
+            self.note_start(process_index);
             driver.after_step(self, id);
         }
         self.end_step(process_index, driver);
@@ -161,6 +162,7 @@ impl<M: Machine> Cluster<M> {
         let timer_count = process.timers.len();
         process.timers.clear();
         (0..timer_count).for_each(|timer| driver.cancel_timer(process_index, timer));
+        self.break_connections_of(process_index, driver);
     }
 
     fn notify_siblings(&mut self, process_index: usize, driver: &mut impl Driver<M>) {

@@ -36,8 +36,13 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> Option<(Envelope, Span)> {
         self.sent_message_count += 1;
-        let (id, from) = (MessageId(self.sent_message_count), self.processes[process_index].id);
+        let (id, from) = (self.latest_message(), self.processes[process_index].id);
         driver.see_frequent(self, &Event::Sent { id, from, to, message });
+        if !self.old_replies.is_empty()
+            && self.match_old_replies(process_index, to, message, driver)
+        {
+            return None;
+        }
         let why = match self.process_index(to).map(to_u32) {
             None => DropCause::Down,
             Some(_) if self.record_loss_if_cut(from.node, to.node) => DropCause::Cut,
@@ -57,7 +62,12 @@ impl<M: Machine> Cluster<M> {
             }
         };
         driver.see(self, &Event::Dropped { id, from, to, message, why });
+        self.break_connection([process_index, self.process_index(to)?], id, driver);
         None
+    }
+
+    pub(super) const fn latest_message(&self) -> MessageId {
+        MessageId(self.sent_message_count)
     }
 
     /// Puts a duplicate in flight, or a message of a step that a fault may interrupt.

@@ -13,6 +13,8 @@ pub(crate) enum Miss {
     Stopped,
     /// A step had too few effects to be interrupted.
     FewEffects,
+    /// Too few other nodes were ready.
+    Needed,
     /// Only messages between nodes can be duplicated.
     NotAMessage,
     /// Another fault, or the network's own loss, came first.

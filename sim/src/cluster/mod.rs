@@ -18,6 +18,7 @@
 mod arrivals;
 pub mod clock;
 mod clock_faults;
+mod connections;
 mod damage;
 mod deployment;
 mod disk_content;
@@ -33,7 +34,9 @@ mod network;
 mod node;
 mod node_state;
 mod old_content;
+mod old_replies;
 mod process;
+mod readiness;
 mod recordings;
 pub mod rng;
 mod seams;
@@ -57,6 +60,8 @@ use storage::{Storage, SyncPoint};
 
 pub(crate) use arrivals::ArrivedReply;
 pub(crate) use clock_faults::ClockFaultEffect;
+pub use connections::ConnectionNews;
+pub(crate) use connections::Connections;
 pub(crate) use damage::{DamageCause, RecordSelector};
 pub(crate) use deployment::PlannedConfig;
 pub use deployment::{Deployed, Deployment};
@@ -74,7 +79,9 @@ pub(crate) use messages::MessageInFlight;
 pub(crate) use misses::{FaultEffects, Miss};
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
+pub(crate) use old_replies::OldRepliesFault;
 pub(crate) use process::{Interruption, PlannedInterruption, Process};
+pub use readiness::Readiness;
 pub(crate) use recordings::RecordedAction;
 pub(crate) use seams::{ANY_WRITE, ReachedSeam, SeamWatch};
 pub(crate) use step::{call_id, client_of};
@@ -98,6 +105,8 @@ pub(crate) enum PendingAction<M: Machine> {
     /// The end of a delay on a slow disk, for the action with this key. Has no effect if that action has already
     /// continued.
     EndDelay(u32),
+    /// The moment at which the processes with these indices notice a break, or try to connect.
+    Connection([usize; 2], ConnectionNews),
 }
 
 /// A sync on a node's own disk, and the process that receives its result in this life.
@@ -144,6 +153,9 @@ pub struct Cluster<M: Machine> {
     processes: Vec<Process<M>>,
     client_count: u32,
     pub(crate) network: Network,
+    pub(crate) connections: Option<Connections<M>>,
+    pub(crate) readiness: Option<Readiness<M>>,
+    old_replies: Vec<old_replies::OldReplies<M>>,
     messages: Slab<MessageInFlight<M>>,
     pending_actions: Slab<PendingAction<M>>,
     sent_message_count: u64,
@@ -199,6 +211,14 @@ fn grow<T: Default>(list: &mut Vec<T>, length: usize) {
     list.resize_with(length, T::default);
 }
 
+/// Returns the node that stores the deployed records of a volume.
+fn disk_of(volume: Volume, own: NodeId, shared_disks: std::ops::Range<u8>) -> NodeId {
+    let Volume::Shared(disk) = volume else { return own };
+    let exists = shared_disks.contains(&disk.0) || disk == own;
+    assert!(exists, "a record for {disk}, which is not a shared disk");
+    disk
+}
+
 impl<M: Machine> Cluster<M> {
     /// Creates a cluster in which no process has started yet.
     pub(crate) fn new(
@@ -222,13 +242,7 @@ impl<M: Machine> Cluster<M> {
             }
             node.process_count += 1;
             for (place, record) in process.records {
-                let disk = match place.volume {
-                    Volume::Local(_) => process.id.node,
-                    Volume::Shared(disk) => disk,
-                };
-                let is_shared = disk.0 >= computer_count && disk.0 < node_count;
-                let is_own = disk == process.id.node;
-                assert!(is_shared || is_own, "a record for {disk}, which is not a shared disk");
+                let disk = disk_of(place.volume, process.id.node, computer_count..node_count);
                 nodes[disk.index()].preload(process.id, place, record);
             }
             processes.push(Process::new(process.id, process.config, process.running));
@@ -239,6 +253,9 @@ impl<M: Machine> Cluster<M> {
             nodes,
             processes,
             client_count,
+            connections: None,
+            readiness: None,
+            old_replies: Vec::new(),
             messages: Slab::new(),
             pending_actions: Slab::new(),
             sent_message_count: 0,

@@ -74,11 +74,13 @@ impl<M: Machine> Cluster<M> {
     ) -> Option<PlannedInterruption> {
         let mut interruption = None;
         let mut watch_index = 0;
+        let is_needed = self.is_needed(self.processes[process_index].id.node);
         while let Some(watch) = self.seam_watches.get_mut(watch_index) {
             watch_index += 1;
             let is_reached = watch.side == side
                 && seams.contains(&Some(&watch.seam))
-                && watch.process_indices.contains(&process_index);
+                && watch.process_indices.contains(&process_index)
+                && !(is_needed && watch.interruption.is_some_and(|it| it != Interruption::Pause));
             if !is_reached || (interruption.is_some() && watch.interruption.is_some()) {
                 continue;
             }
@@ -176,6 +178,9 @@ impl<M: Machine> Cluster<M> {
         PlannedInterruption { fault, kind, .. }: PlannedInterruption,
         driver: &mut impl Driver<M>,
     ) {
+        if self.spares(self.processes[process_index].id.node, fault, kind) {
+            return;
+        }
         self.record_fault_effect(fault);
         match kind {
             Interruption::Crash => {

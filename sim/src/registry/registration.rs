@@ -161,7 +161,7 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn message_classes(&self) -> &'static [&'static str] {
-        S::MESSAGE_CLASSES
+        self.system.listed_classes()
     }
 
     fn seams(&self) -> &'static [&'static str] {

@@ -50,6 +50,7 @@ impl<S: System> Run<'_, S> {
         let cut_links = self.set_calm_cuts(healed, hub, &mut rng);
         self.timeline.end_network_faults();
         self.cluster.end_load(None);
+        self.cluster.end_old_replies(None, &mut self.timeline);
         self.timeline.heal_disks(healed);
         self.cluster.release_delayed(DelaySelector::AtDisks(healed), &mut self.timeline);
         self.cluster.stop_all_watching();
@@ -100,7 +101,9 @@ impl<S: System> Run<'_, S> {
             |candidates: SufficientSets, listed: Option<NodeSet>, rng: &mut SeededRng| match listed
             {
                 None if !had_faults => candidates.among,
-                listed => choose_nodes(candidates, listed, rng),
+                listed => {
+                    choose_with_unready(candidates, self.cluster.unready_nodes(), listed, rng)
+                }
             };
         let view = self.timeline.view(&self.cluster);
         let sets = self.healable_sets();
@@ -275,6 +278,32 @@ fn group_links(links: &[(NodeId, NodeSet)]) -> CutLinks {
 fn choose_hub(nodes: NodeSet, rng: &mut SeededRng) -> Option<NodeId> {
     let has_hub = rng.chance(Ratio::ppm(500_000));
     random_nodes(nodes, 1, rng).iter().next().filter(|_| has_hub)
+}
+
+/// Like `choose_nodes`, but nodes that are not ready do not count. They are healed besides in half of the runs. If too few
+/// are ready, all are needed.
+fn choose_with_unready(
+    candidates: SufficientSets,
+    unready: NodeSet,
+    listed: Option<NodeSet>,
+    rng: &mut SeededRng,
+) -> NodeSet {
+    let (ready, unready) =
+        (candidates.among.difference(unready), candidates.among.intersection(unready));
+    if unready.is_empty() {
+        return choose_nodes(candidates, listed, rng);
+    }
+    if ready.len() < candidates.at_least {
+        return choose_nodes(
+            SufficientSets { at_least: candidates.among.len(), ..candidates },
+            listed,
+            rng,
+        );
+    }
+    let chosen = choose_nodes(SufficientSets { among: ready, ..candidates }, listed, rng);
+    let random = if rng.chance(Ratio::ppm(500_000)) { unready } else { NodeSet::EMPTY };
+    let besides = listed.unwrap_or(random).intersection(unready);
+    if chosen.is_empty() { chosen } else { chosen.union(besides) }
 }
 
 /// Returns the nodes that the scenario lists if they can serve together, and an empty set if they cannot. Without a

@@ -36,6 +36,7 @@ pub mod trace;
 pub mod traced;
 pub mod verdict;
 
+pub use faults::ineffective_faults::WALL_CLOCK_READ;
 pub(crate) use leader_counts::LEADER_COUNTS;
 pub use plan::time_until_calm;
 
@@ -43,7 +44,7 @@ use crate::check::common::PANIC;
 use crate::check::{Check, Failure};
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Client;
-use crate::cluster::{ArrivedReply, Cluster, Driver as _, HostBug, PlantedHostBug};
+use crate::cluster::{ArrivedReply, Cluster, Connections, Driver as _, HostBug, PlantedHostBug};
 use crate::run::latency::{Answer, shortest_outage_in};
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::observers::Observers;
@@ -57,7 +58,7 @@ use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use faults::FaultState;
-use interregnum_core::{LocalTime, NodeId};
+use interregnum_core::{LocalTime, NodeId, Span};
 use operator::Operator;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -171,6 +172,10 @@ impl<'r, S: System> Run<'r, S> {
             Cluster::new(deployment, computer_count, client_count, fault_count, &clock);
         cluster.set_record_kind(S::record_kind);
         cluster.set_planned_configs(planned_configs);
+        cluster.readiness = system.readiness(setup);
+        let round_trip = plan.network.delay.mean.0.times(2).max(Span::millis(1));
+        cluster.connections =
+            system.connection_news().map(|news| Connections::new(news, round_trip));
         setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
         if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
             cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));

@@ -243,7 +243,17 @@ impl<S: System> Run<'_, S> {
         let view = self.timeline.view(&self.cluster);
         let operator = self.operator.as_ref().filter(|operator| !operator.is_idle);
         let Some((operator, membership)) = operator.zip(self.system.membership()) else {
-            return vec![self.system.core(self.setup, view)];
+            let kinds = self.system.node_kinds();
+            if kinds.is_empty() {
+                return vec![self.system.core(self.setup, view)];
+            }
+            let needed = kinds.iter().filter(|kind| kind.needed > 0);
+            let sets = needed.map(|it| SufficientSets {
+                among: it.nodes,
+                at_least: it.needed,
+                hub: false,
+            });
+            return sets.collect();
         };
         // After a change, the one node with links might not know yet that it is a member.
         let allows_hub = operator.completed_count == 0 && operator.requested.is_empty();

@@ -10,6 +10,7 @@
 mod concat_names;
 mod disks_as_processes;
 mod membership;
+mod node_kind;
 mod random_settings;
 mod retrying_clients;
 mod tuning;
@@ -17,13 +18,14 @@ mod workload;
 
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
-use crate::cluster::Deployment;
 use crate::cluster::event::Event;
+use crate::cluster::{ConnectionNews, Deployment, Readiness};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
 use interregnum_core::{DiskPlace, Explorable, Fingerprint, Machine, NodeSet, ProcessId, Span};
 pub use membership::{ChangeRequest, Membership};
+pub use node_kind::NodeKind;
 pub use random_settings::RandomSettings;
 pub use retrying_clients::*;
 use schemars::JsonSchema;
@@ -32,6 +34,9 @@ use serde_json::Value;
 use std::fmt::Debug;
 pub use tuning::{Recommendation, RunTotals, TimingFigure};
 pub use workload::*;
+
+/// Makes a message of the news about a connection.
+pub type NewsMessage<M> = fn(ConnectionNews) -> <M as Machine>::Message;
 
 /// An event after which a system claims nothing any more. For example, too many nodes have lost their disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,14 +55,15 @@ pub struct EndOfClaims {
 ///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
 /// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
 ///   [`answers_within`](Self::answers_within), [`service`](Self::service),
-///   [`has_ordered_links`](Self::has_ordered_links).
+///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news).
 /// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
-///   [`always_healed`](Self::always_healed).
+///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness).
 /// - **Changes of members:** [`membership`](Self::membership).
 /// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
 ///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
 ///   [`targets_with_argument`](Self::targets_with_argument), [`wrong_argument`](Self::wrong_argument).
 /// - **Messages, records and seams as targets:** [`MESSAGE_CLASSES`](Self::MESSAGE_CLASSES),
+///   [`listed_classes`](Self::listed_classes),
 ///   [`message_class`](Self::message_class), [`RECORD_KINDS`](Self::RECORD_KINDS), [`record_kind`](Self::record_kind),
 ///   [`SEAMS`](Self::SEAMS), [`seam`](Self::seam).
 /// - **The limits of claims:** [`chunk`](Self::chunk), [`holds_beyond`](Self::holds_beyond),
@@ -151,7 +157,23 @@ pub trait System: Send + Sync + 'static {
         false
     }
 
+    /// Returns the function that tells a machine about its connections. With one, an ordered link that loses a message also
+    /// loses all later ones, until it is restored.
+    fn connection_news(&self) -> Option<NewsMessage<Self::Process>> {
+        None
+    }
+
     // The calm phase
+
+    /// Returns the kinds of nodes, if there are several. They then replace `core`, and episodes split each kind in halves.
+    fn node_kinds(&self) -> Vec<NodeKind> {
+        Vec::new()
+    }
+
+    /// Tells which nodes are still recovering. The calm phase heals enough others, or else all nodes.
+    fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<Self::Process>> {
+        None
+    }
 
     /// Returns the sets of shared disks that the calm phase may heal. A node can serve if it reaches all disks of one
     /// set. `None` means that all disks are healed.
@@ -226,6 +248,11 @@ pub trait System: Send + Sync + 'static {
 
     /// The classes that `message_class` returns. A fault can be limited to one class of messages.
     const MESSAGE_CLASSES: &'static [&'static str] = &[];
+
+    /// Returns the classes that faults can name. Override it if they depend on the value.
+    fn listed_classes(&self) -> &'static [&'static str] {
+        Self::MESSAGE_CLASSES
+    }
 
     /// Returns the class of a message, one of `MESSAGE_CLASSES`.
     fn message_class(message: &<Self::Process as Machine>::Message) -> &'static str {

@@ -24,6 +24,12 @@ pub struct MessageFilter {
     pub links: Option<LinkKind>,
 }
 
+impl MessageFilter {
+    /// A class that any system may list. With it, `duplication` and `clog` keep the messages to their target, and deliver each
+    /// when the target sends a request again like the one that it answered.
+    pub const OLD_REPLIES: &str = "old-replies";
+}
+
 /// A kind of links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]

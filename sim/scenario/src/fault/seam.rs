@@ -69,6 +69,11 @@ const fn is_first(nth: &u32) -> bool {
 }
 
 impl SeamTrigger {
+    /// Episodes use these two seams if a system lists them: a process sends a message, or replies to a client.
+    pub const SEND: &str = "send";
+    /// See [`Self::SEND`].
+    pub const REPLY: &str = "reply";
+
     /// Returns the longest time to wait for the seam.
     #[must_use]
     pub fn longest_wait(&self) -> Span {

@@ -5,13 +5,13 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
 use crate::cluster::{
-    ClockFaultEffect, DamageCause, DelaySelector, Interruption, PlannedInterruption, PowerLossOdds,
-    RecordSelector, SlotDefect, remove_first,
+    ClockFaultEffect, DamageCause, DelaySelector, Interruption, OldRepliesFault,
+    PlannedInterruption, PowerLossOdds, RecordSelector, SlotDefect, remove_first,
 };
 use crate::run::Run;
 use crate::run::plan::random_clock_reading;
 use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter};
-use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, Ratio, Target};
+use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, MessageFilter, Ratio, Target};
 use crate::system::System;
 use interregnum_core::{NodeId, NodeSet};
 
@@ -92,12 +92,16 @@ impl<S: System> Run<'_, S> {
                     self.cluster.pause(process_index, fault, &mut self.timeline);
                 }
             }),
-            (None, Interruption::Crash) => {
-                processes.for_each(|index| self.stop_process(index, fault, CrashCause::Crash));
-            }
-            (None, Interruption::Power) => {
-                affected.nodes.iter().for_each(|node| self.cut_node_power(fault, node));
-            }
+            (None, Interruption::Crash) => processes.for_each(|index| {
+                if !self.cluster.spares(self.cluster.process_at(index).id.node, fault, kind) {
+                    self.stop_process(index, fault, CrashCause::Crash);
+                }
+            }),
+            (None, Interruption::Power) => affected.nodes.iter().for_each(|node| {
+                if !self.cluster.spares(node, fault, kind) {
+                    self.cut_node_power(fault, node);
+                }
+            }),
         }
     }
 
@@ -151,7 +155,28 @@ impl<S: System> Run<'_, S> {
             message_class: only.class,
             link_kind: only.links,
         };
-        self.timeline.link_faults.push_back(LinkFault { fault_index, filter, effect, rng });
+        let (withholds, ratio) = match (filter.message_class.as_deref(), effect) {
+            (Some(MessageFilter::OLD_REPLIES), LinkEffect::Duplication(ratio)) => (false, ratio),
+            // The first request of the same class may come too early.
+            (Some(MessageFilter::OLD_REPLIES), LinkEffect::Clog(_)) => (true, Ratio::ppm(700_000)),
+            _ => {
+                return self.timeline.link_faults.push_back(LinkFault {
+                    fault_index,
+                    filter,
+                    effect,
+                    rng,
+                });
+            }
+        };
+        self.cluster.keep_old_replies(OldRepliesFault {
+            fault: fault_index,
+            receivers: affected.nodes,
+            senders: filter.peers.map_or(self.cluster.computers(), |peers| peers.nodes),
+            withholds,
+            ratio,
+            silence: self.plan.network.delay.longest().times(4),
+            rng,
+        });
     }
 
     /// Adds a fault that affects disk operations while it lasts: those that the nodes `from` request, on records of one

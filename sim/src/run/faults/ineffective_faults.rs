@@ -7,7 +7,7 @@ use crate::run::stored_text::AFTER_THE_END;
 use crate::scenario::{Fault, FaultKind};
 
 /// The name of the count of wall clock readings.
-pub(crate) const WALL_CLOCK_READ: &str = "wall-clock-read";
+pub const WALL_CLOCK_READ: &str = "wall-clock-read";
 
 const HAD_STOPPED: &str = "its target had already stopped";
 
@@ -27,6 +27,7 @@ pub(super) fn explain(
             Some(Miss::NotRunning) => HAD_STOPPED,
             Some(Miss::Stopped) => "its target stopped before any message, call or timer was due",
             Some(Miss::FewEffects) => "no step had more effects than `after_effects`",
+            Some(Miss::Needed) => "too few other nodes were ready",
             Some(Miss::NotAMessage) => {
                 "only messages between nodes are duplicated, and none matched"
             }

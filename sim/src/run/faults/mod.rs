@@ -218,7 +218,13 @@ impl<S: System> Run<'_, S> {
         if let FaultKind::Partition(partition) = kind {
             return self.resolve_partition(partition, rng);
         }
-        let resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
+        let mut resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
+        use ChaosKind::{Clog, Delay, Duplication, Hold, Loss};
+        if ![Loss, Duplication, Delay, Hold, Clog].contains(&kind.kind()) {
+            resolved.nodes = resolved.nodes.difference(self.plan.services);
+            let node_of = |index: &usize| self.cluster.process_at(*index).id.node;
+            resolved.process_indices.retain(|index| resolved.nodes.contains(node_of(index)));
+        }
         if stops_clocks(kind) { self.whole_nodes(resolved.nodes) } else { resolved }
     }
 
@@ -242,6 +248,7 @@ impl<S: System> Run<'_, S> {
         self.record_end(fault_index);
         self.cluster.network.remove_cut(fault_index);
         self.cluster.end_load(Some(fault_index));
+        self.cluster.end_old_replies(Some(fault_index), &mut self.timeline);
         self.timeline.link_faults.retain(|fault| fault.fault_index != fault_index);
         for node in affected.nodes.iter() {
             self.cluster.release_disk(node, fault_index);

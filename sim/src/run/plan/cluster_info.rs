@@ -2,9 +2,10 @@
 
 use super::damage_budget::DamageBudget;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, START_SEAM, Target, seams_with,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, MessageFilter, START_SEAM, SeamTrigger, Target,
+    seams_with,
 };
-use crate::system::{Setup, System, Tolerance};
+use crate::system::{NodeKind, Setup, System, Tolerance};
 use interregnum_core::{NodeSet, Span};
 use std::collections::BTreeMap;
 
@@ -15,6 +16,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) node_count: u8,
     /// The number of nodes that can be members at some time. They are the first ones.
     pub(super) member_count: u8,
+    /// Those nodes, by their kinds.
+    pub(super) node_kinds: Vec<NodeSet>,
     pub(super) has_shared_disks: bool,
     /// The number of clients that faults can name.
     pub(super) client_count: u32,
@@ -26,8 +29,9 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) round_trip: Span,
     pub(super) groups: &'s BTreeMap<String, Vec<u8>>,
     /// The roles that a fault can target, such as `leader`.
-    pub(super) roles: &'static [&'static str],
-    pub(super) message_classes: &'static [&'static str],
+    pub(super) roles: Vec<&'static str>,
+    pub(super) message_classes: Vec<&'static str>,
+    pub(super) has_old_replies: bool,
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -65,17 +69,33 @@ impl<'s> ClusterInfo<'s> {
         let has_periods = chaos.settings == ChaosSettings::Drawn
             && scenario.fault_count() == 0
             && members.random == 0;
+        let (kinds, classes) = (system.node_kinds(), system.listed_classes());
+        let first_service = NodeKind::services(&kinds).iter().next();
+        let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
+        let ordinary = kinds.iter().filter(|kind| !kind.is_service).map(|kind| kind.nodes);
         Self {
             node_count,
-            member_count: scenario.cluster.nodes.saturating_sub(members.unused_spares()),
+            member_count: first_service.map_or(member_count, |node| node.0),
+            node_kinds: ordinary
+                .chain(kinds.is_empty().then(|| NodeSet::first(member_count)))
+                .collect(),
             has_shared_disks: node_count > scenario.cluster.nodes,
             client_count: Target::client(0).as_client(roles).map_or(0, |_| client_count),
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),
             groups: &scenario.cluster.groups,
-            roles,
-            message_classes: S::MESSAGE_CLASSES,
+            roles: roles
+                .iter()
+                .copied()
+                .filter(|it| kinds.iter().all(|kind| kind.name != *it))
+                .collect(),
+            message_classes: classes
+                .iter()
+                .copied()
+                .filter(|it| *it != MessageFilter::OLD_REPLIES)
+                .collect(),
+            has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(S::SEAMS).into_iter().filter(|seam| *seam != START_SEAM).collect(),
             tolerance,
@@ -83,6 +103,11 @@ impl<'s> ClusterInfo<'s> {
             stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
             random_changes: members.random,
         }
+    }
+
+    /// Returns true if faults can wait for any message or reply.
+    pub(super) fn has_output_seams(&self) -> bool {
+        [SeamTrigger::SEND, SeamTrigger::REPLY].iter().all(|seam| self.seams.contains(seam))
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

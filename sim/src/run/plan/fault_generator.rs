@@ -184,7 +184,7 @@ impl<'s> FaultGenerator<'s> {
         if is_group && let Some(group) = self.random_group() {
             return group;
         }
-        match self.rng.choose(self.cluster.roles).filter(|_| has_role) {
+        match self.rng.choose(&self.cluster.roles).filter(|_| has_role) {
             Some(role) => Target::Any { word: (*role).to_owned(), other_than: None },
             None => self.random_node(),
         }

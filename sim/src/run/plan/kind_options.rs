@@ -108,7 +108,7 @@ fn random_filter(
     rng: &mut SeededRng,
 ) -> Option<MessageFilter> {
     use ChaosKind::*;
-    let (random_bits, class) = (rng.word(), rng.choose(cluster.message_classes).copied());
+    let (random_bits, class) = (rng.word(), rng.choose(&cluster.message_classes).copied());
     match kind {
         Loss | Delay | Hold | Clog => {}
         // Only messages between nodes can be duplicated, so no kind of link is chosen.

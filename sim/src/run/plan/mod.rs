@@ -36,7 +36,7 @@ use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
     Fault, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
-use crate::system::{Chunk, Setup, System};
+use crate::system::{Chunk, NodeKind, Setup, System};
 use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
 use damage_budget::{DamageBudget, fewest_members};
@@ -76,6 +76,8 @@ pub(crate) struct Plan {
     pub(crate) untolerated_kinds: Vec<ChaosKind>,
     /// The number of members that random changes keep, so that damaged disks are a minority.
     pub(crate) min_members: u32,
+    /// The nodes of which faults reach only the links.
+    pub(crate) services: NodeSet,
     /// The records that random faults may damage.
     damage_budget: DamageBudget,
 }
@@ -126,6 +128,10 @@ impl Plan {
         let random_changes = std::mem::take(&mut generated.changes);
         let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
+        plan.services = NodeKind::services(&system.node_kinds());
+        for node in plan.services.iter() {
+            plan.clocks[node.index()] = random_clock(&Clocks::default(), node, seed);
+        }
         let is_damaging = |planned: &PlannedFault| {
             planned.begins_before(plan.calm_at)
                 && planned.fault.chaos_kind().is_some_and(ChaosKind::damages_data)
@@ -193,6 +199,7 @@ impl Plan {
             random_choices,
             untolerated_kinds,
             min_members: 1,
+            services: NodeSet::EMPTY,
             damage_budget,
         }
     }

@@ -1,6 +1,6 @@
 //! The kinds of episodes. Each adds its faults to the script, and waits until they have had their effect.
 
-use super::script::{Moment, Script, only, when, when_at};
+use super::script::{Moment, Script, one_way, only, when, when_at};
 use crate::scenario::{
     ChaosKind, Fault, LinkKind, Partition, PartitionShape, START_SEAM, SYNC_SEAM, SeamSide, Target,
     WRITE_SEAM,
@@ -11,7 +11,7 @@ const UNWRITTEN: Moment = (SeamSide::Before, WRITE_SEAM);
 pub(super) const WRITTEN: Moment = (SeamSide::After, WRITE_SEAM);
 pub(super) const UNSYNCED: Moment = (SeamSide::Before, SYNC_SEAM);
 pub(super) const SYNCED: Moment = (SeamSide::After, SYNC_SEAM);
-const STARTING: Moment = (SeamSide::Before, START_SEAM);
+pub(super) const STARTING: Moment = (SeamSide::Before, START_SEAM);
 const STARTED: Moment = (SeamSide::After, START_SEAM);
 
 /// Two successive quorums share one node, and that node restarts between them. Only its disk then tells the second quorum
@@ -76,6 +76,10 @@ fn restart(script: &mut Script<'_>, node: u8, within: Span) -> u32 {
     let (crash, power_loss) = (Fault::crash(node.into()), script.power_loss(node.into()));
     let (unsynced, synced) = (script.at_disk(UNSYNCED), script.at_disk(SYNCED));
     let stop = match script.up_to(100) {
+        // The node may have promised something without any write.
+        _ if script.cluster.has_output_seams() && script.percent(25) => {
+            when(script.stop(node.into()), script.output(), script.up_to(3), within)
+        }
         1..=33 => when(power_loss, unsynced, 1, within),
         34..=45 => when(crash, script.one_of([UNWRITTEN, synced]), 1, within),
         46..=60 => {
@@ -247,6 +251,7 @@ pub(super) fn deposed_leader(script: &mut Script<'_>) {
 /// stale in the second. It tends to win because the others restart, so that its timeout ends first.
 pub(super) fn returning_leader(script: &mut Script<'_>) {
     let node = script.node();
+    script.add_old_replies(node, script.longest.times(4));
     for mut minority in script.halves(node) {
         let down = script.short() + script.short();
         script.add(Fault::crash(script.others(node)), down);
@@ -271,10 +276,6 @@ pub(super) fn partitions(script: &mut Script<'_>) {
     for _ in 0..=script.up_to(4) {
         let (node, length) = (script.node(), script.any_time());
         let [half, other_half] = script.halves(node);
-        let one_way = |from, to| {
-            let partition = Partition { from: Some(from), to: Some(to), ..Partition::default() };
-            Fault { partition: Some(partition), ..Fault::default() }
-        };
         let fault = match (script.up_to(7), script.client()) {
             (1, _) => one_way(half, Target::All),
             (2, _) => one_way(Target::All, half),

@@ -6,14 +6,15 @@
 
 pub(super) mod changes;
 mod kinds;
+mod outputs;
 mod script;
 
 use super::FaultList;
 use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{ChaosKind, Fault, LinkKind, Ratio, Target};
+use crate::scenario::{ChaosKind, Fault, LinkKind, MessageFilter, Ratio, Target};
 use interregnum_core::Span;
-use script::{Script, only, random_delay};
+use script::{Script, of_class, only, random_delay};
 use std::collections::BTreeSet;
 
 /// About the highest number of episodes in a run. A long run has breaks between them.
@@ -40,6 +41,12 @@ const EPISODES: [Episode; 10] = [
     ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
     (CUT_NOTICES, 2, ChaosKind::Loss, kinds::cut_notices),
 ];
+const OUTPUT_EPISODES: [Episode; 4] = [
+    ("old replies", 5, ChaosKind::Crash, outputs::old_replies),
+    ("restarts after answers", 4, ChaosKind::Crash, outputs::restarts_after_answers),
+    ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
+    ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
+];
 const CUT_NOTICES: &str = "notices cut during a change";
 
 /// Returns the faults of one run and the names of its episodes, or `None` if the allowed kinds fit no episode.
@@ -50,8 +57,8 @@ pub(super) fn random_faults(
     let fits = |(name, _, kind, _): &&Episode| {
         cluster.allows(*kind) && (*name != CUT_NOTICES || !cluster.parts.is_empty())
     };
-    let weighted =
-        EPISODES.iter().filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
+    let all = EPISODES.iter().chain(OUTPUT_EPISODES.iter().filter(|_| cluster.has_output_seams()));
+    let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
     let weighted = Vec::from_iter(weighted);
     let mut script =
         Script { cluster, rng, longest: Span::ZERO, now: Span::ZERO, faults: Vec::new() };
@@ -102,6 +109,10 @@ fn add_background(script: &mut Script<'_>) {
         let percent = 10 * script.up_to(10);
         script.add(Fault::duplication(Target::All, percent), chaos_length);
     }
+    if script.cluster.has_old_replies && script.percent(20) {
+        let copies = Fault::duplication(Target::All, 25 * script.up_to(4));
+        script.add(of_class(copies, MessageFilter::OLD_REPLIES, None), chaos_length);
+    }
     if script.percent(12) {
         let loss = Fault::loss(Target::All, 10 * script.up_to(5));
         script.add(only(loss, Some(LinkKind::Nodes), None), chaos_length);
@@ -147,10 +158,12 @@ mod tests {
             chaos_length,
             round_trip,
             groups: &NO_GROUPS,
-            roles: &[],
-            message_classes: &[],
+            node_kinds: vec![NodeSet::first(3)],
+            roles: Vec::new(),
+            message_classes: Vec::new(),
+            has_old_replies: true,
             parts: &["main", "proxy"],
-            seams: Vec::new(),
+            seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),
             expendable_nodes: NodeSet::EMPTY,
             stable_period_length: None,
@@ -167,7 +180,9 @@ mod tests {
         for length in [Span::nanos(1), Span::secs(5), Span::secs(10), Span::secs(86_400)] {
             let cluster = cluster(ChaosKind::ALL, Span::millis(9), length);
             let runs = Vec::from_iter((0..100).map(|seed| draw(&cluster, seed)));
-            for (name, ..) in EPISODES.iter().filter(|_| length > Span::nanos(1)) {
+            for (name, ..) in
+                EPISODES.iter().chain(&OUTPUT_EPISODES).filter(|_| length > Span::nanos(1))
+            {
                 assert!(runs.iter().any(|(_, description)| description.contains(name)), "{name}");
             }
             let min = if length >= MIN_FAULTS.0 { MIN_FAULTS.1 } else { 0 };

@@ -4,8 +4,8 @@ use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
 use crate::scenario::{
-    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, Ratio, SeamSide,
-    SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, Partition, Ratio,
+    SeamSide, SeamTrigger, Target, WRITE_SEAM,
 };
 use interregnum_core::Span;
 
@@ -82,12 +82,17 @@ impl Script<'_> {
         if self.cluster.has_shared_disks { (SeamSide::After, WRITE_SEAM) } else { moment }
     }
 
-    /// Returns two random halves of the other nodes. With an odd number of nodes, each forms a majority with `node`.
+    /// Returns two random halves of the other nodes of each kind. With an odd number, each forms a majority with `node`.
     pub(super) fn halves(&mut self, node: u8) -> [Target; 2] {
-        let mut nodes = Vec::from_iter((0..self.cluster.member_count).filter(|own| *own != node));
-        self.rng.shuffle(&mut nodes);
-        let first_count = (nodes.len() + usize::from(self.percent(50))) / 2;
-        [nodes.split_off(first_count), nodes].map(|mut half| {
+        let mut halves = [Vec::new(), Vec::new()];
+        for kind in &self.cluster.node_kinds {
+            let mut nodes = Vec::from_iter(kind.iter().map(|own| own.0).filter(|own| *own != node));
+            self.rng.shuffle(&mut nodes);
+            let first_count = (nodes.len() + usize::from(self.percent(50))) / 2;
+            halves[0].extend(nodes.split_off(first_count));
+            halves[1].extend(nodes);
+        }
+        halves.map(|mut half| {
             half.sort_unstable();
             Target::Nodes(half)
         })
@@ -144,6 +149,25 @@ impl Script<'_> {
         Fault { hold, ..Fault::default() }
     }
 
+    /// Returns the moment after a message or a reply.
+    pub(super) fn output(&mut self) -> Moment {
+        let is_reply = self.cluster.client_count > 0 && self.percent(50);
+        (SeamSide::After, if is_reply { SeamTrigger::REPLY } else { SeamTrigger::SEND })
+    }
+
+    /// Adds a fault that delivers the replies to `node` when it asks alike again: copies, or those of some peers themselves.
+    pub(super) fn add_old_replies(&mut self, node: u8, length: Span) {
+        if !self.cluster.has_old_replies {
+            return;
+        }
+        let [half, _] = self.halves(node);
+        let (fault, peer) = match self.cluster.allows(ChaosKind::Duplication) && self.percent(85) {
+            true => (Fault::duplication(node.into(), self.one_of([50, 100, 100])), None),
+            false => (Fault::clog(node.into()), Some(half)),
+        };
+        self.add(of_class(fault, MessageFilter::OLD_REPLIES, peer), length);
+    }
+
     /// Returns a random client, if there is one.
     pub(super) fn client(&mut self) -> Option<Target> {
         let number = self.up_to(self.cluster.client_count) - 1;
@@ -167,8 +191,22 @@ pub(super) fn when_at(node: u8, fault: Fault, moment: Moment, nth: u32, within: 
 }
 
 /// Limits a fault of messages to one kind of links, or to those with some peers.
-pub(super) fn only(mut fault: Fault, links: Option<LinkKind>, peer: Option<Target>) -> Fault {
-    let only = Some(MessageFilter { peer, class: None, links });
+pub(super) fn only(fault: Fault, links: Option<LinkKind>, peer: Option<Target>) -> Fault {
+    filtered(fault, Some(MessageFilter { peer, class: None, links }))
+}
+
+pub(super) fn of_class(fault: Fault, class: &str, peer: Option<Target>) -> Fault {
+    filtered(fault, Some(MessageFilter { peer, class: Some(class.to_owned()), links: None }))
+}
+
+/// Cuts the links in one direction.
+pub(super) fn one_way(from: Target, to: Target) -> Fault {
+    let partition = Partition { from: Some(from), to: Some(to), ..Partition::default() };
+    Fault { partition: Some(partition), ..Fault::default() }
+}
+
+fn filtered(mut fault: Fault, only: Option<MessageFilter>) -> Fault {
+    fault.duplication.iter_mut().for_each(|copies| copies.only.clone_from(&only));
     fault.loss.iter_mut().for_each(|loss| loss.only.clone_from(&only));
     fault.hold.iter_mut().for_each(|hold| hold.only.clone_from(&only));
     fault.clog.iter_mut().for_each(|clog| clog.only.clone_from(&only));

@@ -1,5 +1,9 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
+mod budgets;
+mod kinds;
+mod recovery;
+
 use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::{Crash, Scenario};
@@ -55,7 +59,7 @@ fn idle(nodes: u8) -> Simulation<Node> {
 }
 
 #[track_caller]
-fn failure(simulation: Simulation<Node>, seeds: Range<u64>, parts: &[&str]) -> String {
+fn failure<M: Machine>(simulation: Simulation<M>, seeds: Range<u64>, parts: &[&str]) -> String {
     let panic = catch_unwind(AssertUnwindSafe(|| simulation.assert_holds(seeds))).unwrap_err();
     let message = *panic.downcast::<String>().unwrap();
     parts.iter().for_each(|part| assert!(message.contains(part), "no `{part}` in: {message}"));
@@ -74,7 +78,7 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
     let repeat = "cargo test a_failure_names_its_evidence";
     let parts = [
         "`numbers grow` violated",
-        "went back; at testkit/tests/simulation.rs:",
+        "went back; at testkit/tests/simulation/main.rs:",
         "INTERREGNUM_SEED=0x",
         repeat,
         "to 1 fault",
@@ -380,15 +384,6 @@ fn liveness_waits_neither_for_a_removed_node_nor_for_replies_to_the_operator() {
 }
 
 #[test]
-fn a_test_that_passes_without_the_requested_bug_names_its_own() {
-    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
-    let output = test.arg("has_tested_nothing").env("INTERREGNUM_BUG", "fsat").output().unwrap();
-    let warnings = String::from_utf8(output.stderr).unwrap();
-    let expected = "has no planted bug `fsat`, and ignores INTERREGNUM_BUG; it has `fast`";
-    assert!(output.status.success() && warnings.contains(expected), "{warnings}");
-}
-
-#[test]
 fn a_healed_majority_that_cannot_serve_passes_only_with_a_required_count() {
     let too_few = || {
         let all = idle(3).needs_all_nodes().eventually("true", Span::secs(1), |_| true);
@@ -425,7 +420,7 @@ fn a_panic_is_reduced_and_shown_with_its_place_and_its_planted_bug() {
         .planted_bugs(["trips"])
         .scenario(|it| it.mutant = Some("node/trips".into()));
     let parts =
-        [", at testkit/tests/simulation.rs:", "to 1 fault", "n0 before it panicked: Node {"];
+        [", at testkit/tests/simulation/main.rs:", "to 1 fault", "n0 before it panicked: Node {"];
     let message = failure(planted, 0..20, &parts);
     let marked =
         Vec::from_iter(message.lines().filter(|line| line.contains("the planted bug acts")));

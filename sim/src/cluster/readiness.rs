@@ -1,0 +1,49 @@
+//! Nodes that run but are still recovering. A protocol without a disk loses its data if too many do so at once.
+
+use super::{Cluster, Interruption, Miss};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
+
+/// Tells which nodes have recovered.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Readiness<M> {
+    /// The nodes that need a recovery. Others always count as ready.
+    pub among: NodeSet,
+    /// Returns true if the main process of such a node has recovered.
+    pub is_ready: fn(&M) -> bool,
+    /// No fault stops one of these nodes unless this many others are ready.
+    pub at_least: u32,
+}
+
+impl<M> Readiness<M> {
+    /// Takes the fields in their order.
+    pub const fn new(among: NodeSet, is_ready: fn(&M) -> bool, at_least: u32) -> Self {
+        Self { among, is_ready, at_least }
+    }
+}
+
+impl<M: Machine> Cluster<M> {
+    /// Returns the nodes that are recovering, or are down and will have to.
+    pub(crate) fn unready_nodes(&self) -> NodeSet {
+        let Some(Readiness { among, is_ready, .. }) = self.readiness else { return NodeSet::EMPTY };
+        let machine = |node| self.process(ProcessId::main(node))?.machine.as_deref();
+        among.iter().filter(|node| !machine(*node).is_some_and(is_ready)).collect()
+    }
+
+    pub(super) fn is_needed(&self, node: NodeId) -> bool {
+        self.readiness.as_ref().is_some_and(|Readiness { among, at_least, .. }| {
+            let mut others = among.difference(self.unready_nodes());
+            others.remove(node);
+            among.contains(node) && others.len() < *at_least
+        })
+    }
+
+    /// Returns true, and records the miss, if a fault may not stop this node now.
+    pub(crate) fn spares(&mut self, node: NodeId, fault: u32, kind: Interruption) -> bool {
+        let is_spared = kind != Interruption::Pause && self.is_needed(node);
+        if is_spared {
+            self.record_miss(fault, Miss::Needed);
+        }
+        is_spared
+    }
+}

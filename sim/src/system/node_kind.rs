@@ -1,0 +1,30 @@
+//! Nodes with different jobs in one cluster.
+
+use interregnum_core::NodeSet;
+
+/// The nodes that have the same job, such as all participants.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NodeKind {
+    /// Faults can target it if it is among the system's `target_words`.
+    pub name: &'static str,
+    /// The nodes.
+    pub nodes: NodeSet,
+    /// The calm phase heals at least this many. With 0, it heals none.
+    pub needed: u32,
+    /// True if the nodes stand for something outside, such as a database. Faults reach only their links, and their clocks are
+    /// right. They must be the last nodes.
+    pub is_service: bool,
+}
+
+impl NodeKind {
+    /// Returns ordinary nodes, of which a majority is needed.
+    #[must_use]
+    pub const fn new(name: &'static str, nodes: NodeSet) -> Self {
+        Self { name, nodes, needed: nodes.len() / 2 + 1, is_service: false }
+    }
+
+    pub(crate) fn services(kinds: &[Self]) -> NodeSet {
+        kinds.iter().filter(|kind| kind.is_service).flat_map(|kind| kind.nodes.iter()).collect()
+    }
+}

@@ -1,0 +1,154 @@
+//! Sums up what the runs of a test have put to the test, and what they have not.
+
+use interregnum_core::Span;
+use interregnum_reports::{format_count, format_number};
+use interregnum_sim::campaign::Seeds;
+use interregnum_sim::check::PropertyKind;
+use interregnum_sim::run::WALL_CLOCK_READ;
+use interregnum_sim::run::outcome::{Observed, Outcome};
+use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
+use interregnum_sim::scenario::{ChaosKind, Members, Scenario};
+use std::collections::BTreeMap;
+
+pub(crate) struct Coverage {
+    /// The seeds that have run.
+    pub(crate) seeds: Seeds,
+    event_count: u64,
+    /// For each property, the number of runs that have exercised it.
+    exercised: BTreeMap<String, u64>,
+    /// For each kind of fault that was planned, the number of faults with an effect.
+    effects: BTreeMap<String, u64>,
+    reads_wall_clock: bool,
+    inconclusive_count: u64,
+    /// The number of those that a limit has cut short, so that they could hide a failure.
+    unfinished_count: u64,
+    first_doubt: Option<String>,
+    /// The number of runs in which a client was never served.
+    starved_count: u64,
+}
+
+impl Coverage {
+    pub(crate) const fn new(first: u64) -> Self {
+        Self {
+            seeds: Seeds { first, count: 0 },
+            event_count: 0,
+            exercised: BTreeMap::new(),
+            effects: BTreeMap::new(),
+            reads_wall_clock: false,
+            inconclusive_count: 0,
+            unfinished_count: 0,
+            first_doubt: None,
+            starved_count: 0,
+        }
+    }
+
+    pub(crate) fn add(&mut self, scenario: &Scenario, outcome: &Outcome) -> Verdict {
+        self.seeds.count += 1;
+        self.event_count += outcome.events;
+        self.reads_wall_clock |= outcome.counts.contains_key(WALL_CLOCK_READ);
+        for faults in &outcome.faults {
+            *self.effects.entry(faults.kind.clone()).or_default() += faults.bit;
+        }
+        for property in &outcome.properties {
+            *self.exercised.entry(property.id.clone()).or_default() +=
+                u64::from(property.exercised > 0);
+        }
+        if scenario.members().random > 0 {
+            let has_changed = outcome.counts.contains_key(Members::COUNT);
+            *self.exercised.entry(Members::COUNT.to_owned()).or_default() += u64::from(has_changed);
+        }
+        self.starved_count += u64::from(outcome.counts.contains_key(CLIENTS_NEVER_SERVED));
+        let mut judgement = judge(scenario, outcome);
+        // A test may be about liveness alone.
+        if !outcome.properties.is_empty()
+            && outcome.properties.iter().all(|property| property.kind == PropertyKind::Liveness)
+        {
+            judgement.reasons.retain(|reason| reason != NO_INVARIANT);
+        }
+        if let Some(reason) =
+            judgement.reasons.first().filter(|_| judgement.verdict != Verdict::Failed)
+        {
+            self.inconclusive_count += 1;
+            let is_undecided =
+                outcome.properties.iter().any(|property| property.undecided.is_some());
+            self.unfinished_count += u64::from(is_undecided || outcome.observed != Observed::Held);
+            self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
+        }
+        judgement.verdict
+    }
+
+    pub(crate) fn summary(&self, scenario: &Scenario) -> String {
+        let Self { seeds, inconclusive_count, starved_count, .. } = self;
+        let events = format_count(self.event_count, "event");
+        let mut text =
+            format!("{}: {seeds}, {events}, {inconclusive_count} inconclusive\n", scenario.system);
+        let mut add = |title: &str, items: Vec<String>| {
+            text.extend((!items.is_empty()).then(|| format!("  {title}: {}\n", items.join(", "))));
+        };
+        add("first inconclusive", self.first_doubt.iter().cloned().collect());
+        let runs =
+            |(id, count): (&String, &u64)| format!("`{id}` in {}", format_count(*count, "run"));
+        add("exercised", self.exercised.iter().map(runs).collect());
+        let effects = |kind: &ChaosKind| self.effects.get(kind.field()).copied();
+        let counted = |kind| {
+            effects(kind)
+                .filter(|count| *count > 0)
+                .map(|count| format!("{kind:?} {}", format_number(count)))
+        };
+        add("faults with an effect", ChaosKind::ALL.iter().filter_map(counted).collect());
+        let has_drift = scenario.clocks.rate_ppm > 0;
+        let kinds_with = |wanted| {
+            let kinds = ChaosKind::ALL.iter().filter(|kind| effects(kind) == wanted);
+            Vec::from_iter(kinds.filter_map(|kind| match kind {
+                ChaosKind::ClockRate => (!has_drift).then(|| format!("{kind:?} (drift)")),
+                _ => Some(format!("{kind:?}")),
+            }))
+        };
+        add("tried without any effect", kinds_with(Some(0)));
+        add("not tried (see `further_faults` and `assumes_clocks`)", kinds_with(None));
+        let was_wrong =
+            scenario.clocks.wall_offset.0 > Span::ZERO || effects(&ChaosKind::ClockStep) > Some(0);
+        if self.reads_wall_clock && !was_wrong {
+            text += "  The wall clock was read, and was never set wrong. State what the protocol assumes with `assumes_clocks`.\n";
+        }
+        text.extend(
+            (*starved_count > 0).then(|| {
+                format!("  {starved_count} of these seeds have `{CLIENTS_NEVER_SERVED}`\n")
+            }),
+        );
+        text
+    }
+
+    pub(crate) fn require_finished(&self) -> Result<(), String> {
+        let doubt = self.first_doubt.as_ref().filter(|_| self.unfinished_count > 0);
+        doubt.map_or(Ok(()), |doubt| Err(format!("the run of the file is inconclusive: {doubt}")))
+    }
+
+    pub(crate) fn require_enough(&self, is_required: impl Fn(&str) -> bool) -> Result<(), String> {
+        let seeds = self.seeds;
+        let idle = self.exercised.iter().filter(|(id, count)| **count == 0 && is_required(id));
+        let idle: Vec<_> = idle.map(|(id, _)| format!("`{id}`")).collect();
+        if !idle.is_empty() {
+            return Err(format!(
+                "none of {seeds} exercised {}, so the test shows nothing about that",
+                idle.join(", ")
+            ));
+        }
+        let are_many =
+            self.inconclusive_count > seeds.count / 4 || self.unfinished_count > seeds.count / 20;
+        let advice = match self.unfinished_count {
+            0 => "",
+            _ => {
+                "\nTo stay within the limits, shorten the faults with `lasting`, slow the clients down with `client_times`, \
+                  or name the calls that change nothing with `reads`."
+            }
+        };
+        match self.first_doubt.as_ref().filter(|_| are_many) {
+            Some(doubt) => Err(format!(
+                "{} of {seeds} are inconclusive, such as {doubt}{advice}",
+                self.inconclusive_count
+            )),
+            None => Ok(()),
+        }
+    }
+}

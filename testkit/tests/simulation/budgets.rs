@@ -1,0 +1,99 @@
+//! Known failures, budgets, and what a test prints.
+
+use super::*;
+use std::time::Duration;
+
+/// Runs `a_clock_is_read` in a process of its own.
+fn output_with(name: &str, value: &str) -> (bool, String) {
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = test.args(["a_clock_is_read", "--nocapture"]).env(name, value).output().unwrap();
+    (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+fn clock_reader() -> Simulation<Node> {
+    let script: Script = |node, _, cx| {
+        let now =
+            if cx.has_bug("rewinds") { u64::MAX - node.number } else { cx.wall().0.unsigned_abs() };
+        cx.always(node.received.insert(NodeId(0), now) <= Some(now), "time goes on");
+    };
+    simulation(1, script).planted_bugs(["rewinds"])
+}
+
+#[test]
+fn a_clock_is_read() {
+    clock_reader().assert_holds(0..10);
+}
+
+#[test]
+fn a_summary_names_what_was_not_tried() {
+    let (has_passed, text) = output_with("INTERREGNUM_SCALE", "3");
+    let parts = [
+        "node: 30 seeds",
+        "`always: time goes on` in ",
+        "effect: Crash ",
+        "ClockRate (drift), ClockStep",
+        "The wall clock was read",
+    ];
+    assert!(has_passed && parts.iter().all(|part| text.contains(part)), "{text}");
+    failure(
+        clock_reader().assumes_clocks(Ppm(0), WallClocks::MayStep),
+        0..30,
+        &["clock step on n0"],
+    );
+    failure(clock_reader().further_faults([ChaosKind::ClockStep]), 0..30, &["clock step on n0"]);
+}
+
+#[test]
+fn a_mistyped_variable_is_an_error() {
+    for (name, expected) in
+        [("INTERREGNUM_BUG", "only `rewinds`"), ("INTERREGNUM_SCALE", "a whole number")]
+    {
+        let (has_passed, text) = output_with(name, "rewnds");
+        assert!(!has_passed && text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn drift_reaches_its_bound_and_never_exceeds_it() {
+    let within = |millionths: u64| {
+        let drifting = idle(2)
+            .random_faults([ChaosKind::Pause])
+            .assumes_clocks(Ppm(10_000), WallClocks::MayStep);
+        drifting.invariant("close", None, move |first, cluster| {
+            let now = [0, 1].map(|node| cluster.local_time(NodeId(node)).0);
+            let first = first.get_or_insert(now);
+            now[0] - first[0] <= (now[1] - first[1]) * millionths / 1_000_000 + 100
+        })
+    };
+    within(1_010_000).assert_holds(0..50);
+    failure(within(1_009_990), 0..50, &["close violated"]);
+}
+
+fn two_bugs() -> Simulation<Node> {
+    simulation(1, |node, _, cx| {
+        let is_young = node.number < 50 && !cx.has_bug("ages");
+        cx.always(is_young, "young");
+        assert!(cx.life() < Life(3), "a third life");
+    })
+}
+
+#[test]
+fn a_known_failure_hides_no_other_and_must_occur() {
+    failure(
+        two_bugs().known_failures([]),
+        0..30,
+        &["`always: young`: ", "`panic`: n0: a third life"],
+    );
+    let message = failure(
+        two_bugs().known_failures(["always: young"]),
+        0..30,
+        &["known failure (", "panicked"],
+    );
+    assert_eq!(message.matches("new failure").count(), 1, "{message}");
+    let known = || two_bugs().known_failures(["always: young", "third life"]);
+    known().assert_holds(0..30);
+    failure(known().known_failures(["fixed"]), 0..30, &["`fixed` did not occur"]);
+    failure(known().planted_bugs(["ages"]), 0..30, &["no property caught"]);
+    // One seed cannot show both.
+    known().assert_holds_for(Duration::ZERO);
+}
