@@ -95,7 +95,7 @@ macro_rules! print_former_name {
 
 /// The former names that the root of the crate exports.
 pub(crate) mod root {
-    pub use super::{disk::*, explore::*, fold::*, id::*, machine::*};
+    pub use super::{FormerTraitName, disk::*, explore::*, fold::*, id::*, machine::*};
     #[expect(deprecated, reason = "programs may still use the former names")]
     pub use super::{lens::Lens, tally::Tally};
 }
@@ -159,6 +159,15 @@ pub(crate) mod explore {
         type Pending<'a, M> = PendingMessage<'a, M>;
         type Prospect = PossibleEvents;
     }
+}
+
+/// The compiler calls a trait by the first of its names that is unique. These namesakes keep former names out of its errors.
+#[derive(Debug)]
+pub enum FormerTraitName {
+    /// Now [`StableHash`](trait@crate::StableHash).
+    Fold,
+    /// Now [`OpaqueValue`](crate::OpaqueValue).
+    Content,
 }
 
 /// The former module of [`fingerprint`](crate::fingerprint).

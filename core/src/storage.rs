@@ -316,5 +316,6 @@ impl<M: Machine<Record: StoredRecord>> StableHash for Storage<M> {
         (&self.value, &self.entries, &self.waiting, self.is_ready).fold(into);
         (self.snapshot_slot, self.erased_below, self.synced_below, self.next_slot).fold(into);
         (self.syncing_below, self.previous_snapshot_slot).fold(into);
+        self.ready_timer.iter().for_each(|timer| timer.fold(into));
     }
 }

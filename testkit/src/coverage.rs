@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 pub(crate) struct Coverage {
     /// The seeds that have run.
     pub(crate) seeds: Seeds,
+    pub(crate) failed_count: u64,
     event_count: u64,
     /// For each property, the number of runs that have exercised it.
     exercised: BTreeMap<String, u64>,
@@ -31,6 +32,7 @@ impl Coverage {
     pub(crate) const fn new(first: u64) -> Self {
         Self {
             seeds: Seeds { first, count: 0 },
+            failed_count: 0,
             event_count: 0,
             exercised: BTreeMap::new(),
             effects: BTreeMap::new(),
@@ -74,6 +76,7 @@ impl Coverage {
             self.unfinished_count += u64::from(is_undecided || outcome.observed != Observed::Held);
             self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
         }
+        self.failed_count += u64::from(judgement.verdict == Verdict::Failed);
         judgement.verdict
     }
 

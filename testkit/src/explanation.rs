@@ -1,5 +1,6 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
+use crate::failures::known_as;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::{InvestigatedFailure, Investigation};
 use interregnum_reports::json::{CommandResults, RunDocument};
@@ -34,7 +35,12 @@ impl Monitor for Notes {
 }
 
 /// Returns the message of a failed test, and writes its files.
-pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &Outcome) -> String {
+pub(crate) fn explain(
+    system: &dyn AnySystem,
+    loaded: &LoadedScenario,
+    failed: &Outcome,
+    known: &[&'static str],
+) -> String {
     let (scenario, test) = (&loaded.scenario, test_name());
     let folder = folder_of(&test, loaded, failed.seed);
     let case = &ScenarioInfo::new(&test, scenario, loaded.hash);
@@ -46,6 +52,11 @@ pub(crate) fn explain(system: &dyn AnySystem, loaded: &LoadedScenario, failed: &
     (investigation.reduces, investigation.records) = (true, true);
     // Its runs repeat a panic of the machine hundreds of times.
     let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
+    // A reduction keeps the signature, which a known failure may share.
+    if failure.reduced.as_ref().is_some_and(|it| !known_as(known, &it.outcome).is_empty()) {
+        investigation.reduces = false;
+        failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
+    }
     failure.set_reduced_file(&folder.join(REDUCED_FILE));
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);

@@ -9,7 +9,7 @@ use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;
 
 pub(crate) struct Failures<'k> {
-    known: &'k [&'static str],
+    pub(crate) known: &'k [&'static str],
     /// For each known text that has occurred, the first seed and the number of runs.
     known_runs: BTreeMap<&'static str, (u64, u64)>,
     /// The first run of each other failure and the number of runs, in the order of the seeds.
@@ -20,9 +20,10 @@ pub(crate) struct Failures<'k> {
 pub(crate) fn known_as(known: &[&'static str], outcome: &Outcome) -> Vec<&'static str> {
     let violation = outcome.violation.as_ref().filter(|it| it.invariant != REPEATABLE.id);
     let is_named = |text: &&str| {
-        violation.is_some_and(|it| {
-            it.invariant == *text || it.name == *text || !text.is_empty() && it.what.contains(text)
-        })
+        let names = |id: &str| id == *text || id.strip_prefix("always: ") == Some(text);
+        let is_text =
+            !text.is_empty() && !outcome.properties.iter().any(|property| names(&property.id));
+        violation.is_some_and(|it| names(&it.invariant) || is_text && it.what.contains(text))
     };
     known.iter().copied().filter(is_named).collect()
 }

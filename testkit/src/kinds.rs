@@ -35,7 +35,7 @@ impl<M: Machine> Simulation<Mixed<M>> {
         self.with_kind::<K>(NodeKind::new(name, NodeSet::first(count)), config)
     }
 
-    /// Adds a node that stands for something outside, such as a database. It never stops, its clocks are right, and it is always
+    /// Adds a node that stands for something outside, such as a database. It never stops, and it is always
     /// healed. Faults reach only the links to it. Services have the highest numbers.
     pub fn service<K: Machine>(
         self,
@@ -50,17 +50,20 @@ impl<M: Machine> Simulation<Mixed<M>> {
         self.with_kind::<K>(kind, config)
     }
 
-    /// Heals at least this many nodes of a kind after the faults, instead of a majority. With 0, none is healed.
+    /// Heals at least this many nodes of a kind after the faults, instead of a majority.
     ///
     /// # Panics
-    /// If the kind has not been added, has fewer nodes, or is a service.
+    /// If the kind has not been added, or if the count is 0 or above its number of nodes.
     #[track_caller]
     pub fn needs(mut self, name: &str, count: u8) -> Self {
         let index = self.node_kinds.index_of(name);
         let kind = &mut self.node_kinds.0[index];
         kind.needed = count.into();
-        assert!(!kind.is_service, "`{name}` is a service, and is always healed");
-        assert!(kind.needed <= kind.nodes.len(), "`{name}` has only {} nodes", kind.nodes.len());
+        let size = kind.nodes.len();
+        assert!(
+            (1..=size).contains(&kind.needed),
+            "`needs` got {count} for `{name}`, expected 1 to {size}"
+        );
         self
     }
 
@@ -74,7 +77,6 @@ impl<M: Machine> Simulation<Mixed<M>> {
     {
         let (name, kinds) = (kind.name, &mut self.node_kinds.0);
         assert!(!kind.nodes.is_empty(), "the kind `{name}` needs at least one node");
-        assert!(!self.role_names.contains(&name), "two kinds or roles have the name `{name}`");
         kinds.push(kind);
         kinds.sort_by_key(|kind| kind.is_service);
         let mut numbers = 0..NodeSet::CAPACITY;
@@ -83,7 +85,7 @@ impl<M: Machine> Simulation<Mixed<M>> {
             kind.nodes = kind.nodes.iter().map(next).collect();
         }
         (self.scenario.cluster.nodes, self.required_nodes) = (numbers.start, Some(numbers.start));
-        self.role_names = [self.role_names, &[name]].concat().leak();
+        self.add_target_word(name);
         let others = self.config;
         self.config = Box::new(move |node, all, kinds| match kinds.nodes(name).contains(node) {
             true => MixedConfig::new::<K>(config(node, kinds)),

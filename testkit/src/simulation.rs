@@ -239,13 +239,14 @@ impl<M: Machine> Simulation<M> {
         Self { needs_all_nodes: true, ..self }
     }
 
-    /// Says when a node has recovered after a start. After the faults, nodes that are down or not ready do not count as
-    /// healed: a majority of ready ones is healed, or else all nodes. With kinds, this concerns the first one.
+    /// Says when a node has recovered after a start. After the faults, a majority of ready nodes is healed, and
+    /// often the recovering ones besides. If too few are ready, all are healed. With kinds, this concerns the first one.
     pub fn ready_when(self, is_ready: fn(&M) -> bool) -> Self {
         Self { is_ready: Some(is_ready), ..self }
     }
 
     /// Lets no fault stop a node unless this many others run and are ready. A protocol without a disk needs this.
+    /// With kinds, it concerns the first one.
     pub fn keeps_ready(self, count: u8) -> Self {
         Self { kept_ready: count, ..self }
     }
@@ -253,8 +254,15 @@ impl<M: Machine> Simulation<M> {
     /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
     pub fn role(mut self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
         self.roles.push((name, has_role));
-        self.role_names = [self.role_names, &[name]].concat().leak();
+        self.add_target_word(name);
         self.check(move || RoleTimeline::new(name, has_role))
+    }
+
+    pub(crate) fn add_target_word(&mut self, name: &'static str) {
+        let is_taken =
+            self.role_names.contains(&name) && self.node_kinds.iter().any(|kind| kind.0 == name);
+        assert!(!is_taken, "two kinds or roles have the name `{name}`");
+        self.role_names = [self.role_names, &[name]].concat().leak();
     }
 
     /// Names the bugs that the machine has behind `Context::has_bug`. The test requires that each one is caught.

@@ -233,7 +233,9 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
             self.counts.exercised(view.now());
             let mut description = format!("it was not true within {bound} after the faults");
             if visible != view.nodes() {
-                description += &format!(", on the healed nodes {visible} (see `needs_all_nodes`)");
+                description += &format!(
+                    ", on the healed nodes {visible} (see `needs_all_nodes` and `ready_when`)"
+                );
             }
             report.fail(cluster.failure(&mut self.counts, description));
         }

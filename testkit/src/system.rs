@@ -75,6 +75,12 @@ impl<M: Machine> System for Simulation<M> {
             let message = "a test with kinds of nodes can have neither `members` nor `any_size`";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
+        if self.kept_ready > 0
+            && (self.membership.is_some() || self.first_kind(setup).len() <= self.kept_ready.into())
+        {
+            let message = "`keeps_ready` needs fixed members, and a count below their number; with kinds, only the first counts";
+            return Err(vec![Mistake::new("cluster.nodes", message)]);
+        }
         let required =
             self.required_nodes.map(|nodes| nodes.saturating_add(setup.scenario.members().spares));
         if let Some(required) = required.filter(|required| *required != count) {
@@ -117,9 +123,11 @@ impl<M: Machine> System for Simulation<M> {
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let mut tolerance = Tolerance::of(self.fault_kinds());
-        // Any node may tear a write, because that destroys only what the node overwrites. Only a minority may lose other data.
+        // Any node may tear a write, because that destroys only what the node overwrites. Only a minority of each kind may lose other data.
         use ChaosKind::*;
-        let nodes = setup.scenario.founders().intersection(self.first_kind(setup)).len();
+        let kinds = self.node_kinds.0.iter().filter(|kind| !kind.is_service);
+        let nodes =
+            kinds.map(|kind| kind.nodes.len()).fold(setup.scenario.founders().len(), u32::min);
         let is_destructive = |kind: &ChaosKind| {
             [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
         };

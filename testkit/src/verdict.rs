@@ -27,6 +27,7 @@ use std::{env, fs, thread};
 /// When its time is over, a test goes on up to this number of seeds before it misses a rare case or a bug. Otherwise a slow
 /// computer would fail it.
 const SEEDS_FOR_RARE_CASES: u64 = 2000;
+const MIN_SEEDS: u64 = 20;
 /// Each explanation needs a reduction. Further failures are only listed.
 const MAX_EXPLAINED: usize = 3;
 /// Up to this number of seeds, each run is made twice and compared. Of more, only some are.
@@ -75,7 +76,7 @@ impl<M: Machine> Simulation<M> {
         self.assert_within(Budget { seeds, time: None });
     }
 
-    /// Like [`Self::assert_holds`], with as many seeds from 0 as fit in this real time. The search for planted bugs, known
+    /// Like [`Self::assert_holds`], with as many seeds from 0 as fit in this real time, and at least 20. The search for planted bugs, known
     /// failures and rare cases may take longer: it gets at least 2,000 seeds.
     #[track_caller]
     pub fn assert_holds_for(self, time: Duration) {
@@ -189,7 +190,9 @@ impl<'t> Test<'t> {
         for bug in self.system.mutants().iter().filter(|_| self.file.is_none()) {
             let seed = self.require_catch(&scenario, bug.id, seeds)?;
             // With a budget of time, that seed may not have run without the bug yet.
-            self.require_no_failure(&loaded, Budget::of_seed(seed))?;
+            if budget.time.is_some() {
+                self.require_no_failure(&loaded, Budget::of_seed(seed))?;
+            }
         }
         Ok(())
     }
@@ -220,6 +223,12 @@ impl<'t> Test<'t> {
                 || self.system.properties().iter().any(|property| property.id == id)
         };
         require_known(failures, coverage.seeds)?;
+        if !is_narrow && coverage.failed_count == coverage.seeds.count {
+            return Err(format!(
+                "all of {} ended at a known failure, so they can hide any other",
+                coverage.seeds
+            ));
+        }
         coverage.require_enough(|id| !is_narrow || is_declared(id))
     }
 
@@ -276,7 +285,8 @@ impl<'t> Test<'t> {
             if coverage.add(scenario, outcome) == Verdict::Failed {
                 failures.add(scenario, outcome);
             }
-            let is_late = time.is_some_and(|time| start.elapsed() >= time);
+            let is_late = time.is_some_and(|time| start.elapsed() >= time)
+                && coverage.seeds.count >= MIN_SEEDS;
             if !failures.new.is_empty() {
                 return is_late || self.known.is_none();
             }
@@ -288,8 +298,9 @@ impl<'t> Test<'t> {
             return Ok((coverage, failures));
         }
         let explained = failures.new.iter().take(MAX_EXPLAINED);
-        let mut parts =
-            Vec::from_iter(explained.map(|(_, first, _)| explain(self.system, loaded, first)));
+        let mut parts = Vec::from_iter(
+            explained.map(|(_, first, _)| explain(self.system, loaded, first, failures.known)),
+        );
         parts.extend(
             self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),
         );

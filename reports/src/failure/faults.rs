@@ -5,7 +5,7 @@ use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
-use interregnum_sim::scenario::{Fault, Scenario};
+use interregnum_sim::scenario::{Clocks, Fault, Scenario};
 use serde_json::Value;
 
 /// The most faults. The latest ones are listed.
@@ -26,6 +26,10 @@ pub(super) fn of_file(
     let mut lines = last_lines(described.collect(), MAX_FAULTS, "earlier fault");
     if !scenario.members().changes.is_empty() {
         lines.insert(0, format!("at the start, the members are {}", scenario.founders()));
+    }
+    let Clocks { rate_ppm, wall_offset } = scenario.clocks;
+    if lines.is_empty() && (rate_ppm > 0 || wall_offset.0 > Span::ZERO) {
+        lines.push(format!("from the start, rates of clocks are wrong by up to {rate_ppm} ppm, and wall clocks by up to {wall_offset}"));
     }
     if let (Some(end), Some(calm)) = (end, &outcome.calm) {
         let healed =

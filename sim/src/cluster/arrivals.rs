@@ -70,7 +70,8 @@ impl<M: Machine> Cluster<M> {
             PendingAction::SharedDisk(request) => self.handle_disk_request(request, driver),
             PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
             PendingAction::Boot(process_index) => self.boot(process_index, driver),
-            PendingAction::Connection(ends, news) => self.update_connection(ends, news, driver),
+            PendingAction::NoticeBreak(ends) => self.notice_break(ends, driver),
+            PendingAction::Reconnect(ends) => self.reconnect(ends, driver),
             PendingAction::EndDelay(key) => {
                 self.release_delayed(DelaySelector::SlowAction(key), driver)
             }

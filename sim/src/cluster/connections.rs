@@ -1,9 +1,10 @@
 //! Connections between processes that break and come back, as those of TCP do.
 //!
 //! A connection breaks when it loses a message, or when one of its ends stops. Nothing that is sent after a lost message
-//! arrives. A little later both ends learn of the break. Once both run and reach each other, they learn that it is back.
+//! arrives. Each end learns of the break at a time of its own. Once both know, run and reach each other, they learn that it is back.
 
 use super::event::MessageId;
+use super::rng::{RandomSource, SeededRng};
 use super::{Cluster, Delivery, Driver, PendingAction, QueuedInput};
 use interregnum_core::{Effect, Input, Machine, Span, StableHash};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +23,9 @@ pub enum ConnectionNews {
 #[derive(Debug)]
 pub(crate) struct Connections<M: Machine> {
     news: fn(ConnectionNews) -> M::Message,
-    /// The time until a break is noticed, and between two attempts to connect.
+    /// The time between two attempts to connect. A break is noticed after 1 to 32 times as long.
     delay: Span,
+    rng: SeededRng,
     /// The numbers of the messages that can arrive, by the indices of sender and receiver. Without an entry, all can.
     passing: BTreeMap<[usize; 2], Range<u64>>,
     /// The processes that wait for a sync of their start. They accept no connection, because `Storage` would drop its messages.
@@ -31,8 +33,9 @@ pub(crate) struct Connections<M: Machine> {
 }
 
 impl<M: Machine> Connections<M> {
-    pub(crate) const fn new(news: fn(ConnectionNews) -> M::Message, delay: Span) -> Self {
-        Self { news, delay, passing: BTreeMap::new(), starting: BTreeSet::new() }
+    pub(crate) fn new(news: fn(ConnectionNews) -> M::Message, delay: Span, seed: u64) -> Self {
+        let rng = SeededRng::new(seed, RandomSource::Link(u32::MAX, u32::MAX));
+        Self { news, delay, rng, passing: BTreeMap::new(), starting: BTreeSet::new() }
     }
 
     fn passing(&mut self, ends: [usize; 2]) -> &mut Range<u64> {
@@ -68,16 +71,17 @@ impl<M: Machine> Cluster<M> {
         if !all.passing([from, to]).contains(&lost.0) {
             return;
         }
-        let was_whole = [[from, to], [to, from]].iter().all(|it| all.passing(*it).end == u64::MAX);
+        let was_whole = directions([from, to]).all(|it| all.passing(it).end == u64::MAX);
         all.passing([from, to]).end = lost.0;
-        if was_whole {
-            let delay = all.delay;
-            self.schedule(
-                PendingAction::Connection([from, to], ConnectionNews::Broken),
-                delay,
-                driver,
-            );
+        if !was_whole {
+            return;
         }
+        let times = [(); 2].map(|()| all.rng.log_uniform(all.delay, all.delay.times(32)));
+        let attempt = times[0].max(times[1]) + all.delay;
+        for (ends, after) in directions([from, to]).zip(times) {
+            self.schedule(PendingAction::NoticeBreak(ends), after, driver);
+        }
+        self.schedule(PendingAction::Reconnect([from, to]), attempt, driver);
     }
 
     /// Breaks the connections of a process that stops. What it has sent may still arrive, but nothing reaches its next life.
@@ -92,45 +96,42 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Tells both ends of a break, or tries to connect them again.
     #[cold]
-    pub(super) fn update_connection(
-        &mut self,
-        [one, other]: [usize; 2],
-        news: ConnectionNews,
-        driver: &mut impl Driver<M>,
-    ) {
+    pub(super) fn notice_break(&mut self, [peer, own]: [usize; 2], driver: &mut impl Driver<M>) {
+        self.break_connection([own, peer], MessageId(self.sent_message_count + 1), driver);
+        self.connections.iter_mut().for_each(|all| *all.passing([peer, own]) = 0..0);
+        self.tell([peer, own], ConnectionNews::Broken, driver);
+    }
+
+    #[cold]
+    pub(super) fn reconnect(&mut self, ends: [usize; 2], driver: &mut impl Driver<M>) {
         let Some(all) = &mut self.connections else { return };
-        let directions = &[[one, other], [other, one]][usize::from(one == other)..];
-        let is_restored = news == ConnectionNews::Restored
-            && directions.iter().all(|ends| {
-                let [from, to] = ends.map(|index| &self.processes[index]);
-                from.is_up
-                    && !all.starting.contains(&ends[0])
-                    && !from.is_paused()
-                    && !self.network.is_cut(from.id.node, to.id.node)
-            });
-        let passing = if is_restored { self.sent_message_count + 1..u64::MAX } else { 0..0 };
-        all.passing.extend(directions.iter().map(|ends| (*ends, passing.clone())));
-        let (message, delay) = ((all.news)(news), all.delay);
-        if !is_restored {
-            self.schedule(
-                PendingAction::Connection([one, other], ConnectionNews::Restored),
-                delay,
-                driver,
-            );
+        let succeeds = directions(ends).all(|ends| {
+            let [from, to] = ends.map(|index| &self.processes[index]);
+            let is_active = from.is_up && !from.is_paused() && !all.starting.contains(&ends[0]);
+            is_active && !self.network.is_cut(from.id.node, to.id.node)
+        });
+        if !succeeds {
+            let delay = all.delay;
+            return self.schedule(PendingAction::Reconnect(ends), delay, driver);
         }
-        for &[from, to] in
-            directions.iter().filter(|_| is_restored || news == ConnectionNews::Broken)
-        {
-            let (from, message) = (self.processes[from].id, message.clone());
-            let delivery = Delivery::new(Input::Message { from, message });
-            let receiver = &mut self.processes[to];
-            if receiver.is_paused() {
-                receiver.backlog.push_back(QueuedInput::Delivery(delivery));
-            } else if receiver.is_up {
-                self.deliver(to, delivery, driver);
-            }
+        all.passing
+            .extend(directions(ends).map(|ends| (ends, self.sent_message_count + 1..u64::MAX)));
+        directions(ends).for_each(|ends| self.tell(ends, ConnectionNews::Restored, driver));
+    }
+
+    fn tell(&mut self, [peer, own]: [usize; 2], news: ConnectionNews, driver: &mut impl Driver<M>) {
+        let Some(message) = self.connections.as_ref().map(|all| (all.news)(news)) else { return };
+        let delivery = Delivery::new(Input::Message { from: self.processes[peer].id, message });
+        let receiver = &mut self.processes[own];
+        if receiver.is_paused() {
+            receiver.backlog.push_back(QueuedInput::Delivery(delivery));
+        } else if receiver.is_up {
+            self.deliver(own, delivery, driver);
         }
     }
+}
+
+fn directions([one, other]: [usize; 2]) -> impl Iterator<Item = [usize; 2]> {
+    [[one, other], [other, one]].into_iter().skip((one == other).into())
 }

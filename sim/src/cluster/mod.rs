@@ -91,9 +91,17 @@ pub(crate) use step::{call_id, client_of};
 #[derive(Debug)]
 pub(crate) enum PendingAction<M: Machine> {
     /// An input on its way to a process.
-    Delivery { receiver_index: usize, delivery: Delivery<M> },
+    Delivery {
+        receiver_index: usize,
+        delivery: Delivery<M>,
+    },
     /// A reply on its way to a client.
-    Reply { client: Client, id: CallId, reply: M::Reply, cause: TraceMark },
+    Reply {
+        client: Client,
+        id: CallId,
+        reply: M::Reply,
+        cause: TraceMark,
+    },
     /// A sync in progress on a node's own disk.
     EndSync(LocalSync<M>),
     /// A request to a shared disk, or a sync in progress there.
@@ -105,8 +113,9 @@ pub(crate) enum PendingAction<M: Machine> {
     /// The end of a delay on a slow disk, for the action with this key. Has no effect if that action has already
     /// continued.
     EndDelay(u32),
-    /// The moment at which the processes with these indices notice a break, or try to connect.
-    Connection([usize; 2], ConnectionNews),
+    /// The second of the processes with these indices notices that their connection is broken.
+    NoticeBreak([usize; 2]),
+    Reconnect([usize; 2]),
 }
 
 /// A sync on a node's own disk, and the process that receives its result in this life.

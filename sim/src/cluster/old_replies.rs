@@ -48,6 +48,9 @@ pub(super) struct OldReplies<M: Machine> {
 struct Link {
     /// For each place, the latest number, and the life and time in which it was sent.
     latest: BTreeMap<Fingerprint, (Option<u64>, u32, TrueTime)>,
+    /// For each place that has returned, its old reply, once for each further request that is to get it. The first request may
+    /// be a mere heartbeat.
+    returned: BTreeMap<Fingerprint, std::iter::RepeatN<usize>>,
     /// The newest comes first.
     requests: VecDeque<Vec<Point>>,
     /// The index of the latest reply in `kept`.
@@ -62,7 +65,13 @@ impl Link {
             let stays = self.latest.insert(place, (number, life, now)).is_some_and(
                 |(old, old_life, at)| (old, old_life) == (number, life) && now.since(at) < silence,
             );
-            due.extend((!stays).then(|| self.replies.remove(&(place, number))).flatten());
+            if !stays {
+                self.returned.remove(&place);
+                let (reply, count) =
+                    (self.replies.remove(&(place, number)), number.map_or(1, |_| 4));
+                self.returned.extend(reply.map(|reply| (place, std::iter::repeat_n(reply, count))));
+            }
+            due.extend(self.returned.get_mut(&place).and_then(Iterator::next));
         }
         self.requests.push_front(points.to_vec());
         self.requests.truncate(RECENT_REQUESTS);

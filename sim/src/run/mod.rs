@@ -175,7 +175,7 @@ impl<'r, S: System> Run<'r, S> {
         cluster.readiness = system.readiness(setup);
         let round_trip = plan.network.delay.mean.0.times(2).max(Span::millis(1));
         cluster.connections =
-            system.connection_news().map(|news| Connections::new(news, round_trip));
+            system.connection_news().map(|news| Connections::new(news, round_trip, seed));
         setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
         if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
             cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));

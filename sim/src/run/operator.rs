@@ -247,8 +247,7 @@ impl<S: System> Run<'_, S> {
             if kinds.is_empty() {
                 return vec![self.system.core(self.setup, view)];
             }
-            let needed = kinds.iter().filter(|kind| kind.needed > 0);
-            let sets = needed.map(|it| SufficientSets {
+            let sets = kinds.iter().map(|it| SufficientSets {
                 among: it.nodes,
                 at_least: it.needed,
                 hub: false,

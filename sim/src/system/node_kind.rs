@@ -10,10 +10,10 @@ pub struct NodeKind {
     pub name: &'static str,
     /// The nodes.
     pub nodes: NodeSet,
-    /// The calm phase heals at least this many. With 0, it heals none.
+    /// The calm phase heals at least this many, from 1.
     pub needed: u32,
-    /// True if the nodes stand for something outside, such as a database. Faults reach only their links, and their clocks are
-    /// right. They must be the last nodes.
+    /// True if the nodes stand for something outside, such as a database. Faults reach only their links, though their clocks
+    /// have the errors of the scenario. They must be the last nodes.
     pub is_service: bool,
 }
 

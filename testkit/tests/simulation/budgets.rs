@@ -71,9 +71,9 @@ fn drift_reaches_its_bound_and_never_exceeds_it() {
 
 fn two_bugs() -> Simulation<Node> {
     simulation(1, |node, _, cx| {
-        let is_young = node.number < 50 && !cx.has_bug("ages");
+        let is_young = node.number < 110 && !cx.has_bug("ages");
         cx.always(is_young, "young");
-        assert!(cx.life() < Life(3), "a third life");
+        assert!(cx.life() < Life(6), "a sixth life");
     })
 }
 
@@ -82,7 +82,7 @@ fn a_known_failure_hides_no_other_and_must_occur() {
     failure(
         two_bugs().known_failures([]),
         0..30,
-        &["`always: young`: ", "`panic`: n0: a third life"],
+        &["`always: young`: ", "`panic`: n0: a sixth life"],
     );
     let message = failure(
         two_bugs().known_failures(["always: young"]),
@@ -90,10 +90,11 @@ fn a_known_failure_hides_no_other_and_must_occur() {
         &["known failure (", "panicked"],
     );
     assert_eq!(message.matches("new failure").count(), 1, "{message}");
-    let known = || two_bugs().known_failures(["always: young", "third life"]);
+    let known = || two_bugs().known_failures(["young", "sixth life"]);
     known().assert_holds(0..30);
     failure(known().known_failures(["fixed"]), 0..30, &["`fixed` did not occur"]);
     failure(known().planted_bugs(["ages"]), 0..30, &["no property caught"]);
-    // One seed cannot show both.
+    let doomed = idle(1).invariant("never", (), |(), _| false).known_failures(["never"]);
+    failure(doomed, 0..30, &["can hide any other"]);
     known().assert_holds_for(Duration::ZERO);
 }

@@ -92,6 +92,14 @@ impl FaultFields<'_, '_> {
             self.check_name("only.class", "class of messages", class, |names| {
                 names.message_classes.to_vec()
             });
+            let keeps_replies = matches!(kind, FaultKind::Duplication(_) | FaultKind::Clog(_));
+            if class == crate::MessageFilter::OLD_REPLIES && !keeps_replies {
+                self.report(
+                    "only.class",
+                    "this kind keeps no old replies",
+                    Some("use `duplication` or `clog`"),
+                );
+            }
             if only.links.is_some_and(|links| links != LinkKind::Nodes) {
                 let message = "messages on these links have no class";
                 self.report("only.links", message, Some("only nodes send messages"));

@@ -19,6 +19,7 @@ pub(super) struct ClusterInfo<'s> {
     /// Those nodes, by their kinds.
     pub(super) node_kinds: Vec<NodeSet>,
     pub(super) has_shared_disks: bool,
+    pub(super) has_calls: bool,
     /// The number of clients that faults can name.
     pub(super) client_count: u32,
     /// The kinds of faults to choose from.
@@ -80,6 +81,7 @@ impl<'s> ClusterInfo<'s> {
                 .chain(kinds.is_empty().then(|| NodeSet::first(member_count)))
                 .collect(),
             has_shared_disks: node_count > scenario.cluster.nodes,
+            has_calls: client_count > 0,
             client_count: Target::client(0).as_client(roles).map_or(0, |_| client_count),
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,

@@ -129,9 +129,6 @@ impl Plan {
         let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
         plan.services = NodeKind::services(&system.node_kinds());
-        for node in plan.services.iter() {
-            plan.clocks[node.index()] = random_clock(&Clocks::default(), node, seed);
-        }
         let is_damaging = |planned: &PlannedFault| {
             planned.begins_before(plan.calm_at)
                 && planned.fault.chaos_kind().is_some_and(ChaosKind::damages_data)

@@ -11,7 +11,7 @@ const UNWRITTEN: Moment = (SeamSide::Before, WRITE_SEAM);
 pub(super) const WRITTEN: Moment = (SeamSide::After, WRITE_SEAM);
 pub(super) const UNSYNCED: Moment = (SeamSide::Before, SYNC_SEAM);
 pub(super) const SYNCED: Moment = (SeamSide::After, SYNC_SEAM);
-pub(super) const STARTING: Moment = (SeamSide::Before, START_SEAM);
+const STARTING: Moment = (SeamSide::Before, START_SEAM);
 const STARTED: Moment = (SeamSide::After, START_SEAM);
 
 /// Two successive quorums share one node, and that node restarts between them. Only its disk then tells the second quorum

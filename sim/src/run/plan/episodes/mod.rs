@@ -41,8 +41,9 @@ const EPISODES: [Episode; 10] = [
     ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
     (CUT_NOTICES, 2, ChaosKind::Loss, kinds::cut_notices),
 ];
-const OUTPUT_EPISODES: [Episode; 4] = [
-    ("old replies", 5, ChaosKind::Crash, outputs::old_replies),
+const OUTPUT_EPISODES: [Episode; 5] = [
+    ("leaders that lose writes", 3, ChaosKind::PowerLoss, outputs::lost_writes),
+    ("old replies", 3, ChaosKind::Crash, outputs::old_replies),
     ("restarts after answers", 4, ChaosKind::Crash, outputs::restarts_after_answers),
     ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
@@ -153,6 +154,7 @@ mod tests {
             node_count: 3,
             member_count: 3,
             has_shared_disks: false,
+            has_calls: true,
             client_count: 2,
             kinds: kinds.to_vec(),
             chaos_length,

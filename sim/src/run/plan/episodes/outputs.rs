@@ -1,6 +1,6 @@
 //! The episodes for systems whose faults can wait for any message or reply.
 
-use super::kinds::{STARTING, UNSYNCED};
+use super::kinds::WRITTEN;
 use super::script::{Script, one_way, only, when, when_at};
 use crate::scenario::{Fault, LinkKind, Target};
 use interregnum_core::Span;
@@ -11,19 +11,9 @@ pub(super) fn old_replies(script: &mut Script<'_>) {
     let (node, count) = (script.node(), 1 + script.up_to(3));
     let life = if script.percent(60) { script.long() } else { script.short().times(2) };
     script.add_old_replies(node, life.times(u64::from(count) + 1));
-    // With these, a leader loses entries that others have acknowledged, and is likely to be elected again.
-    let (loses_writes, stops_all) = (script.percent(40), script.percent(30));
     for number in 0..count {
-        let stop = script.power_loss(node.into());
-        if loses_writes {
-            let extra = script.short();
-            script.add(Fault::slow_disk(node.into(), extra), life);
-        }
-        script.add_brief(if loses_writes { when(stop, UNSYNCED, 1, life) } else { stop });
-        if stops_all {
-            let (others, down) = (script.stop(script.others(node)), script.short());
-            script.add(when_at(node, others, STARTING, 1, life), down);
-        }
+        let stop = script.stop(node.into());
+        script.add_brief(stop);
         let rest = if script.percent(50) { script.wait_within(life) } else { life };
         let [half, _] = script.halves(node);
         match script.up_to(4) {
@@ -33,6 +23,32 @@ pub(super) fn old_replies(script: &mut Script<'_>) {
         }
         script.wait(rest);
     }
+}
+
+/// A leader loses writes that one half has acknowledged. The other half elects it again, and misses the writes that take their
+/// place. Then both halves go on without it.
+pub(super) fn lost_writes(script: &mut Script<'_>) {
+    let (node, term) = (script.node(), script.longest.mul_div_floor(2, 3));
+    let ([first, second], unsynced) = (script.halves(node), script.short() + script.short());
+    // A node that has started before the others tends to win.
+    let lead = script.short() + term.mul_div_floor(1, 8);
+    script.add(Fault::crash(script.others(node)), lead);
+    script.wait(term);
+    script.add_old_replies(node, term.times(4));
+    let slow = [Fault::isolate(second.clone()), Fault::slow_disk(node.into(), unsynced.times(2))];
+    slow.into_iter().for_each(|fault| script.add(fault, unsynced));
+    script.wait(unsynced);
+    let (stop, nth) = (script.power_loss(node.into()), 1 + script.up_to(2));
+    script.add_brief(stop);
+    script.add(Fault::crash(first), term.times(2));
+    script.add(Fault::crash(second.clone()), lead);
+    script.add(
+        when_at(node, one_way(node.into(), second), WRITTEN, nth, term.times(2)),
+        term.times(2),
+    );
+    script.wait(term.times(2));
+    script.add(Fault::isolate(node.into()), term);
+    script.wait(term);
 }
 
 /// Nodes restart right after they have answered, while older requests are on their way. What only a read has changed is lost.

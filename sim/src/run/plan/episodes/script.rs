@@ -151,7 +151,7 @@ impl Script<'_> {
 
     /// Returns the moment after a message or a reply.
     pub(super) fn output(&mut self) -> Moment {
-        let is_reply = self.cluster.client_count > 0 && self.percent(50);
+        let is_reply = self.cluster.has_calls && self.percent(50);
         (SeamSide::After, if is_reply { SeamTrigger::REPLY } else { SeamTrigger::SEND })
     }
 
