@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 16] = [
+const DOCUMENTS: [&str; 17] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -35,6 +35,7 @@ const DOCUMENTS: [&str; 16] = [
     "docs/scenarios.md",
     "docs/speed.md",
     "docs/systems.md",
+    "docs/tokio.md",
     "docs/your-own-protocol.md",
 ];
 
@@ -267,9 +268,11 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let source = ["protocol", "server", "system"]
         .map(|name| read(&format!("template/src/{name}.rs")))
         .concat();
-    let examples = ["election", "numbers", "raft", "two_phase_commit"];
+    let examples = ["election", "lease", "numbers", "payments", "raft", "two_phase_commit"];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
-    let guide = ["README.md", "docs/your-own-protocol.md", "docs/systems.md"].map(read).concat();
+    let guide = ["README.md", "docs/your-own-protocol.md", "docs/systems.md", "docs/tokio.md"]
+        .map(read)
+        .concat();
     let blocks = guide.split("```rust\n").skip(1).filter_map(|rest| rest.split_once("```"));
     let blocks: Vec<_> = blocks.map(|(block, _)| block).collect();
     assert!(blocks.len() > 3, "{blocks:?}");
@@ -301,10 +304,14 @@ fn the_first_page_is_short_and_begins_with_the_clone() {
 
 #[test]
 fn the_first_page_names_every_scenario_of_a_foreign_defect() {
-    let folder = "tests/foreign/raft/scenarios/defects";
-    let text = read("README.md");
-    assert!(text.contains(folder));
-    for file in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).unwrap() {
+    let (foreign, text) =
+        (Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/foreign"), read("README.md"));
+    let defects =
+        |adapter: fs::DirEntry| fs::read_dir(adapter.path().join("scenarios/defects")).ok();
+    let files =
+        Vec::from_iter(fs::read_dir(foreign).unwrap().flatten().filter_map(defects).flatten());
+    assert!(!files.is_empty());
+    for file in files {
         let name = file.unwrap().file_name().into_string().unwrap();
         assert!(text.contains(&format!("(`{name}`)")), "{name}");
     }

@@ -133,7 +133,7 @@ pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};
 pub use machine::{
     Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine, MachineData, Never,
-    OpaqueValue, Window,
+    OpaqueValue, Preview, Window,
 };
 pub use mixed::Mixed;
 pub use networked::{Networked, SharesDisks};

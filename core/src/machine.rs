@@ -22,7 +22,7 @@ use crate::{
     NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume, WallTime,
 };
 use alloc::boxed::Box;
-use core::fmt::Debug;
+use core::fmt::{Arguments, Debug};
 use core::num::NonZeroU32;
 use core::ops::Range;
 
@@ -303,6 +303,23 @@ pub enum Assertion {
     Sometimes,
 }
 
+/// What a simulator would answer in this step. It is for a machine that runs foreign code without its [`Context`]. That machine
+/// still calls [`Context::wall`] and [`Context::has_bug`] afterwards if the code has asked, so that the use counts.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Preview {
+    /// The reading of the wall clock.
+    pub wall: WallTime,
+    /// The name of the planted bug.
+    pub planted_bug: Option<&'static str>,
+    /// All nodes that run processes.
+    pub nodes: NodeSet,
+    /// The true time since the start, only for logs.
+    pub elapsed: Span,
+    /// True if notes are read. It must not change any effect.
+    pub is_traced: bool,
+}
+
 /// The services that a host offers to a machine during a step. The trait is object safe.
 pub trait Host<M: Machine> {
     /// Returns the node's monotonic clock. Its rate has an error. It may jump forward after a pause, and two readings
@@ -322,6 +339,16 @@ pub trait Host<M: Machine> {
     fn assert(&mut self, _kind: Assertion, _name: &'static str, _is_true: bool) {}
     /// Returns true if this bug is planted. On real computers none is.
     fn has_bug(&mut self, _name: &'static str) -> bool {
+        false
+    }
+    /// Only a simulator knows more than the wall clock.
+    fn preview(&mut self) -> Preview {
+        Preview { wall: self.wall(), ..Preview::default() }
+    }
+    /// Takes words for the explanation of this step.
+    fn note(&mut self, _words: Arguments<'_>) {}
+    /// Returns true if a fault of this class hits the request of this process. On real computers none does.
+    fn has_fault(&mut self, _class: &'static str, _peer: ProcessId) -> bool {
         false
     }
 
@@ -375,6 +402,18 @@ macro_rules! forward_all_but_emit {
 
         fn has_bug(&mut self, name: &'static str) -> bool {
             self.$host.has_bug(name)
+        }
+
+        fn preview(&mut self) -> $crate::Preview {
+            self.$host.preview()
+        }
+
+        fn note(&mut self, words: core::fmt::Arguments<'_>) {
+            self.$host.note(words);
+        }
+
+        fn has_fault(&mut self, class: &'static str, peer: $crate::ProcessId) -> bool {
+            self.$host.has_fault(class, peer)
         }
     };
 }
@@ -519,6 +558,22 @@ impl<'h, M: Machine> Context<'h, M> {
     /// Returns true if the run plants the bug with this name, to show that a check catches it.
     pub fn has_bug(&mut self, name: &'static str) -> bool {
         self.host.has_bug(name)
+    }
+
+    /// Returns true if a `loss` with this class hits now, on the link to `peer`. So a service has faults of its own, such as a
+    /// refused request, which scenarios list and reductions remove.
+    pub fn has_fault(&mut self, class: &'static str, peer: ProcessId) -> bool {
+        self.host.has_fault(class, peer)
+    }
+
+    /// See [`Preview`].
+    pub fn preview(&mut self) -> Preview {
+        self.host.preview()
+    }
+
+    /// Adds words to this step in the explanation of a failure. Unlike a fact, they never change a run.
+    pub fn note(&mut self, words: Arguments<'_>) {
+        self.host.note(words);
     }
 
     /// Ends this process. Later effects of the step are not carried out.

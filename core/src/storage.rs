@@ -83,6 +83,7 @@ pub struct Storage<M: Machine<Record: StoredRecord>> {
     previous_snapshot_slot: u64,
     erased_below: u64,
     synced_below: u64,
+    wanted_below: u64,
     next_slot: u64,
     /// The end of the slots that the present sync covers. There is one at a time, because syncs complete in any order.
     syncing_below: Option<u64>,
@@ -112,6 +113,7 @@ where
             previous_snapshot_slot: 0,
             erased_below: slots().next().unwrap_or(0),
             synced_below: 0,
+            wanted_below: 0,
             next_slot: snapshot_slot,
             syncing_below: None,
             waiting: Vec::new(),
@@ -222,12 +224,25 @@ where
         self.emit_when_durable(Effect::Reply { call, reply }, cx);
     }
 
-    fn emit_when_durable(&mut self, effect: Effect<M>, cx: &mut Context<'_, M>) {
-        if self.is_ready && self.synced_below == self.next_slot {
-            return cx.host().emit(effect);
+    /// Begins to make all earlier changes durable, and returns their end for [`Self::is_durable`].
+    pub fn sync(&mut self, cx: &mut Context<'_, M>) -> u64 {
+        self.wanted_below = self.next_slot;
+        if !self.is_durable(self.next_slot) {
+            self.begin_sync(cx);
         }
-        self.waiting.push((self.next_slot, effect));
-        self.begin_sync(cx);
+        self.next_slot
+    }
+
+    /// Returns true once the changes before a call of [`Self::sync`] are durable.
+    pub const fn is_durable(&self, end: u64) -> bool {
+        self.is_ready && end <= self.synced_below
+    }
+
+    fn emit_when_durable(&mut self, effect: Effect<M>, cx: &mut Context<'_, M>) {
+        match self.sync(cx) {
+            end if self.is_durable(end) => cx.host().emit(effect),
+            end => self.waiting.push((end, effect)),
+        }
     }
 
     fn begin_sync(&mut self, cx: &mut Context<'_, M>) {
@@ -246,7 +261,7 @@ where
         }
         let due = self.waiting.partition_point(|(end, _)| *end <= synced_below);
         self.waiting.drain(..due).for_each(|(_, effect)| cx.host().emit(effect));
-        if !self.waiting.is_empty() {
+        if synced_below < self.wanted_below {
             self.begin_sync(cx);
         }
     }
@@ -315,7 +330,8 @@ impl<M: Machine<Record: StoredRecord>> StableHash for Storage<M> {
     fn fold(&self, into: &mut FingerprintHasher) {
         (&self.value, &self.entries, &self.waiting, self.is_ready).fold(into);
         (self.snapshot_slot, self.erased_below, self.synced_below, self.next_slot).fold(into);
-        (self.syncing_below, self.previous_snapshot_slot).fold(into);
+        (self.syncing_below, self.wanted_below.max(self.synced_below), self.previous_snapshot_slot)
+            .fold(into);
         self.ready_timer.iter().for_each(|timer| timer.fold(into));
     }
 }

@@ -47,9 +47,9 @@ impl<'k> Failures<'k> {
         }
     }
 
-    /// Returns a known failure that has not occurred.
-    pub(crate) fn missing(&self) -> Option<&'static str> {
-        self.known.iter().copied().find(|text| !self.known_runs.contains_key(text))
+    /// Returns the known failures that have not occurred.
+    pub(crate) fn missing(&self) -> Vec<&'static str> {
+        self.known.iter().copied().filter(|text| !self.known_runs.contains_key(text)).collect()
     }
 
     /// Returns a line for each different failure.

@@ -5,7 +5,7 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `simulation`, `kinds`, `faults` | the methods that describe a test |
-//! | `system` | that description as a system of the simulator |
+//! | `system`, `clients` | that description as a system of the simulator |
 //! | `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
 //! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
@@ -13,6 +13,7 @@
 
 #![forbid(unsafe_code)]
 
+mod clients;
 mod coverage;
 mod explanation;
 mod failures;

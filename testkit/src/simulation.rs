@@ -7,6 +7,7 @@ use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
+use interregnum_sim::cluster::OperatingSystem;
 use interregnum_sim::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, MemberChange, Scenario, suggest_name,
 };
@@ -136,6 +137,8 @@ pub struct Simulation<M: Machine> {
     pub(crate) connection_news: Option<NewsMessage<M>>,
     /// `None` if the first failure ends the test.
     pub(crate) known_failures: Option<Vec<&'static str>>,
+    pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
+    pub(crate) has_local_clients: bool,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
     pub(crate) properties: Vec<&'static Property>,
@@ -204,6 +207,8 @@ impl<M: Machine> Simulation<M> {
             all_kinds: OnceLock::new(),
             connection_news: None,
             known_failures: None,
+            operating_system: None,
+            has_local_clients: false,
             has_ordered_links: false,
             needs_all_nodes: false,
             properties: Vec::new(),
@@ -249,6 +254,11 @@ impl<M: Machine> Simulation<M> {
     /// With kinds, it concerns the first one.
     pub fn keeps_ready(self, count: u8) -> Self {
         Self { kept_ready: count, ..self }
+    }
+
+    /// Lets computers answer for their crashed processes. `interregnum-tokio` calls this.
+    pub fn operating_system(self, system: impl OperatingSystem<M::Message> + 'static) -> Self {
+        Self { operating_system: Some(Arc::new(system)), ..self }
     }
 
     /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
@@ -435,6 +445,17 @@ impl<M: Machine> Simulation<M> {
         call: impl Fn(Turn) -> M::Call + Send + Sync + 'static,
     ) -> Self {
         Self { clients: Some((count, Arc::new(call))), ..self }
+    }
+
+    /// Gives each node of the first kind one client that sits at that node, such as the user of a client library. Its calls are
+    /// never lost, delayed or repeated. Without a reply, it makes its next call after a second; see [`Self::client_times`].
+    pub fn local_clients(self, call: impl Fn(Turn) -> M::Call + Send + Sync + 'static) -> Self {
+        let count = self
+            .node_kinds
+            .0
+            .first()
+            .map_or(self.scenario.cluster.nodes.into(), |kind| kind.nodes.len());
+        Self { has_local_clients: true, ..self.clients(count, call) }
     }
 
     /// Names the calls that change nothing. The check of linearizability then forgets those without a reply, and gives up less

@@ -1,13 +1,15 @@
 //! A [`Simulation`] as a system of the simulator.
 
-use crate::simulation::{NewCall, ReplyTest, Simulation, Turn};
-use interregnum_sim::cluster::Readiness;
+use crate::clients::{LocalClients, Turns};
+use crate::simulation::Simulation;
+use interregnum_sim::cluster::{OperatingSystem, Readiness};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{
     ExpectedResult, MessageFilter, Scenario, SeamTrigger, to_formatted_json,
 };
 use interregnum_sim::system::{NewsMessage, NodeKind};
 use serde_json::Value;
+use std::sync::Arc;
 
 /// The time for which healed nodes run at least, so that invariants see their recovery.
 const MIN_CALM_TIME: Span = Span::millis(500);
@@ -32,6 +34,14 @@ impl<M: Machine> System for Simulation<M> {
 
     fn listed_classes(&self) -> &'static [&'static str] {
         if self.has_ordered_links { &[] } else { &[MessageFilter::OLD_REPLIES] }
+    }
+
+    fn has_local_calls(&self) -> bool {
+        self.has_local_clients
+    }
+
+    fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
+        self.operating_system.clone()
     }
 
     fn connection_news(&self) -> Option<NewsMessage<M>> {
@@ -103,11 +113,18 @@ impl<M: Machine> System for Simulation<M> {
             nodes: self.first_kind(setup).len().try_into().unwrap_or(u8::MAX),
             pause: self.client_pause,
             answer,
-            timeout: self.client_timeout.unwrap_or(answer.times(4)),
+            timeout: self.client_timeout.unwrap_or(if self.has_local_clients {
+                Span::secs(1)
+            } else {
+                answer.times(4)
+            }),
         };
         let new_call = self.clients.as_ref().map(|(_, new_call)| new_call.clone());
         let requests =
             Turns::<M> { new_call, count: 0, retried: [self.is_refusal, self.is_uncertain] };
+        if self.has_local_clients {
+            return Ok(Box::new(LocalClients::new(settings, requests)));
+        }
         Ok(Box::new(RetryingClients::new(settings, requests)))
     }
 
@@ -212,33 +229,6 @@ impl<M: Machine> Simulation<M> {
             also: &[],
             scenario: Some(to_formatted_json(&scenario).leak()),
             search: None,
-        }
-    }
-}
-
-/// The requests of the clients.
-struct Turns<M: Machine> {
-    /// `None` without clients.
-    new_call: Option<NewCall<M>>,
-    count: u64,
-    /// The tests for replies after which a client asks again.
-    retried: [ReplyTest<M>; 2],
-}
-
-impl<M: Machine> Requests for Turns<M> {
-    type Call = M::Call;
-    type Reply = M::Reply;
-
-    fn next(&mut self, client: Client, number: u64, rng: &mut SeededRng) -> M::Call {
-        self.count += 1;
-        let new_call = self.new_call.as_ref().expect("only clients make requests");
-        new_call(Turn { client: client.0, number, id: self.count, random: rng.word() })
-    }
-
-    fn meaning(&mut self, _: Client, reply: &M::Reply) -> ReplyMeaning {
-        match self.retried.iter().any(|is_retried| is_retried(reply)) {
-            true => ReplyMeaning::Again { hint: None },
-            false => ReplyMeaning::Done,
         }
     }
 }

@@ -343,7 +343,12 @@ impl<'t> Test<'t> {
 }
 
 fn require_known(failures: &Failures<'_>, seeds: Seeds) -> Result<(), String> {
-    failures.missing().map_or(Ok(()), |text| {
-        Err(format!("the known failure `{text}` did not occur in {seeds}; if it is fixed, remove it from `known_failures`"))
-    })
+    let missing = failures.missing();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "`{}` did not occur in {seeds}; remove what is fixed from `known_failures`",
+        missing.join("` and `")
+    ))
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 11] = [
+const LAYERS: [(&str, &[&str]); 12] = [
     (
         "interregnum",
         &[
@@ -23,6 +23,7 @@ const LAYERS: [(&str, &[&str]); 11] = [
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
     ("interregnum-wasi", &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-tokio", &["interregnum-testkit", "interregnum-sim", "interregnum-core"]),
     ("interregnum-testkit", &["interregnum-reports", "interregnum-sim", "interregnum-core"]),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-sim", &["interregnum-scenario", "interregnum-core"]),

@@ -21,11 +21,15 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let shared = &table("Cargo.toml")["workspace"]["lints"];
     assert_eq!(shared["rust"]["unsafe_code"].as_str(), Some("forbid"));
     let inherited = Value::Table(toml::toml! { workspace = true });
-    let mut problems = Vec::new();
+    let mut with_unsafe = shared.clone();
+    with_unsafe["rust"]["unsafe_code"] = "deny".into();
+    let others = rust_files_under("tokio").filter(|file| file.path != "tokio/src/c_library.rs");
+    let mut problems = search(others, |line| has_word(line, "unsafe_code"));
     for File { path, .. } in files().iter().filter(|file| file.path.ends_with("Cargo.toml")) {
         let manifest = table(path);
-        if manifest.contains_key("package") && manifest.get("lints") != Some(&inherited) {
-            problems.push(format!("{path}: `[lints]` must say `workspace = true`"));
+        let wanted = if path == "tokio/Cargo.toml" { &with_unsafe } else { &inherited };
+        if manifest.contains_key("package") && manifest.get("lints") != Some(wanted) {
+            problems.push(format!("{path}: `[lints]` must be {wanted:?}"));
         }
         if manifest.get("workspace").is_some_and(|it| it.get("lints") != Some(shared)) {
             problems.push(format!("{path}: `[workspace.lints]` differs from that of the root"));

@@ -41,6 +41,7 @@ pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> 
     // The standstill tells what repeats.
     candidates
         .retain(|index, far| *far == 0 || origin.stall.is_none_or(|it| !it.told.contains(index)));
+    candidates.retain(|index, far| *far == 0 || !steps.all[*index].is_silent());
     // A bug may act in each step, so only its nearest step is sure to be shown.
     let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
     let mut chosen =
@@ -75,8 +76,13 @@ impl<'s, 't> Search<'s, 't> {
     fn new(steps: &'s Steps<'t>) -> Self {
         let (mut names, mut steps_by_name) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for (index, step) in steps.all.iter().enumerate() {
-            let own: BTreeSet<_> =
-                step.lines.iter().flat_map(|line| names_in(&line.what)).collect();
+            let own: BTreeSet<_> = step
+                .lines
+                .iter()
+                .map(|line| &*line.what)
+                .chain(step.notes())
+                .flat_map(names_in)
+                .collect();
             own.iter().for_each(|name| steps_by_name.entry(name.clone()).or_default().push(index));
             names.push(own);
         }

@@ -27,7 +27,11 @@ impl<'t> Repetitions<'t> {
     pub(super) fn of(steps: &Steps<'t>, outcome: &Outcome, end_ns: u64) -> Self {
         let calm = outcome.highlights.iter().find(|event| event.kind == HighlightKind::Calm);
         let (calm_ns, mut similar) = (calm.map_or(0, |it| it.at_ns), BTreeMap::<_, Vec<_>>::new());
-        for (index, step) in steps.all.iter().enumerate().filter(|it| it.1.first().at_ns >= calm_ns)
+        for (index, step) in steps
+            .all
+            .iter()
+            .enumerate()
+            .filter(|it| it.1.first().at_ns >= calm_ns && !it.1.is_silent())
         {
             similar.entry((step.actor(), step.shape)).or_default().push(index);
         }

@@ -58,6 +58,20 @@ impl<'t> TraceStep<'t> {
         self.lines.iter().any(|line| line.kind == kind)
     }
 
+    pub(super) fn notes(&self) -> impl Iterator<Item = &'t str> {
+        self.lines.iter().flat_map(|line| &line.notes).map(String::as_str)
+    }
+
+    /// Returns true if only messages that print as nothing came and went.
+    pub(super) fn is_silent(&self) -> bool {
+        self.lines
+            .iter()
+            .all(|line| (line.is_silent() || line.kind == Kind::Fired) && line.notes.is_empty())
+            && self.lines.iter().any(|line| line.is_silent())
+            && !self.changes_state()
+            && !self.has_bug()
+    }
+
     pub(super) fn has_bug(&self) -> bool {
         self.lines.iter().any(|line| line.has_bug)
     }
@@ -69,7 +83,7 @@ impl<'t> TraceStep<'t> {
 
     pub(super) fn changes_state(&self) -> bool {
         let is_new = |after: &StepEnd| self.before.is_none_or(|before| before.state != after.state);
-        self.after.is_some_and(is_new) || self.has(Kind::Written)
+        self.after.is_some_and(is_new) || self.has(Kind::Written) || self.notes().next().is_some()
     }
 
     /// Returns true if a fault has caused the step, or a process has ended.

@@ -3,7 +3,7 @@
 use super::debug_tree::{self, abridged};
 use super::steps::{Arrival, Steps, TraceStep, is_restart};
 use super::values::{names_in, variants};
-use crate::formatting::format_count;
+use crate::formatting::{format_count, printable};
 use interregnum_core::Span;
 use interregnum_sim::cluster::event::{
     Client, CrashCause, DiskResult, DropCause, EventKind as Kind,
@@ -21,6 +21,8 @@ const MAX_PHRASES: usize = 10;
 const SLOW_SYNC_NS: u64 = 20_000_000;
 /// The most receivers or records in one phrase, apart from important ones.
 const MAX_ENDS: usize = 7;
+const MAX_NOTES: usize = 3;
+const MAX_NOTE_CHARS: usize = 160;
 pub(super) const MAX_TIMERS: usize = 4;
 
 pub(super) struct Narrator<'s, 't> {
@@ -75,6 +77,18 @@ impl Narrator<'_, '_> {
                 (Some(Arrival::Late), Some(at)) => format!(" (sent at {at})"),
                 _ => String::new(),
             };
+        let unshown = step.notes().count().saturating_sub(MAX_NOTES);
+        let notes = step
+            .notes()
+            .skip(unshown)
+            .map(|note| format!("{note:.MAX_NOTE_CHARS$}").chars().map(printable).collect());
+        effects.splice(
+            ..0,
+            (unshown > 0)
+                .then(|| format_count(unshown as u64, "earlier note"))
+                .into_iter()
+                .chain(notes),
+        );
         let now = step.lines.last().map_or(0, |line| line.at_ns);
         let armed = step.armed_timers().filter(|(name, _)| tells_timer(name)).take(MAX_TIMERS);
         effects.extend(
@@ -85,7 +99,13 @@ impl Narrator<'_, '_> {
         if effects.is_empty() && is_same && !step.is_disturbance() && !step.changes_state() {
             effects.push("no visible effect".to_owned());
         }
-        if effects.is_empty() { input } else { format!("{input}: {}", effects.join("; ")) }
+        if step.first().is_silent() && !effects.is_empty() {
+            effects.join("; ")
+        } else if effects.is_empty() {
+            input
+        } else {
+            format!("{input}: {}", effects.join("; "))
+        }
     }
 
     fn phrases(
@@ -96,7 +116,9 @@ impl Narrator<'_, '_> {
     ) -> Vec<String> {
         let (mut phrases, mut prefix, mut written, mut omitted) =
             (Vec::<Phrase>::new(), "", None, 0);
-        for (index, line) in step.lines.iter().enumerate() {
+        for (index, line) in
+            step.lines.iter().enumerate().filter(|it| it.0 == 0 || !it.1.is_silent())
+        {
             if index > 0 && is_sync(line) {
                 prefix = "after the sync, ";
                 continue;

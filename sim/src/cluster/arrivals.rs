@@ -157,6 +157,9 @@ impl<M: Machine> Cluster<M> {
         if let Input::Message { from, message } = &delivery.input {
             let (id, to) = (delivery.id, self.processes[process_index].id);
             driver.see(self, &Event::Dropped { id, from: *from, to, message, why });
+            if why == DropCause::Down {
+                self.refuse(process_index, *from, message, driver);
+            }
             if let Some(sender_index) = self.process_index(*from) {
                 self.break_connection([sender_index, process_index], id, driver);
             }

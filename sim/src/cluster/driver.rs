@@ -34,6 +34,14 @@ pub(crate) trait Driver<M: Machine> {
     fn on_clock_reading(&mut self, process: ProcessId, wall: bool) {
         let _ = (process, wall);
     }
+    fn is_traced(&self) -> bool {
+        false
+    }
+    fn note(&mut self, _: std::fmt::Arguments<'_>) {}
+    /// Returns the fault of this class that hits the link between these nodes now.
+    fn fault_of_class(&mut self, _class: &str, _ends: [NodeId; 2]) -> Option<u32> {
+        None
+    }
     /// Answers a machine's `pick`.
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32;
     /// Decides whether `payload` arrives, and when.

@@ -78,6 +78,7 @@ impl<M: Machine> Cluster<M> {
         }
         process.life += 1;
         let (id, life) = (process.id, process.life);
+        self.unpowered.remove(id.node);
         self.apply_planned_configs(process_index, driver.now());
         driver.see(self, &Event::Booted { process: id, incarnation: life });
         for volume in 0..self.volume_count(id.node) {
@@ -124,13 +125,16 @@ impl<M: Machine> Cluster<M> {
         why: CrashCause,
         driver: &mut impl Driver<M>,
     ) {
+        if why == CrashCause::Power {
+            self.unpowered.insert(self.processes[process_index].id.node);
+        }
         if !self.processes[process_index].is_up {
             return;
         }
         self.stop_process(process_index, driver);
         driver.see(self, &Event::Crashed { process: self.processes[process_index].id, why });
         if why != CrashCause::Power {
-            self.notify_siblings(process_index, driver);
+            self.notify_others(process_index, driver);
         }
     }
 
@@ -142,7 +146,7 @@ impl<M: Machine> Cluster<M> {
     ) {
         self.stop_process(process_index, driver);
         driver.see(self, &Event::Halted { process: self.processes[process_index].id, reason });
-        self.notify_siblings(process_index, driver);
+        self.notify_others(process_index, driver);
     }
 
     fn stop_process(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
@@ -165,11 +169,12 @@ impl<M: Machine> Cluster<M> {
         self.break_connections_of(process_index, driver);
     }
 
-    fn notify_siblings(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    fn notify_others(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let node = self.processes[process_index].id.node;
         for sibling in self.processes_of(node).filter(|sibling| *sibling != process_index) {
             self.notify_exit(process_index, sibling, driver);
         }
+        self.announce_exit(process_index, driver);
     }
 
     /// Notifies a process that another one of its node has ended. The notification arrives after all notices of the

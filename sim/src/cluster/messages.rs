@@ -66,6 +66,19 @@ impl<M: Machine> Cluster<M> {
         None
     }
 
+    #[inline(never)]
+    pub(super) fn send_slowly(
+        &mut self,
+        process_index: usize,
+        to: ProcessId,
+        message: M::Message,
+        driver: &mut impl Driver<M>,
+    ) {
+        if let Some(sent) = self.send(process_index, to, &message, driver) {
+            self.put_in_flight(sent, message, driver);
+        }
+    }
+
     pub(super) const fn latest_message(&self) -> MessageId {
         MessageId(self.sent_message_count)
     }

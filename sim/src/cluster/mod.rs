@@ -35,6 +35,7 @@ mod node;
 mod node_state;
 mod old_content;
 mod old_replies;
+mod operating_system;
 mod process;
 mod readiness;
 mod recordings;
@@ -80,6 +81,7 @@ pub(crate) use misses::{FaultEffects, Miss};
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;
+pub use operating_system::OperatingSystem;
 pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub use readiness::Readiness;
 pub(crate) use recordings::RecordedAction;
@@ -164,6 +166,9 @@ pub struct Cluster<M: Machine> {
     pub(crate) network: Network,
     pub(crate) connections: Option<Connections<M>>,
     pub(crate) readiness: Option<Readiness<M>>,
+    pub(crate) operating_system: Option<std::sync::Arc<dyn OperatingSystem<M::Message>>>,
+    /// The nodes that have not started since a power failure.
+    unpowered: NodeSet,
     old_replies: Vec<old_replies::OldReplies<M>>,
     messages: Slab<MessageInFlight<M>>,
     pending_actions: Slab<PendingAction<M>>,
@@ -264,6 +269,8 @@ impl<M: Machine> Cluster<M> {
             client_count,
             connections: None,
             readiness: None,
+            operating_system: None,
+            unpowered: NodeSet::EMPTY,
             old_replies: Vec::new(),
             messages: Slab::new(),
             pending_actions: Slab::new(),

@@ -72,11 +72,7 @@ impl<M: Machine> Cluster<M> {
     ) {
         let process = self.processes[process_index].id;
         match effect {
-            Effect::Send { to, message } => {
-                if let Some(sent) = self.send(process_index, to, &message, driver) {
-                    self.put_in_flight(sent, message, driver);
-                }
-            }
+            Effect::Send { to, message } => self.send_slowly(process_index, to, message, driver),
             Effect::Arm { timer, window } => self.arm_timer(process_index, timer, window, driver),
             Effect::Cancel(timer) => self.disarm_timer(process_index, &timer, driver),
             Effect::Read { at, ticket } => match at.volume {

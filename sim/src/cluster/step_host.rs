@@ -4,8 +4,8 @@ use super::process::EffectHandling;
 use super::slab::fill;
 use super::{Cluster, Driver, MessageInFlight, ReachedAssertion};
 use interregnum_core::{
-    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, ProcessId, RecordRange,
-    Volume, WallTime,
+    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, Preview, ProcessId,
+    RecordRange, Span, Volume, WallTime,
 };
 use std::num::NonZeroU32;
 
@@ -61,6 +61,27 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     fn has_bug(&mut self, name: &'static str) -> bool {
         let planted = self.cluster.planted_bug.as_mut().filter(|(planted, _)| *planted == name);
         planted.map(|(_, count)| *count += 1).is_some()
+    }
+
+    fn preview(&mut self) -> Preview {
+        let (mut preview, now) = (Preview::default(), self.driver.now());
+        preview.wall = self.cluster.clock_of(self.process_index).wall(now);
+        preview.planted_bug = self.cluster.planted_bug.map(|(name, _)| name);
+        preview.nodes = self.cluster.computers();
+        preview.elapsed = Span::nanos(now.0);
+        preview.is_traced = self.driver.is_traced();
+        preview
+    }
+
+    fn note(&mut self, words: std::fmt::Arguments<'_>) {
+        if self.cluster.processes[self.process_index].is_up {
+            self.driver.note(words);
+        }
+    }
+
+    fn has_fault(&mut self, class: &'static str, peer: ProcessId) -> bool {
+        let fault = self.driver.fault_of_class(class, [self.process.node, peer.node]);
+        fault.map(|fault| self.cluster.record_fault_effect(fault)).is_some()
     }
 
     fn emit(&mut self, effect: Effect<M>) {

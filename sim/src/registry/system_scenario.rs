@@ -11,6 +11,7 @@ use crate::registry::{PreparedScenario, warnings};
 use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
+use crate::run::panics::{as_silent_as_here, with_silent_panics};
 use crate::run::staging::{StagedDeployment, stage};
 use crate::run::trace::Recorder;
 use crate::run::{plan, rerun, run};
@@ -179,8 +180,25 @@ impl<S: System> SystemScenario<S> {
         catch_unwind(AssertUnwindSafe(trial)).ok().flatten().unwrap_or(true)
     }
 
-    /// Runs the scenario with the random settings that `seed` chooses, or replays its history if it has one.
     fn run_seed(
+        &self,
+        seed: u64,
+        fork: Option<(TrueTime, u64)>,
+        mut recorder: Option<&mut dyn Recorder>,
+        monitor: &dyn Monitor,
+    ) -> Result<Outcome, Cancelled> {
+        let Some(system) = self.system.operating_system() else {
+            return self.run_here(seed, fork, recorder, monitor);
+        };
+        let mut result = None;
+        let rehearse = || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
+        let run = || result = Some(self.run_here(seed, fork, recorder.take(), monitor));
+        system.isolate(seed, &rehearse, &mut as_silent_as_here(run));
+        result.expect("`isolate` makes the run")
+    }
+
+    /// Runs the scenario with the random settings that `seed` chooses, or replays its history if it has one.
+    fn run_here(
         &self,
         seed: u64,
         fork: Option<(TrueTime, u64)>,
@@ -191,7 +209,7 @@ impl<S: System> SystemScenario<S> {
             return Ok((search.replay)(&self.system, &self.setup(), choices, seed, recorder));
         }
         if let Some(scenario) = self.without_explore() {
-            return scenario.run_seed(seed, fork, recorder, monitor);
+            return scenario.run_here(seed, fork, recorder, monitor);
         }
         let (prepared, chosen_settings) = self.with_random_settings(seed).unzip();
         let (setup, chosen_settings) =

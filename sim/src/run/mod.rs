@@ -147,6 +147,25 @@ fn service_guarantee<'r, S: System>(
     }
 }
 
+/// Gives the cluster the system's own functions, and the planted bug.
+fn equip<S: System>(
+    cluster: &mut Cluster<S::Process>,
+    system: &S,
+    setup: &Setup<'_, S>,
+    seed: u64,
+) {
+    cluster.operating_system = system.operating_system();
+    cluster.set_record_kind(S::record_kind);
+    cluster.readiness = system.readiness(setup);
+    let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));
+    cluster.connections =
+        system.connection_news().map(|news| Connections::new(news, round_trip, seed));
+    setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
+    if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
+        cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));
+    }
+}
+
 impl<'r, S: System> Run<'r, S> {
     fn new(
         system: &'r S,
@@ -170,16 +189,8 @@ impl<'r, S: System> Run<'r, S> {
         let computer_count = scenario.cluster.nodes;
         let mut cluster =
             Cluster::new(deployment, computer_count, client_count, fault_count, &clock);
-        cluster.set_record_kind(S::record_kind);
         cluster.set_planned_configs(planned_configs);
-        cluster.readiness = system.readiness(setup);
-        let round_trip = plan.network.delay.mean.0.times(2).max(Span::millis(1));
-        cluster.connections =
-            system.connection_news().map(|news| Connections::new(news, round_trip, seed));
-        setup.mutant.into_iter().for_each(|mutant| cluster.plant_bug(mutant.id));
-        if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
-            cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));
-        }
+        equip(&mut cluster, system, setup, seed);
         let mut observers =
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
         observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
@@ -190,6 +201,7 @@ impl<'r, S: System> Run<'r, S> {
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
         (timeline.class_of, timeline.seam_of) = (S::message_class, S::seam);
+        timeline.has_local_calls = system.has_local_calls();
         let ordered_links = || OrderedLinks::new(plan.calm_at, plan.network.delay.longest());
         timeline.ordered_links = system.has_ordered_links().then(ordered_links);
         Ok(Self {
@@ -307,7 +319,8 @@ impl<'r, S: System> Run<'r, S> {
         if self.is_workload_running {
             resume_unwind(Box::new(AttributedPanic(format!("the workload panicked: {message}"))));
         }
-        let Some(process) = self.cluster.stepping_process() else { resume_unwind(panic) };
+        let process = self.cluster.stepping_process().filter(|_| !panic.is::<AttributedPanic>());
+        let Some(process) = process else { resume_unwind(panic) };
         let description = format!("{process}: {message}");
         let mut failure = Failure::new(&PANIC, description.clone());
         failure.nodes.insert(process.node);

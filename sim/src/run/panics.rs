@@ -61,6 +61,18 @@ pub(crate) fn panic_message_with_place(panic: &(dyn Any + Send)) -> String {
 #[derive(Debug)]
 pub(crate) struct AttributedPanic(pub(crate) String);
 
+/// Ends a run whose machine has done something that cannot be simulated. That says nothing about the protocol, so it is no
+/// outcome: the campaign stops with this reason.
+pub fn refuse_run(reason: String) -> ! {
+    std::panic::resume_unwind(Box::new(AttributedPanic(reason)))
+}
+
+/// Lets `run` be as silent in another thread as it would be in this one.
+pub(crate) fn as_silent_as_here<T>(mut run: impl FnMut() -> T) -> impl FnMut() -> T {
+    let is_silent = IS_SILENT.get();
+    move || if is_silent { with_silent_panics(&mut run) } else { run() }
+}
+
 /// Describes a panic that ended a run, and names the code that caused it. Panics of machines never get here, because
 /// they are part of the outcome.
 #[must_use]

@@ -259,7 +259,15 @@ impl TracedEvent {
             _ => (None, whole),
         };
         let value = whole.len() - value.len()..whole.len();
-        Some(Self { text: line.clone(), kind, detail, value, sent_at_ns: None, has_bug: false })
+        Some(Self {
+            text: line.clone(),
+            kind,
+            detail,
+            value,
+            sent_at_ns: None,
+            has_bug: false,
+            notes: Vec::new(),
+        })
     }
 
     /// If this fact is a line of a module's standard error, and no claim, returns that line.

@@ -47,6 +47,9 @@ pub trait Recorder: Send {
     /// Learns that `has_bug` was true after this line.
     fn take_bug(&mut self, line: u64) {}
 
+    /// Takes the words that a machine has noted after this line.
+    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>) {}
+
     /// Takes the faults that have begun, at the end of the run.
     fn take_faults(&mut self, faults: Vec<TracedFault>) {}
 
@@ -164,9 +167,14 @@ impl<'r, M: Machine> Tracer<'r, M> {
             detail,
             sent_at_ns,
             has_bug: false,
+            notes: Vec::new(),
             value,
         });
         self.recorder.take_name(line_number, EventName::of(event, now));
+    }
+
+    pub(crate) fn note(&mut self, words: std::fmt::Arguments<'_>) {
+        self.recorder.take_note(self.line_count.saturating_sub(1), words);
     }
 
     fn report_bug(&mut self, cluster: &Cluster<M>) {

@@ -20,6 +20,8 @@ pub struct TracedEvent {
     pub sent_at_ns: Option<u64>,
     /// True if `has_bug` was true between this event and the next.
     pub has_bug: bool,
+    /// What the machine has noted between this event and the next.
+    pub notes: Vec<String>,
     pub(super) value: Range<usize>,
 }
 
@@ -28,6 +30,12 @@ impl TracedEvent {
     #[must_use]
     pub fn value(&self) -> &str {
         self.text.what.get(self.value.clone()).unwrap_or_default()
+    }
+
+    /// Returns true for a message that prints as nothing, such as an acknowledgement of TCP. Readers need not see it.
+    #[must_use]
+    pub fn is_silent(&self) -> bool {
+        matches!(self.kind, EventKind::Sent | EventKind::Delivered) && self.value.is_empty()
     }
 
     /// Returns the call that the event makes or answers.

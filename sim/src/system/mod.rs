@@ -19,7 +19,7 @@ mod workload;
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
 use crate::cluster::event::Event;
-use crate::cluster::{ConnectionNews, Deployment, Readiness};
+use crate::cluster::{ConnectionNews, Deployment, OperatingSystem, Readiness};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
@@ -32,6 +32,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::fmt::Debug;
+use std::sync::Arc;
 pub use tuning::{Recommendation, RunTotals, TimingFigure};
 pub use workload::*;
 
@@ -55,7 +56,8 @@ pub struct EndOfClaims {
 ///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
 /// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
 ///   [`answers_within`](Self::answers_within), [`service`](Self::service),
-///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news).
+///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news),
+///   [`has_local_calls`](Self::has_local_calls), [`operating_system`](Self::operating_system).
 /// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
 ///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness).
 /// - **Changes of members:** [`membership`](Self::membership).
@@ -160,6 +162,18 @@ pub trait System: Send + Sync + 'static {
     /// Returns the function that tells a machine about its connections. With one, an ordered link that loses a message also
     /// loses all later ones, until it is restored.
     fn connection_news(&self) -> Option<NewsMessage<Self::Process>> {
+        None
+    }
+
+    /// Returns true if clients sit at their nodes, so that calls and replies are neither lost nor delayed.
+    fn has_local_calls(&self) -> bool {
+        false
+    }
+
+    /// Returns what a computer does while its process is down, for machines that stand for whole programs.
+    fn operating_system(
+        &self,
+    ) -> Option<Arc<dyn OperatingSystem<<Self::Process as Machine>::Message>>> {
         None
     }
 

@@ -17,6 +17,8 @@ const RECORDED_LINES: usize = 400;
 const SEARCHED_LINES: usize = 50_000;
 /// The largest number of earlier lines to keep from the times of the evidence.
 const MAX_EVIDENCE_LINES: usize = 100;
+/// The most notes after one line.
+const MAX_NOTES: usize = 20;
 /// After this many bytes of text, only the lines that a report shows are added. A state may have hundreds of kilobytes.
 const MAX_BYTES: usize = 32 << 20;
 /// The largest number of stored fingerprints, one for each line. Another run can be compared only up to there.
@@ -170,6 +172,15 @@ impl Recorder for LineSelector {
 
     fn take_bug(&mut self, line: u64) {
         self.last.back_mut().into_iter().for_each(|last| last.has_bug |= last.line == line);
+    }
+
+    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>) {
+        // The loss of a message is no line of a step.
+        let is_kept = self.last.back().is_some_and(|last| last.line == line);
+        let last = self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped);
+        if let Some(last) = last.filter(|last| is_kept && last.notes.len() < MAX_NOTES) {
+            last.notes.push(words.to_string());
+        }
     }
 
     fn take_faults(&mut self, faults: Vec<TracedFault>) {

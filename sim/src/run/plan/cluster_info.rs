@@ -82,7 +82,10 @@ impl<'s> ClusterInfo<'s> {
                 .collect(),
             has_shared_disks: node_count > scenario.cluster.nodes,
             has_calls: client_count > 0,
-            client_count: Target::client(0).as_client(roles).map_or(0, |_| client_count),
+            client_count: Target::client(0)
+                .as_client(roles)
+                .filter(|_| !system.has_local_calls())
+                .map_or(0, |_| client_count),
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),

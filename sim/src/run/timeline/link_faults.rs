@@ -169,6 +169,17 @@ impl LinkFault {
         ((*after, *duplicate_after) == before).then_some(Miss::NoChange)
     }
 
+    /// Decides a machine's question for a fault of its own.
+    pub(super) fn hits(&mut self, class: &str, [one, other]: [NodeId; 2]) -> bool {
+        let ResolvedFilter { ends, peers, message_class, .. } = &self.filter;
+        let leads = |from, to| {
+            ends.nodes.contains(from) && peers.as_ref().is_none_or(|it| it.nodes.contains(to))
+        };
+        message_class.as_deref() == Some(class)
+            && (leads(one, other) || leads(other, one))
+            && matches!(self.effect, LinkEffect::Loss(ratio) if self.rng.chance(ratio))
+    }
+
     /// Returns the time that a disk operation of this node takes under the fault.
     pub(super) fn disk_time(&self, node: NodeId, normal_time: Span, now: TrueTime) -> Span {
         match self.effect {

@@ -64,6 +64,7 @@ pub(crate) struct Timeline<'r, M: Machine> {
     /// Returns the seam that a process is at when this event happens.
     pub(crate) seam_of: fn(&Event<'_, M>) -> Option<&'static str>,
     pub(crate) ordered_links: Option<OrderedLinks>,
+    pub(crate) has_local_calls: bool,
     client_alarms: Vec<Alarm>,
     /// Present only while a recording determines the time of each event.
     rerun: Option<Box<RerunState>>,
@@ -99,6 +100,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             seam_of: |_| None,
             client_alarms: vec![Alarm::default(); client_count as usize],
             ordered_links: None,
+            has_local_calls: false,
             rerun: None,
         }
     }
@@ -258,6 +260,20 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.observers.wall_clock_read += u64::from(wall);
     }
 
+    fn is_traced(&self) -> bool {
+        self.observers.tracer.is_some()
+    }
+
+    fn note(&mut self, words: std::fmt::Arguments<'_>) {
+        self.observers.tracer.iter_mut().for_each(|tracer| tracer.note(words));
+    }
+
+    fn fault_of_class(&mut self, class: &str, ends: [NodeId; 2]) -> Option<u32> {
+        self.link_faults
+            .iter_mut()
+            .find_map(|fault| fault.hits(class, ends).then_some(fault.fault_index))
+    }
+
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32 {
         if let Some(rerun) = &mut self.rerun {
             return rerun.pick(process_index, bound);
@@ -275,7 +291,12 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         to: Endpoint,
         payload: Payload<'_, M>,
     ) -> SendOutcome {
-        if self.rerun.is_some() {
+        let is_local = matches!(payload, Payload::Call | Payload::Reply) && self.has_local_calls;
+        // Checks then know that the call has no effect.
+        if is_local && to.node.is_some() && !cluster.process_at(to.number as usize).is_up {
+            return SendOutcome::Lost(DropCause::Down);
+        }
+        if self.rerun.is_some() || is_local {
             return SendOutcome::Arrives { after: Span::ZERO, duplicate_after: None };
         }
         // Each message uses two random numbers, so that the start or end of a fault does not change later ones. The

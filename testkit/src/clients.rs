@@ -1,0 +1,84 @@
+//! The clients of a test.
+
+use crate::simulation::{NewCall, ReplyTest, Turn};
+use interregnum_sim::prelude::*;
+
+/// The requests of the clients.
+pub(crate) struct Turns<M: Machine> {
+    /// `None` without clients.
+    pub(crate) new_call: Option<NewCall<M>>,
+    pub(crate) count: u64,
+    /// The tests for replies after which a client asks again.
+    pub(crate) retried: [ReplyTest<M>; 2],
+}
+
+impl<M: Machine> Requests for Turns<M> {
+    type Call = M::Call;
+    type Reply = M::Reply;
+
+    fn next(&mut self, client: Client, number: u64, rng: &mut SeededRng) -> M::Call {
+        self.count += 1;
+        let new_call = self.new_call.as_ref().expect("only clients make requests");
+        new_call(Turn { client: client.0, number, id: self.count, random: rng.word() })
+    }
+
+    fn meaning(&mut self, _: Client, reply: &M::Reply) -> ReplyMeaning {
+        match self.retried.iter().any(|is_retried| is_retried(reply)) {
+            true => ReplyMeaning::Again { hint: None },
+            false => ReplyMeaning::Done,
+        }
+    }
+}
+
+/// Clients that each call the node with their own number, and never repeat a call.
+pub(crate) struct LocalClients<M: Machine> {
+    settings: ClientSettings,
+    turns: Turns<M>,
+    /// For each client, the number of its calls, and the one that it waits for.
+    calls: Vec<(u64, Option<CallId>)>,
+}
+
+impl<M: Machine> LocalClients<M> {
+    pub(crate) fn new(settings: ClientSettings, turns: Turns<M>) -> Self {
+        Self { settings, turns, calls: vec![(0, None); settings.clients as usize] }
+    }
+
+    fn pause(&self, client: Client, context: &mut ClientContext<'_, M>) {
+        let pause = context.rng().between(Span::micros(1), self.settings.pause.times(2));
+        context.set_alarm(client, pause);
+    }
+}
+
+impl<M: Machine> Workload<M> for LocalClients<M> {
+    fn clients(&self) -> u32 {
+        self.settings.clients
+    }
+
+    fn begin(&mut self, context: &mut ClientContext<'_, M>) {
+        (0..self.settings.clients).for_each(|client| self.pause(Client(client), context));
+    }
+
+    fn on_wake(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
+        let (count, awaited) = &mut self.calls[client.0 as usize];
+        *count += 1;
+        let call = self.turns.next(client, *count, context.rng());
+        let node = NodeId(client.0.try_into().unwrap_or(u8::MAX));
+        *awaited = Some(context.call(client, ProcessId::main(node), call));
+        context.set_alarm(client, self.settings.timeout);
+    }
+
+    fn on_answer(
+        &mut self,
+        client: Client,
+        id: CallId,
+        reply: &M::Reply,
+        context: &mut ClientContext<'_, M>,
+    ) {
+        if self.turns.meaning(client, reply) != ReplyMeaning::Done {
+            context.not_served();
+        }
+        if self.calls[client.0 as usize].1.take_if(|awaited| *awaited == id).is_some() {
+            self.pause(client, context);
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Runs unchanged tokio programs as the nodes of a test, on Linux with glibc. Begin with `Tokio::nodes`; `docs/tokio.md` is
+//! the guide.
+//!
+//! Each life of a node is a runtime on one thread, inside an ordinary machine. The test binary defines the functions of the C
+//! library for clocks, random bytes, sockets and threads. During a step of a node, they reach that node's world.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `simulation`, `node`, `disk` | what tests and programs call |
+//! | `machine` | the steps of a runtime |
+//! | `isolation`, `threads`, `logs` | the thread of a run, those of its programs, and their `tracing` events |
+//! | `c_library` | the replaced functions, and all unsafe code |
+//! | `world`, `net` | what those functions reach |
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
+
+mod c_library;
+mod disk;
+mod isolation;
+mod logs;
+mod machine;
+mod net;
+mod node;
+mod simulation;
+mod threads;
+mod world;
+
+pub use disk::Disk;
+pub use machine::{Program, Shown, Tokio};
+pub use net::packet::Packet;
+pub use node::{Mailbox, Node, Responder, always, has_bug, sometimes};
+pub use simulation::{AsyncMain, TokioKinds};
+
+/// All names that a test of a program needs, in one `use`.
+pub mod prelude {
+    pub use crate::{
+        Disk, Mailbox, Node, Responder, Tokio, TokioKinds, always, has_bug, sometimes,
+    };
+    pub use interregnum_testkit::prelude::*;
+}

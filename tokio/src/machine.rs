@@ -1,0 +1,310 @@
+//! A tokio runtime as a machine. A step hands over one input, and runs the tasks until all of them wait.
+
+use crate::net::Network;
+use crate::net::hosts::Hosts;
+use crate::net::packet::{Content, Packet};
+use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
+use crate::{isolation, threads};
+use interregnum_core::mixed::Erased;
+use interregnum_core::*;
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
+use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::{self, Debug};
+use std::marker::PhantomData;
+use std::num::NonZeroU32;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
+use tokio::sync::oneshot;
+
+/// The traits of the state that a program shows. Each life begins with its default.
+pub trait Shown: Debug + Default + Send + 'static {}
+impl<S: Debug + Default + Send + 'static> Shown for S {}
+
+pub(crate) type Main = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = ()>>> + Send + Sync>;
+
+/// The configuration of a [`Tokio`] node.
+pub struct Program {
+    pub(crate) main: Main,
+    pub(crate) kinds: Vec<(&'static str, NodeSet)>,
+}
+
+impl Debug for Program {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Program")
+    }
+}
+
+/// A node that runs a tokio program. It shows the state `S`, and answers the calls `C` with `R`. It dereferences to that state.
+pub struct Tokio<S: Shown = (), C: MachineData = (), R: MachineData = ()> {
+    process: Process,
+    storage: Storage<Self>,
+    opening: Option<oneshot::Sender<DiskContent>>,
+    /// Each waits until this position of the storage is durable.
+    syncs: VecDeque<(u64, oneshot::Sender<()>)>,
+    /// The time of the machine's timer. It is moved only to an earlier time, because most timeouts are put off again and again.
+    armed: Option<LocalTime>,
+    types: PhantomData<(S, C, R)>,
+}
+
+/// The part that does not depend on types, so that it is compiled once.
+struct Process {
+    runtime: Option<LocalRuntime>,
+    /// `None` while it is in the thread.
+    world: Option<Box<World>>,
+    /// The next timer of the runtime.
+    wakes_at: Option<LocalTime>,
+}
+
+impl Process {
+    fn start(program: &Program, world: World) -> Self {
+        let mut process = Self { runtime: None, world: Some(Box::new(world)), wakes_at: None };
+        let mut builder = Builder::new_current_thread();
+        builder.enable_all().thread_keep_alive(Duration::ZERO).thread_name(threads::BLOCKING);
+        #[cfg(tokio_unstable)]
+        builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
+            &process.world().rng.word().to_le_bytes(),
+        ));
+        process.inside(|runtime| {
+            let runtime = runtime
+                .insert(builder.build_local(LocalOptions::default()).expect("a runtime starts"));
+            world::with(|world| world.has_runtime = true);
+            let main = Arc::clone(&program.main);
+            runtime.spawn_local(async move { main().await });
+        });
+        if !process.world().has_read_clock() {
+            process.world().refuse("reads the real clock. Link the test dynamically with glibc, and with no other simulator");
+        }
+        process
+    }
+
+    fn world(&mut self) -> &mut World {
+        self.world.as_mut().expect("the world is back after each step")
+    }
+
+    fn inside(&mut self, work: impl FnOnce(&mut Option<LocalRuntime>)) {
+        let _watched = isolation::begin_step(self.world().net.hosts.own);
+        world::replace(self.world.take());
+        let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
+        self.world = world::replace(None);
+        if let Err(panic) = result {
+            self.world().failure.get_or_insert(Failure::Panic(panic_message(&*panic).to_owned()));
+        }
+    }
+
+    /// Calls `wake` in the node, and runs the tasks until all of them wait.
+    fn run(&mut self, wake: impl FnOnce()) {
+        let until_idle = std::future::poll_fn(|task| {
+            world::with(|world| match world.step.idle_for {
+                None if world.failure.is_none() => {
+                    world.step.root = Some(task.waker().clone());
+                    Poll::Pending
+                }
+                _ => Poll::Ready(()),
+            })
+        });
+        self.inside(|runtime| {
+            wake();
+            runtime.as_ref().map(|runtime| runtime.block_on(until_idle)).unwrap_or_default();
+        });
+        let idle_for = self.world().step.idle_for.take().filter(|time| *time != Span::MAX);
+        self.wakes_at = idle_for.map(|time| self.world().net.wire.now.after(time));
+    }
+
+    fn enqueue(&mut self, name: Option<&'static str>, origin: Origin, value: Erased) {
+        let (values, permits) = self.world().queue(name);
+        values.push_back((origin, value));
+        let permits = Arc::clone(permits);
+        self.run(|| permits.add_permits(1));
+    }
+
+    fn receive(&mut self, from: NodeId, content: Content) {
+        match content {
+            Content::Request(name, id, value) => {
+                self.enqueue(Some(name), Origin::Node(from, id), value)
+            }
+            Content::Response(id, value) => match self.world().requests.remove(&id) {
+                Some(waiting) => self.run(|| drop(waiting.send(value))),
+                None => self.world().push(Output::Note("no task waits for it any more".to_owned())),
+            },
+            _ => self.world().net.receive(from, &content),
+        }
+    }
+
+    /// Most timers and many packets concern only TCP.
+    fn run_if_needed(&mut self) {
+        let now = self.world().net.wire.now;
+        if self.world().net.has_news() || self.wakes_at.is_some_and(|at| at <= now) {
+            self.run(|| ());
+        }
+    }
+
+    fn end_failed_run(&mut self) {
+        let node = self.world().net.hosts.own;
+        match &self.world().failure {
+            None => {}
+            Some(Failure::Unsupported(what)) => refuse_run(format!("{node} {what}")),
+            Some(Failure::Panic(message)) => {
+                // The message has the place of the first panic, and this is that of the last.
+                drop(take_panic_place());
+                let message = message.clone();
+                self.stop();
+                resume_unwind(Box::new(message))
+            }
+        }
+    }
+
+    /// Runs the destructors in the node. What they do is discarded, as a crash would not run them.
+    fn stop(&mut self) {
+        if self.world.as_ref().is_none_or(|world| world.is_refused()) {
+            // A thread that stays may hold any lock.
+            return std::mem::forget(self.runtime.take());
+        }
+        self.world().is_over = true;
+        self.inside(|runtime| {
+            runtime.take().into_iter().for_each(LocalRuntime::shutdown_background);
+            threads::run_waiting();
+        });
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+#[machine]
+impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
+    type Config = Program;
+    type Message = Packet;
+    type Record = Stored<Option<Erased>, Erased>;
+    type Call = C;
+    type Reply = R;
+
+    fn boot(program: &Program, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
+        let preview = cx.preview();
+        let hosts = Hosts { own: cx.me().node, all: preview.nodes, kinds: program.kinds.clone() };
+        let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
+        let mut world = World {
+            net: Network::new(hosts, cx.life()),
+            preview,
+            rng: SeededRng::new(seed, RandomSource::Workload),
+            splits_writes: seed.is_multiple_of(8),
+            has_runtime: false,
+            has_disk: false,
+            is_over: false,
+            shown: Some(Box::<S>::default()),
+            queues: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            threads: VecDeque::new(),
+            outputs: Vec::new(),
+            failure: None,
+            step: Step::default(),
+        };
+        world.net.wire.now = cx.now();
+        let (storage, process) = (Storage::open(disk, cx), Process::start(program, world));
+        let mut node = Self {
+            process,
+            storage,
+            opening: None,
+            syncs: VecDeque::new(),
+            armed: None,
+            types: PhantomData,
+        };
+        node.process.run(|| ());
+        node.end_step(cx);
+        node
+    }
+
+    fn step(&mut self, _: &Program, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let world = self.process.world();
+        (world.net.wire.now, world.preview, world.step) = (cx.now(), cx.preview(), Step::default());
+        match input {
+            Input::Message { from, message } => self.process.receive(from.node, message.0),
+            Input::Call { id, call } => {
+                self.process.enqueue(None, Origin::Client(id), Erased::new(call))
+            }
+            Input::Timer(()) => {
+                self.armed = None;
+                world.net.on_timer();
+            }
+            _ => drop(self.storage.step(input, cx)),
+        }
+        self.process.run_if_needed();
+        self.end_step(cx);
+    }
+}
+
+impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
+    fn end_step(&mut self, cx: &mut Context<'_, Self>) {
+        loop {
+            self.process.world().collect_packets();
+            let mut outputs = std::mem::take(&mut self.process.world().outputs);
+            outputs.drain(..).for_each(|output| self.pass_on(output, cx));
+            self.process.world().outputs = outputs;
+            self.process.end_failed_run();
+            if let Some(opening) = self.opening.take_if(|_| self.storage.is_ready()) {
+                let content = (self.storage.value().clone(), self.storage.entries().to_vec());
+                self.process.run(|| drop(opening.send(content)));
+            } else if let Some((_, sync)) =
+                self.syncs.pop_front_if(|(at, _)| self.storage.is_durable(*at))
+            {
+                self.process.run(|| _ = sync.send(()));
+            } else {
+                break;
+            }
+        }
+        let net = &self.process.world().net;
+        let (now, next) =
+            (net.wire.now, net.next_timer().into_iter().chain(self.process.wakes_at).min());
+        if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
+            self.armed = Some(next);
+            cx.arm((), Window::exactly(next.since(now).max(Span::micros(1))));
+        }
+    }
+
+    fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
+        match output {
+            Output::Send(to, content) => cx.send(ProcessId::main(to), Packet(content)),
+            Output::Reply(id, reply) => {
+                cx.reply(id, reply.get::<R>().expect("`Node` has the same types").clone())
+            }
+            Output::Assert(Assertion::Always, name, is_true) => cx.always(is_true, name),
+            Output::Assert(_, name, is_true) => cx.sometimes(is_true, name),
+            Output::Bug(name) => _ = cx.has_bug(name),
+            Output::WallClock => _ = cx.wall(),
+            Output::Note(text) => cx.note(format_args!("{text}")),
+            Output::Disk(DiskRequest::Open(opening)) => self.opening = Some(opening),
+            Output::Disk(DiskRequest::Set(value)) => self.storage.set(Some(value), cx),
+            Output::Disk(DiskRequest::Append(entry)) => self.storage.append(entry, cx),
+            Output::Disk(DiskRequest::Truncate(length)) => self.storage.truncate(length, cx),
+            Output::Disk(DiskRequest::DropPrefix(count, value)) => {
+                self.storage.drop_prefix(count, Some(value), cx)
+            }
+            Output::Disk(DiskRequest::Sync(done)) => {
+                self.syncs.push_back((self.storage.sync(cx), done))
+            }
+        }
+    }
+}
+
+impl<S: Shown, C: MachineData, R: MachineData> std::ops::Deref for Tokio<S, C, R> {
+    type Target = S;
+
+    fn deref(&self) -> &S {
+        let shown =
+            self.process.world.as_ref().and_then(|world| world.shown.as_ref()?.downcast_ref());
+        shown.expect("the state is there between steps")
+    }
+}
+
+impl<S: Shown, C: MachineData, R: MachineData> Debug for Tokio<S, C, R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        S::fmt(self, f)
+    }
+}

@@ -1,0 +1,100 @@
+//! Makes a [`Simulation`] of programs.
+
+use crate::isolation::Linux;
+use crate::machine::{Main, Program, Shown, Tokio};
+use crate::node::Node;
+use crate::world::{self, Failure};
+use interregnum_core::{MachineData, Mixed, NodeId};
+use interregnum_testkit::{Condition, NodeKinds, Simulation};
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+/// The function that each life of a node begins with. If it returns an error, the run fails. If it just returns, its tasks go
+/// on.
+#[diagnostic::on_unimplemented(
+    note = "a program is an `async fn(node: Node<..>)` that returns nothing or a `Result<(), _>`"
+)]
+pub trait AsyncMain<S, C, R>: Fn(Node<S, C, R>) -> Self::Future + Send + Sync + 'static {
+    /// The future that the function returns.
+    type Future: Future<Output: Condition> + 'static;
+}
+
+impl<S, C, R, F: Future<Output: Condition> + 'static, M> AsyncMain<S, C, R> for M
+where
+    M: Fn(Node<S, C, R>) -> F + Send + Sync + 'static,
+{
+    type Future = F;
+}
+
+fn erased<S, C, R>(main: impl AsyncMain<S, C, R>) -> Main {
+    if !cfg!(tokio_unstable) {
+        panic!(
+            "without `--cfg tokio_unstable`, no seed decides the order in `select!`. Add it to RUSTFLAGS if that is set, or else \
+             write into .cargo/config.toml:\n[build]\nrustflags = [\"--cfg\", \"tokio_unstable\"]"
+        );
+    }
+    crate::logs::dispatch();
+    Arc::new(move || {
+        let running = main(Node(PhantomData));
+        Box::pin(async {
+            let Some(error) = running.await.violation() else { return };
+            let failure = Failure::Panic(format!("the program ended with an error: {error}"));
+            world::with(|world| _ = world.failure.get_or_insert(failure));
+        })
+    })
+}
+
+fn configuration(main: Main) -> impl Fn(NodeId, &NodeKinds) -> Program {
+    move |_, kinds| Program { main: Arc::clone(&main), kinds: kinds.iter().collect() }
+}
+
+impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
+    /// Begins a test in which all nodes run the same program.
+    pub fn nodes(count: u8, main: impl AsyncMain<S, C, R>) -> Simulation<Self> {
+        let main = erased(main);
+        let program =
+            move |_, founders| Program { main: Arc::clone(&main), kinds: vec![("node", founders)] };
+        Simulation::new(count, program).operating_system(Linux::new())
+    }
+
+    /// Begins a test with several kinds of nodes, like [`Simulation::of_kind`]. [`TokioKinds`] adds the others.
+    pub fn of_kind(
+        name: &'static str,
+        count: u8,
+        main: impl AsyncMain<S, C, R>,
+    ) -> Simulation<Mixed<Self>> {
+        Simulation::<Self>::of_kind(name, count, configuration(erased(main)))
+            .operating_system(Linux::new())
+    }
+}
+
+/// Adds further programs to a test. The name of a kind is also a host name for its nodes, and `name-0` for the first one.
+pub trait TokioKinds {
+    /// Like [`Simulation::kind`].
+    #[must_use]
+    fn tokio_kind<S: Shown, C: MachineData, R: MachineData>(
+        self,
+        name: &'static str,
+        count: u8,
+        main: impl AsyncMain<S, C, R>,
+    ) -> Self;
+
+    /// Like [`Simulation::service`].
+    #[must_use]
+    fn tokio_service<S: Shown>(self, name: &'static str, main: impl AsyncMain<S, (), ()>) -> Self;
+}
+
+impl<T: Shown, U: MachineData, V: MachineData> TokioKinds for Simulation<Mixed<Tokio<T, U, V>>> {
+    fn tokio_kind<S: Shown, C: MachineData, R: MachineData>(
+        self,
+        name: &'static str,
+        count: u8,
+        main: impl AsyncMain<S, C, R>,
+    ) -> Self {
+        self.kind::<Tokio<S, C, R>>(name, count, configuration(erased(main)))
+    }
+
+    fn tokio_service<S: Shown>(self, name: &'static str, main: impl AsyncMain<S, (), ()>) -> Self {
+        self.service::<Tokio<S>>(name, configuration(erased(main)))
+    }
+}

@@ -1,0 +1,61 @@
+//! Tests of small programs. All have one type of node, because each type compiles the simulator anew.
+#![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
+
+mod faults;
+mod refusals;
+mod repeatable;
+mod sockets;
+
+use interregnum_tokio::AsyncMain;
+use interregnum_tokio::prelude::*;
+use std::io::{self, ErrorKind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::time::timeout;
+
+/// The nodes show what they have seen.
+type Seen = Vec<String>;
+type Test = Simulation<Tokio<Seen>>;
+
+fn see(node: Node<Seen>, value: impl std::fmt::Debug) {
+    node.show(|seen| seen.push(format!("{value:?}")));
+}
+
+fn kind<T>(result: io::Result<T>) -> Result<T, ErrorKind> {
+    result.map_err(|error| error.kind())
+}
+
+async fn sleep(millis: u64) {
+    tokio::time::sleep(Duration::from_millis(millis)).await;
+}
+
+/// Requires that n0 has seen exactly this in the end.
+fn seeing(count: u8, main: impl AsyncMain<Seen, (), ()>, expected: &[&str]) -> Test {
+    let expected = expected.join("; ");
+    let has_seen = move |cluster: Cluster<'_, Tokio<Seen>>| {
+        cluster.get(NodeId(0)).unwrap().join("; ") == expected
+    };
+    Tokio::nodes(count, main).needs_all_nodes().random_faults([]).eventually(
+        "seen",
+        Span::secs(2000),
+        has_seen,
+    )
+}
+
+#[track_caller]
+fn failure(test: Test, parts: &[&str]) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| test.assert_holds(0..200))).unwrap_err();
+    let message = *panic.downcast::<String>().unwrap();
+    parts.iter().for_each(|part| assert!(message.contains(part), "no `{part}` in: {message}"));
+    message
+}
+
+/// Runs a test in a process of its own, and returns its output.
+fn output_of(test: &str, variables: &[(&str, &str)]) -> String {
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    let output =
+        command.args([test, "--nocapture"]).envs(variables.iter().copied()).output().unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}

@@ -1,0 +1,91 @@
+//! What cannot be simulated ends the test with its cause.
+
+use super::*;
+use std::sync::mpsc::channel;
+use tokio::task::spawn_blocking;
+
+#[track_caller]
+fn refused<F: Future + 'static>(
+    expected: &str,
+    program: impl Fn() -> F + Copy + Send + Sync + 'static,
+) {
+    failure(seeing(2, move |_| async move { drop(program().await) }, &[]), &[expected]);
+}
+
+#[test]
+fn nothing_reaches_the_real_computer() {
+    const FILE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/never-written");
+    refused("changes the real file", async || std::fs::write(FILE, "x").unwrap());
+    assert!(!std::fs::exists(FILE).unwrap());
+    refused("unknown host `nod`; did you mean `node`?", async || {
+        tokio::net::lookup_host("nod:80").await.is_ok()
+    });
+    refused("starts a process", async || std::process::Command::new("true").status());
+    refused("blocking socket", async || {
+        std::net::TcpListener::bind("127.0.0.1:0").unwrap().accept()
+    });
+    refused("Use TCP or UDP", async || tokio::net::UnixDatagram::unbound());
+    refused("a runtime of its own", async || {
+        tokio::runtime::Builder::new_current_thread().enable_all().build()
+    });
+}
+
+#[test]
+fn nothing_waits_in_real_time() {
+    refused("tokio::time::sleep", async || std::thread::sleep(Duration::MAX));
+    refused("tokio::time::sleep", async || {
+        std::thread::spawn(|| std::thread::sleep(Duration::MAX)).join()
+    });
+    refused("a thread that waits", async || {
+        let (_sender, receiver) = channel::<()>();
+        spawn_blocking(move || receiver.recv()).await
+    });
+    refused("without end", async || {
+        loop {
+            tokio::task::yield_now().await
+        }
+    });
+    refused("without end", async || {
+        let start = std::time::Instant::now();
+        while start.elapsed().as_secs() < 5 {}
+    });
+}
+
+#[test]
+fn nodes_share_no_channel() {
+    static SHARED: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    refused("must share nothing", async || {
+        SHARED.notify_waiters();
+        SHARED.notified().await;
+    });
+}
+
+#[test]
+fn a_panic_in_any_task_fails_the_run() {
+    refused("n0: lost, at tokio/tests/programs/refusals.rs:", async || {
+        drop(tokio::spawn(async { panic!("lost") }))
+    });
+    refused("n0: lost, at tokio/tests/programs/refusals.rs:", async || {
+        drop(spawn_blocking(|| panic!("lost")))
+    });
+    failure(
+        seeing(1, async |_| Err("no luck"), &[]),
+        &["the program ended with an error: no luck"],
+    );
+}
+
+#[test]
+fn a_task_that_never_yields_ends_the_process() {
+    if std::env::var("INTERREGNUM_STEP_SECONDS").is_ok() {
+        refused("no message", async || {
+            loop {
+                std::hint::spin_loop()
+            }
+        });
+    }
+    let output = output_of("never_yields", &[("INTERREGNUM_STEP_SECONDS", "1")]);
+    assert!(
+        output.contains("a task of n0 has not yielded") && output.contains("INTERREGNUM_SEED="),
+        "{output}"
+    );
+}

@@ -1,0 +1,112 @@
+//! One seed gives one run, and runs leave nothing behind.
+
+use super::*;
+use interregnum_sim::registry::PreparedScenario;
+use std::collections::{BTreeSet, HashSet};
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Sends everything that usually differs between two runs.
+async fn restless(node: Node<Seen>) -> io::Result<()> {
+    static FIRST_USE: LazyLock<HashSet<u8>> = LazyLock::new(HashSet::new);
+    let socket = UdpSocket::bind("0.0.0.0:9").await?;
+    tokio::spawn(tokio::signal::ctrl_c());
+    loop {
+        let mixed = || {
+            (
+                FIRST_USE.len(),
+                (0..9).collect::<HashSet<u8>>(),
+                rand::random::<u8>(),
+                std::time::SystemTime::now(),
+            )
+        };
+        let branch = tokio::select! { () = sleep(500) => 1, () = sleep(500) => 2 };
+        tracing::debug!("{:?}", mixed());
+        tracing::info!(branch, "sends");
+        let threads =
+            (tokio::task::spawn_blocking(mixed).await?, std::thread::spawn(mixed).join().unwrap());
+        let text = format!(
+            "{:?}",
+            (branch, mixed(), threads, std::time::Instant::now(), std::process::id())
+        );
+        socket.send_to(text.as_bytes(), "n0:9").await?;
+        node.show(|seen| *seen = vec![text]);
+    }
+}
+
+fn prepared(test: Test) -> impl std::ops::Deref<Target = dyn PreparedScenario> {
+    let mut scenario = None;
+    register(test.scenario(|own| scenario = Some(own.clone()))).prepare(&scenario.unwrap()).unwrap()
+}
+
+#[test]
+fn fingerprints_are_the_same_in_any_order_and_with_a_trace() {
+    let runs = prepared(Tokio::nodes(2, restless));
+    let fingerprints = BTreeSet::from_iter((0..20).map(|seed| runs.run(seed).fingerprint));
+    assert_eq!(
+        fingerprints,
+        (0..20).rev().map(|seed| runs.trace(seed, &mut |_| ()).fingerprint).collect()
+    );
+    assert_eq!(fingerprints.len(), 20);
+    println!("\nall: {}", Fingerprint::of(&fingerprints));
+}
+
+#[test]
+fn another_process_with_logs_makes_the_same_runs() {
+    let [quiet, loud] =
+        ["", "debug"].map(|level| output_of("fingerprints_are", &[("INTERREGNUM_LOG", level)]));
+    let all = quiet.lines().find(|line| line.starts_with("all: ")).unwrap();
+    assert!(
+        loud.contains(all) && loud.contains(" n1 DEBUG") && !quiet.contains("DEBUG"),
+        "{quiet}"
+    );
+}
+
+#[test]
+fn steps_show_logs_and_the_first_difference() {
+    let silent = Tokio::nodes(1, restless)
+        .invariant("silent", (), |(), cluster| cluster.all(|it| it.is_empty()));
+    failure(silent, &["logs `sends branch="]);
+    static COUNT: AtomicU64 = AtomicU64::new(0);
+    let counting = async |_| {
+        Mailbox::<u64>::new("count").send(NodeId(0), COUNT.fetch_add(1, Ordering::Relaxed))
+    };
+    failure(seeing(1, counting, &[]), &["repeatable violated", "sent"]);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn many_runs_leak_nothing() {
+    // Other tests of this process have threads, too.
+    if std::env::var("ALONE").is_err() {
+        let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+        assert!(
+            command
+                .args(["--ignored", "leak_nothing", "--nocapture"])
+                .env("ALONE", "1")
+                .status()
+                .unwrap()
+                .success()
+        );
+    } else {
+        let runs = prepared(Tokio::nodes(2, restless).lasting(Span::secs(1)));
+        let [before, after] = [0..500, 500..10_500].map(|seeds| {
+            seeds.for_each(|seed| drop(runs.run(seed)));
+            std::thread::sleep(Duration::from_millis(200));
+            let pages = std::fs::read_to_string("/proc/self/statm")
+                .unwrap()
+                .split(' ')
+                .nth(1)
+                .unwrap()
+                .parse::<u64>()
+                .unwrap();
+            (
+                ["task", "fd"]
+                    .map(|it| std::fs::read_dir(format!("/proc/self/{it}")).unwrap().count()),
+                pages,
+            )
+        });
+        println!("threads, descriptors and pages: {before:?} and then {after:?}");
+        assert!(after.0 == before.0 && after.1 < before.1 + 500);
+    }
+}
