@@ -222,7 +222,12 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
     }
 
     fn step(&mut self, _: &Program, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let was_woken =
+            self.process.runtime.as_ref().is_some_and(|it| it.metrics().global_queue_depth() > 0);
         let world = self.process.world();
+        if was_woken {
+            world.refuse("has a task that was woken from outside. Nodes must share nothing, not even in a `static`");
+        }
         (world.net.wire.now, world.preview, world.step) = (cx.now(), cx.preview(), Step::default());
         match input {
             Input::Message { from, message } => self.process.receive(from.node, message.0),

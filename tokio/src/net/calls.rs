@@ -39,7 +39,7 @@ impl Network {
     }
 
     pub(crate) fn socket(&mut self, descriptor: c_int) -> Result<&mut Socket, Error> {
-        let text = "uses a socket or wakes a task of another node or life. Nodes must share nothing, not even in a `static`";
+        let text = "uses a socket of another node or life. Nodes must share nothing, not even in a `static`";
         self.sockets.get_mut(&descriptor).ok_or_else(|| text.to_owned().into())
     }
 
