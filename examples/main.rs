@@ -5,6 +5,7 @@ mod lease;
 mod numbers;
 mod raft;
 mod register;
+mod store_lease;
 mod two_phase_commit;
 
 #[test]

@@ -19,7 +19,7 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 17] = [
+const DOCUMENTS: [&str; 18] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -34,6 +34,7 @@ const DOCUMENTS: [&str; 17] = [
     "docs/reports.md",
     "docs/scenarios.md",
     "docs/speed.md",
+    "docs/stores.md",
     "docs/systems.md",
     "docs/tokio.md",
     "docs/your-own-protocol.md",
@@ -268,11 +269,18 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let source = ["protocol", "server", "system"]
         .map(|name| read(&format!("template/src/{name}.rs")))
         .concat();
-    let examples = ["election", "lease", "numbers", "payments", "raft", "two_phase_commit"];
+    let examples =
+        ["election", "lease", "numbers", "payments", "raft", "store_lease", "two_phase_commit"];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
-    let guide = ["README.md", "docs/your-own-protocol.md", "docs/systems.md", "docs/tokio.md"]
-        .map(read)
-        .concat();
+    let guide = [
+        "README.md",
+        "docs/your-own-protocol.md",
+        "docs/systems.md",
+        "docs/tokio.md",
+        "docs/stores.md",
+    ]
+    .map(read)
+    .concat();
     let blocks = guide.split("```rust\n").skip(1).filter_map(|rest| rest.split_once("```"));
     let blocks: Vec<_> = blocks.map(|(block, _)| block).collect();
     assert!(blocks.len() > 3, "{blocks:?}");

@@ -59,6 +59,7 @@
 //! | modules | content |
 //! | --- | --- |
 //! | [`storage`] | a durable value and a durable log; most machines need nothing else of their disks |
+//! | [`store`] | the messages of an object store |
 //! | [`copies`], [`starts`] | a record in two copies; the number of a node's starts |
 //! | [`reply_count`] | counts the replies of distinct nodes, for majorities |
 //! | [`layers`], [`mixed`] | machines inside other machines; a different machine on each node |
@@ -108,6 +109,7 @@ pub mod mixed;
 pub mod reply_count;
 pub mod starts;
 pub mod storage;
+pub mod store;
 
 // Protocols.
 #[cfg(feature = "disk-paxos")]

@@ -19,6 +19,8 @@ pub(crate) struct Coverage {
     exercised: BTreeMap<String, u64>,
     /// For each kind of fault that was planned, the number of faults with an effect.
     effects: BTreeMap<String, u64>,
+    /// How often machines have reported each probe. A store reports its faults.
+    probes: BTreeMap<String, u64>,
     reads_wall_clock: bool,
     inconclusive_count: u64,
     /// The number of those that a limit has cut short, so that they could hide a failure.
@@ -36,6 +38,7 @@ impl Coverage {
             event_count: 0,
             exercised: BTreeMap::new(),
             effects: BTreeMap::new(),
+            probes: BTreeMap::new(),
             reads_wall_clock: false,
             inconclusive_count: 0,
             unfinished_count: 0,
@@ -48,6 +51,10 @@ impl Coverage {
         self.seeds.count += 1;
         self.event_count += outcome.events;
         self.reads_wall_clock |= outcome.counts.contains_key(WALL_CLOCK_READ);
+        for (name, count) in &outcome.counts {
+            let Some(probe) = name.strip_prefix("probe:") else { continue };
+            *self.probes.entry(probe.to_owned()).or_default() += count;
+        }
         for faults in &outcome.faults {
             *self.effects.entry(faults.kind.clone()).or_default() += faults.bit;
         }
@@ -99,6 +106,7 @@ impl Coverage {
                 .map(|count| format!("{kind:?} {}", format_number(count)))
         };
         add("faults with an effect", ChaosKind::ALL.iter().filter_map(counted).collect());
+        add("reached", self.probes.iter().map(|(name, count)| format!("{name} {count}")).collect());
         let has_drift = scenario.clocks.rate_ppm > 0;
         let kinds_with = |wanted| {
             let kinds = ChaosKind::ALL.iter().filter(|kind| effects(kind) == wanted);

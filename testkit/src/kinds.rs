@@ -50,6 +50,15 @@ impl<M: Machine> Simulation<Mixed<M>> {
         self.with_kind::<K>(kind, config)
     }
 
+    /// Names the faults that services ask for with `Context::has_fault`, in place of those named before. They are drawn at
+    /// random, unless the kind `Loss` is left out.
+    pub fn service_faults(self, classes: impl IntoIterator<Item = &'static str>) -> Self {
+        Self {
+            classes: Vec::from_iter(std::iter::once(self.classes[0]).chain(classes)).leak(),
+            ..self
+        }
+    }
+
     /// Heals at least this many nodes of a kind after the faults, instead of a majority.
     ///
     /// # Panics

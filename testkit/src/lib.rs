@@ -7,6 +7,7 @@
 //! | `simulation`, `kinds`, `faults` | the methods that describe a test |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | [`store`] | an object store as a service |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
 //! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
 //! | `explanation` | reduces a failure, and writes its page |
@@ -22,6 +23,7 @@ mod kinds;
 mod reply_checks;
 mod simulation;
 mod state_checks;
+pub mod store;
 mod system;
 mod verdict;
 

@@ -9,9 +9,10 @@ use interregnum_sim::check::{
 };
 use interregnum_sim::cluster::OperatingSystem;
 use interregnum_sim::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, MemberChange, Scenario, suggest_name,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, MemberChange, MessageFilter, Scenario,
+    suggest_name,
 };
-use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, Workload};
+use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -138,6 +139,9 @@ pub struct Simulation<M: Machine> {
     /// `None` if the first failure ends the test.
     pub(crate) known_failures: Option<Vec<&'static str>>,
     pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
+    /// The classes that faults can name: `old-replies`, and then those of services.
+    pub(crate) classes: &'static [&'static str],
+    pub(crate) seam_finder: Option<SeamFinder<M>>,
     pub(crate) has_local_clients: bool,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
@@ -208,6 +212,8 @@ impl<M: Machine> Simulation<M> {
             connection_news: None,
             known_failures: None,
             operating_system: None,
+            classes: &[MessageFilter::OLD_REPLIES],
+            seam_finder: None,
             has_local_clients: false,
             has_ordered_links: false,
             needs_all_nodes: false,

@@ -63,7 +63,7 @@ impl<'a, M: Machine> Cluster<'a, M> {
     fn failure(self, counts: &mut PropertyCounts, description: String) -> Failure {
         let with_state = |failure: Failure, node| {
             let state = self.get(node).map_or("is down".to_owned(), |machine| shortened(machine));
-            failure.because(self.view.now(), node, state)
+            if state == "()" { failure } else { failure.because(self.view.now(), node, state) }
         };
         self.visible.iter().fold(counts.violation(description), with_state)
     }

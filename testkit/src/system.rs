@@ -4,10 +4,8 @@ use crate::clients::{LocalClients, Turns};
 use crate::simulation::Simulation;
 use interregnum_sim::cluster::{OperatingSystem, Readiness};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{
-    ExpectedResult, MessageFilter, Scenario, SeamTrigger, to_formatted_json,
-};
-use interregnum_sim::system::{NewsMessage, NodeKind};
+use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
+use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -22,7 +20,8 @@ impl<M: Machine> System for Simulation<M> {
     const ID: &'static str = "simulation";
     const ABOUT: &'static str = "a protocol with its test";
 
-    const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
+    const SEAMS: &'static [&'static str] =
+        &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
 
     fn seam(event: &Event<'_, M>) -> Option<&'static str> {
         match event {
@@ -33,7 +32,15 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn listed_classes(&self) -> &'static [&'static str] {
-        if self.has_ordered_links { &[] } else { &[MessageFilter::OLD_REPLIES] }
+        if self.has_ordered_links { self.service_faults() } else { self.classes }
+    }
+
+    fn service_faults(&self) -> &'static [&'static str] {
+        &self.classes[1..]
+    }
+
+    fn seam_finder(&self) -> SeamFinder<M> {
+        self.seam_finder.unwrap_or(Self::seam)
     }
 
     fn has_local_calls(&self) -> bool {

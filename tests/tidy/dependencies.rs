@@ -71,7 +71,7 @@ fn dependencies_follow_the_layers() {
     let mut problems = Vec::new();
     for package in &packages {
         for dependency in &package.dependencies {
-            let is_member = members.contains(&&*dependency.name);
+            let is_member = members.contains(&&*dependency.name) && dependency.name != package.name;
             if is_member && !may_depend(&package.name, dependency) {
                 problems.push(format!("{} depends on {}", package.name, dependency.name));
             }

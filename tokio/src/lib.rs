@@ -6,7 +6,7 @@
 //!
 //! | module | holds |
 //! | --- | --- |
-//! | `simulation`, `node`, `disk` | what tests and programs call |
+//! | `simulation`, `node`, `disk`, `store` | what tests and programs call |
 //! | `machine` | the steps of a runtime |
 //! | `isolation`, `threads`, `logs` | the thread of a run, those of its programs, and their `tracing` events |
 //! | `c_library` | the replaced functions, and all unsafe code |
@@ -22,6 +22,8 @@ mod machine;
 mod net;
 mod node;
 mod simulation;
+#[cfg(feature = "object_store")]
+mod store;
 mod threads;
 mod world;
 

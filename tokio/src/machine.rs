@@ -2,10 +2,11 @@
 
 use crate::net::Network;
 use crate::net::hosts::Hosts;
-use crate::net::packet::{Content, Packet};
+use crate::net::packet::{Content, Id, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
 use crate::{isolation, threads};
 use interregnum_core::mixed::Erased;
+use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
@@ -131,6 +132,12 @@ impl Process {
                 Some(waiting) => self.run(|| drop(waiting.send(value))),
                 None => self.world().push(Output::Note("no task waits for it any more".to_owned())),
             },
+            Content::Store(message) => {
+                let StoreMessage::Answer(RequestId(life, count), answer) = *message else { return };
+                if let Some(waiting) = self.world().requests.remove(&Id(life, count)) {
+                    self.run(|| drop(waiting.send(Erased::new(answer))));
+                }
+            }
             _ => self.world().net.receive(from, &content),
         }
     }

@@ -115,7 +115,8 @@ impl<T: MachineData, R: MachineData> Mailbox<T, R> {
 
     /// Sends a request, and waits for its response. That may never come, so use `tokio::time::timeout`.
     pub async fn call(&self, to: NodeId, request: T) -> R {
-        call(to, |id| Content::Request(self.0, Some(id), Erased::new(request))).await
+        let (id, request) = (world::with(|world| world.net.new_id()), Erased::new(request));
+        call(to, id, Content::Request(self.0, Some(id), request)).await
     }
 
     /// Waits for the next message to this node. If the wait is cancelled, no message is lost.
@@ -124,7 +125,7 @@ impl<T: MachineData, R: MachineData> Mailbox<T, R> {
     }
 }
 
-pub(crate) async fn call<R: MachineData>(to: NodeId, request: impl FnOnce(Id) -> Content) -> R {
+pub(crate) async fn call<R: MachineData>(to: NodeId, id: Id, request: Content) -> R {
     struct Waiting(Id);
     impl Drop for Waiting {
         fn drop(&mut self) {
@@ -133,9 +134,8 @@ pub(crate) async fn call<R: MachineData>(to: NodeId, request: impl FnOnce(Id) ->
     }
     let (sender, response) = tokio::sync::oneshot::channel();
     let _waiting = world::with(|world| {
-        let id = world.net.new_id();
         world.requests.insert(id, sender);
-        world.push(Output::Send(to, request(id)));
+        world.push(Output::Send(to, request));
         Waiting(id)
     });
     typed(&response.await.expect("the world outlives its tasks"))

@@ -1,7 +1,7 @@
 //! Describes the faults that came before a failure.
 
 use super::evidence::last_lines;
-use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_core::{NodeId, NodeSet, Span, store};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
@@ -48,7 +48,17 @@ pub(super) fn of_file(
 }
 
 fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> String {
+    let class = fault
+        .loss
+        .as_ref()
+        .and_then(|loss| Some((loss.only.as_ref()?.class.as_deref()?, loss.ratio)));
     let what = match change {
+        None if let Some((class, ratio)) =
+            class.filter(|it| store::faults::ALL.contains(&it.0)) =>
+        {
+            let length = fault.lasts.map(|time| format!(", for {time}")).unwrap_or_default();
+            format!("{} on {whom}{length}, ratio {ratio}", class.replace('-', " "))
+        }
         Some(change) if change.switch_off => {
             format!("change of members to {whom}, then the removed nodes are switched off")
         }

@@ -80,7 +80,7 @@ impl<'s, 't> Search<'s, 't> {
                 .lines
                 .iter()
                 .map(|line| &*line.what)
-                .chain(step.notes())
+                .chain(step.notes().chain(step.retold()))
                 .flat_map(names_in)
                 .collect();
             own.iter().for_each(|name| steps_by_name.entry(name.clone()).or_default().push(index));
@@ -133,7 +133,9 @@ impl<'s, 't> Search<'s, 't> {
                 .is_some_and(|it| it.latest_change == Some(index));
             let explains_state = (lasting.count() > 0 || is_latest) && is_involved(step.actor());
             // In a reduced run, each fault is needed. So is probably each message that one has touched.
-            let is_odd = step.arrival.is_some() && step.changes_state() || step.has_bug();
+            let is_odd = step.arrival.is_some() && step.changes_state()
+                || step.has_bug()
+                || step.retold().is_some() && step.has(Kind::Probe);
             let reasons = [
                 (is_odd, 3 * HOP / 2),
                 (explains_state, 2 * HOP),

@@ -62,6 +62,10 @@ impl<'t> TraceStep<'t> {
         self.lines.iter().flat_map(|line| &line.notes).map(String::as_str)
     }
 
+    pub(super) fn retold(&self) -> Option<&'t str> {
+        self.lines.iter().find_map(|line| line.retold.as_deref())
+    }
+
     /// Returns true if only messages that print as nothing came and went.
     pub(super) fn is_silent(&self) -> bool {
         self.lines
@@ -192,7 +196,7 @@ impl<'t> Steps<'t> {
         delays.sort_unstable();
         let late = MIN_LATE_NS.max(delays.get(delays.len() / 2).unwrap_or(&0).saturating_mul(5));
         let mut links = BTreeMap::<_, BTreeSet<u64>>::new();
-        for step in &mut self.all {
+        for step in self.all.iter_mut().filter(|step| !step.first().is_silent()) {
             step.arrival = (delay(step) > Some(late)).then_some(Arrival::Late);
             let Some(sent) = step.first().cause.filter(|_| step.kind == Kind::Delivered) else {
                 continue;

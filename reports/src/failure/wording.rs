@@ -65,6 +65,11 @@ impl Narrator<'_, '_> {
         followed: &BTreeSet<u64>,
         tells_timer: &dyn Fn(&str) -> bool,
     ) -> String {
+        if let Some(words) = step.retold() {
+            let is_lost = step.lines.iter().any(|line| !self.loss(line).is_empty());
+            let words = String::from_iter(words.chars().take(2 * MAX_NOTE_CHARS).map(printable));
+            return words + if is_lost { " (its message does not arrive)" } else { "" };
+        }
         let mut effects = self.phrases(step, followed, false);
         if effects.concat().len() > MAX_STEP_CHARS {
             effects = self.phrases(step, followed, true);

@@ -37,7 +37,7 @@ pub(crate) trait Driver<M: Machine> {
     fn is_traced(&self) -> bool {
         false
     }
-    fn note(&mut self, _: std::fmt::Arguments<'_>) {}
+    fn note(&mut self, _: std::fmt::Arguments<'_>, _is_whole_step: bool) {}
     /// Returns the fault of this class that hits the link between these nodes now.
     fn fault_of_class(&mut self, _class: &str, _ends: [NodeId; 2]) -> Option<u32> {
         None

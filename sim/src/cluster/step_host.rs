@@ -73,9 +73,9 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         preview
     }
 
-    fn note(&mut self, words: std::fmt::Arguments<'_>) {
+    fn note(&mut self, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
         if self.cluster.processes[self.process_index].is_up {
-            self.driver.note(words);
+            self.driver.note(words, is_whole_step);
         }
     }
 

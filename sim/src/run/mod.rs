@@ -200,7 +200,7 @@ impl<'r, S: System> Run<'r, S> {
         (observers.ends_claims, observers.parts) = (S::ends_claims, system.parts());
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
-        (timeline.class_of, timeline.seam_of) = (S::message_class, S::seam);
+        (timeline.class_of, timeline.seam_of) = (S::message_class, system.seam_finder());
         timeline.has_local_calls = system.has_local_calls();
         let ordered_links = || OrderedLinks::new(plan.calm_at, plan.network.delay.longest());
         timeline.ordered_links = system.has_ordered_links().then(ordered_links);

@@ -267,6 +267,7 @@ impl TracedEvent {
             sent_at_ns: None,
             has_bug: false,
             notes: Vec::new(),
+            retold: None,
         })
     }
 

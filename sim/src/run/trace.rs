@@ -48,7 +48,7 @@ pub trait Recorder: Send {
     fn take_bug(&mut self, line: u64) {}
 
     /// Takes the words that a machine has noted after this line.
-    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>) {}
+    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>, is_whole_step: bool) {}
 
     /// Takes the faults that have begun, at the end of the run.
     fn take_faults(&mut self, faults: Vec<TracedFault>) {}
@@ -168,13 +168,14 @@ impl<'r, M: Machine> Tracer<'r, M> {
             sent_at_ns,
             has_bug: false,
             notes: Vec::new(),
+            retold: None,
             value,
         });
         self.recorder.take_name(line_number, EventName::of(event, now));
     }
 
-    pub(crate) fn note(&mut self, words: std::fmt::Arguments<'_>) {
-        self.recorder.take_note(self.line_count.saturating_sub(1), words);
+    pub(crate) fn note(&mut self, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
+        self.recorder.take_note(self.line_count.saturating_sub(1), words, is_whole_step);
     }
 
     fn report_bug(&mut self, cluster: &Cluster<M>) {

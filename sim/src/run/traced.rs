@@ -22,6 +22,8 @@ pub struct TracedEvent {
     pub has_bug: bool,
     /// What the machine has noted between this event and the next.
     pub notes: Vec<String>,
+    /// The machine's own words for the whole step.
+    pub retold: Option<String>,
     pub(super) value: Range<usize>,
 }
 

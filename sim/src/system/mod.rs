@@ -36,6 +36,9 @@ use std::sync::Arc;
 pub use tuning::{Recommendation, RunTotals, TimingFigure};
 pub use workload::*;
 
+/// The type of [`System::seam`].
+pub type SeamFinder<M> = fn(&Event<'_, M>) -> Option<&'static str>;
+
 /// Makes a message of the news about a connection.
 pub type NewsMessage<M> = fn(ConnectionNews) -> <M as Machine>::Message;
 
@@ -65,7 +68,7 @@ pub struct EndOfClaims {
 ///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
 ///   [`targets_with_argument`](Self::targets_with_argument), [`wrong_argument`](Self::wrong_argument).
 /// - **Messages, records and seams as targets:** [`MESSAGE_CLASSES`](Self::MESSAGE_CLASSES),
-///   [`listed_classes`](Self::listed_classes),
+///   [`listed_classes`](Self::listed_classes), [`service_faults`](Self::service_faults), [`seam_finder`](Self::seam_finder),
 ///   [`message_class`](Self::message_class), [`RECORD_KINDS`](Self::RECORD_KINDS), [`record_kind`](Self::record_kind),
 ///   [`SEAMS`](Self::SEAMS), [`seam`](Self::seam).
 /// - **The limits of claims:** [`chunk`](Self::chunk), [`holds_beyond`](Self::holds_beyond),
@@ -268,6 +271,11 @@ pub trait System: Send + Sync + 'static {
         Self::MESSAGE_CLASSES
     }
 
+    /// Returns those of `listed_classes` that services ask for with `Context::has_fault`. Random faults draw them.
+    fn service_faults(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Returns the class of a message, one of `MESSAGE_CLASSES`.
     fn message_class(message: &<Self::Process as Machine>::Message) -> &'static str {
         ""
@@ -291,6 +299,11 @@ pub trait System: Send + Sync + 'static {
     #[doc(alias = "failpoint")]
     fn seam(event: &Event<'_, Self::Process>) -> Option<&'static str> {
         None
+    }
+
+    /// Returns the function `seam`. Override it if that depends on the value.
+    fn seam_finder(&self) -> SeamFinder<Self::Process> {
+        Self::seam
     }
 
     // The limits of claims

@@ -1,7 +1,8 @@
 //! The messages between nodes. They print as a program would see them, and those that it cannot see print as nothing.
 
 use interregnum_core::mixed::Erased;
-use interregnum_core::{Fingerprint, FingerprintHasher, Life, StableHash};
+use interregnum_core::store::StoreMessage;
+use interregnum_core::{Contains, Fingerprint, FingerprintHasher, Life, StableHash};
 use std::fmt::{self, Debug};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -29,6 +30,7 @@ pub(crate) enum Content {
     /// A value for the mailbox with this name. With an id, the sender waits for a response.
     Request(&'static str, Option<Id>, Erased),
     Response(Id, Erased),
+    Store(Box<StoreMessage>),
 }
 
 #[derive(Clone, Copy, StableHash)]
@@ -107,6 +109,20 @@ impl Content {
     }
 }
 
+impl Contains<StoreMessage> for Packet {
+    fn lower(message: StoreMessage) -> Self {
+        Self(Content::Store(Box::new(message)))
+    }
+
+    fn into_lower(self) -> Result<StoreMessage, Self> {
+        if let Content::Store(message) = self.0 { Ok(*message) } else { Err(self) }
+    }
+
+    fn as_lower(&self) -> Option<&StoreMessage> {
+        if let Content::Store(message) = &self.0 { Some(message) } else { None }
+    }
+}
+
 impl StableHash for Bytes {
     fn fold(&self, into: &mut FingerprintHasher) {
         into.add_bytes(&self.0);
@@ -166,6 +182,7 @@ impl Debug for Packet {
             }
             Content::Tcp(..) | Content::Exited(_) => Ok(()),
             Content::Udp { ports, bytes, .. } => write!(f, "{bytes:?} on UDP {ports:?}"),
+            Content::Store(message) => message.fmt(f),
             Content::Request(.., value) | Content::Response(_, value) => value.fmt(f),
         }
     }

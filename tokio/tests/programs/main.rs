@@ -1,10 +1,11 @@
-//! Tests of small programs. All have one type of node, because each type compiles the simulator anew.
+//! Tests of small programs. They have few types of nodes, because each type compiles the simulator anew.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
 mod faults;
 mod refusals;
 mod repeatable;
 mod sockets;
+mod store;
 
 use interregnum_tokio::AsyncMain;
 use interregnum_tokio::prelude::*;
@@ -45,7 +46,7 @@ fn seeing(count: u8, main: impl AsyncMain<Seen, (), ()>, expected: &[&str]) -> T
 }
 
 #[track_caller]
-fn failure(test: Test, parts: &[&str]) -> String {
+fn failure<M: Machine>(test: Simulation<M>, parts: &[&str]) -> String {
     let panic = catch_unwind(AssertUnwindSafe(|| test.assert_holds(0..200))).unwrap_err();
     let message = *panic.downcast::<String>().unwrap();
     parts.iter().for_each(|part| assert!(message.contains(part), "no `{part}` in: {message}"));

@@ -73,6 +73,8 @@ impl SeamTrigger {
     pub const SEND: &str = "send";
     /// See [`Self::SEND`].
     pub const REPLY: &str = "reply";
+    /// A process sends a write to a service. Episodes use it if the system has `service_faults`.
+    pub const SERVICE_WRITE: &str = "service-write";
 
     /// Returns the longest time to wait for the seam.
     #[must_use]

@@ -174,12 +174,15 @@ impl Recorder for LineSelector {
         self.last.back_mut().into_iter().for_each(|last| last.has_bug |= last.line == line);
     }
 
-    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>) {
+    fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
         // The loss of a message is no line of a step.
         let is_kept = self.last.back().is_some_and(|last| last.line == line);
         let last = self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped);
         if let Some(last) = last.filter(|last| is_kept && last.notes.len() < MAX_NOTES) {
-            last.notes.push(words.to_string());
+            match is_whole_step {
+                true => last.retold = Some(words.to_string()),
+                false => last.notes.push(words.to_string()),
+            }
         }
     }
 

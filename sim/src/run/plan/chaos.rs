@@ -66,6 +66,8 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         generated.options.push(("episodes".to_owned(), description));
         generated.faults.extend(faults);
     }
+    let service_rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX));
+    generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
     if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
         generated.add_hung_disks(cluster, seed);
     }

@@ -33,6 +33,7 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) roles: Vec<&'static str>,
     pub(super) message_classes: Vec<&'static str>,
     pub(super) has_old_replies: bool,
+    pub(super) service_faults: &'static [&'static str],
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -71,38 +72,31 @@ impl<'s> ClusterInfo<'s> {
             && scenario.fault_count() == 0
             && members.random == 0;
         let (kinds, classes) = (system.node_kinds(), system.listed_classes());
-        let first_service = NodeKind::services(&kinds).iter().next();
+        let service_faults = system.service_faults();
+        let is_of_messages =
+            |it: &&str| *it != MessageFilter::OLD_REPLIES && !service_faults.contains(it);
+        let is_role = |it: &&str| kinds.iter().all(|kind| kind.name != *it);
+        let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
+        let names_clients =
+            Target::client(0).as_client(roles).is_some() && !system.has_local_calls();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
-        let ordinary = kinds.iter().filter(|kind| !kind.is_service).map(|kind| kind.nodes);
         Self {
             node_count,
-            member_count: first_service.map_or(member_count, |node| node.0),
-            node_kinds: ordinary
-                .chain(kinds.is_empty().then(|| NodeSet::first(member_count)))
-                .collect(),
+            member_count: NodeKind::services(&kinds).iter().next().map_or(member_count, |it| it.0),
+            node_kinds: without_services(&kinds, member_count),
             has_shared_disks: node_count > scenario.cluster.nodes,
             has_calls: client_count > 0,
-            client_count: Target::client(0)
-                .as_client(roles)
-                .filter(|_| !system.has_local_calls())
-                .map_or(0, |_| client_count),
+            client_count: if names_clients { client_count } else { 0 },
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),
             groups: &scenario.cluster.groups,
-            roles: roles
-                .iter()
-                .copied()
-                .filter(|it| kinds.iter().all(|kind| kind.name != *it))
-                .collect(),
-            message_classes: classes
-                .iter()
-                .copied()
-                .filter(|it| *it != MessageFilter::OLD_REPLIES)
-                .collect(),
+            roles: roles.iter().copied().filter(is_role).collect(),
+            message_classes: classes.iter().copied().filter(is_of_messages).collect(),
+            service_faults,
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
-            seams: seams_with(S::SEAMS).into_iter().filter(|seam| *seam != START_SEAM).collect(),
+            seams: seams_with(S::SEAMS).into_iter().filter(is_frequent).collect(),
             tolerance,
             expendable_nodes,
             stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
@@ -118,4 +112,9 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
         self.kinds.contains(&kind)
     }
+}
+
+fn without_services(kinds: &[NodeKind], member_count: u8) -> Vec<NodeSet> {
+    let ordinary = kinds.iter().filter(|kind| !kind.is_service).map(|kind| kind.nodes);
+    ordinary.chain(kinds.is_empty().then(|| NodeSet::first(member_count))).collect()
 }

@@ -264,8 +264,8 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.observers.tracer.is_some()
     }
 
-    fn note(&mut self, words: std::fmt::Arguments<'_>) {
-        self.observers.tracer.iter_mut().for_each(|tracer| tracer.note(words));
+    fn note(&mut self, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
+        self.observers.tracer.iter_mut().for_each(|tracer| tracer.note(words, is_whole_step));
     }
 
     fn fault_of_class(&mut self, class: &str, ends: [NodeId; 2]) -> Option<u32> {

@@ -8,6 +8,7 @@ pub(super) mod changes;
 mod kinds;
 mod outputs;
 mod script;
+pub(super) mod services;
 
 use super::FaultList;
 use super::cluster_info::ClusterInfo;
@@ -48,6 +49,8 @@ const OUTPUT_EPISODES: [Episode; 5] = [
     ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
 ];
+const STALLED_WRITERS: Episode =
+    ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);
 const CUT_NOTICES: &str = "notices cut during a change";
 
 /// Returns the faults of one run and the names of its episodes, or `None` if the allowed kinds fit no episode.
@@ -59,6 +62,7 @@ pub(super) fn random_faults(
         cluster.allows(*kind) && (*name != CUT_NOTICES || !cluster.parts.is_empty())
     };
     let all = EPISODES.iter().chain(OUTPUT_EPISODES.iter().filter(|_| cluster.has_output_seams()));
+    let all = all.chain(cluster.service_faults.first().map(|_| &STALLED_WRITERS));
     let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
     let weighted = Vec::from_iter(weighted);
     let mut script =
@@ -164,6 +168,7 @@ mod tests {
             roles: Vec::new(),
             message_classes: Vec::new(),
             has_old_replies: true,
+            service_faults: &[],
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),

@@ -1,0 +1,50 @@
+//! The faults of a service such as an object store, and the episode for its users.
+
+use super::script::{Script, of_class, when, when_at};
+use crate::cluster::rng::SeededRng;
+use crate::run::plan::FaultList;
+use crate::run::plan::cluster_info::ClusterInfo;
+use crate::scenario::{Fault, SeamSide, SeamTrigger, Target};
+use interregnum_core::Span;
+
+/// Chooses some classes. Each hits a few requests of the whole run, or many of one node for a while.
+pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
+    let longest = cluster.chaos_length.mul_div_floor(1, 4);
+    let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
+    for class in cluster.service_faults {
+        script.now = Span::ZERO;
+        match script.up_to(6) {
+            1 => {
+                let fault = Fault::loss(Target::All, script.one_of([2, 10, 30]));
+                script.add(of_class(fault, class, None), cluster.chaos_length);
+            }
+            2 => (0..3).for_each(|_| {
+                let fault = Fault::loss(script.node().into(), script.one_of([30, 100]));
+                let (rest, length) = (script.wait_within(longest), script.any_time());
+                script.add(of_class(fault, class, None), length);
+                script.wait(rest);
+            }),
+            _ => {}
+        }
+    }
+    script.faults
+}
+
+/// A writer stalls between a read and the write that depends on it, while the others go on. That must outlast leases and the ages
+/// of garbage collection, so it takes up to half of the run.
+pub(super) fn stalled_writer(script: &mut Script<'_>) {
+    let length = script.cluster.chaos_length;
+    let away = script.rng.log_uniform(length.mul_div_floor(1, 12), length.mul_div_floor(1, 2));
+    let (node, nth, before) = (script.node(), script.up_to(3), script.long());
+    script.wait(before);
+    let write = (SeamSide::Before, SeamTrigger::SERVICE_WRITE);
+    let fault = match script.up_to(4) {
+        1 => {
+            when_at(node, Fault::clog(node.into()), (SeamSide::After, SeamTrigger::SEND), nth, away)
+        }
+        2 => when(Fault::pause(node.into()), write, nth, away),
+        _ => when(Fault::pause(Target::All), write, nth, away),
+    };
+    script.add(fault, away);
+    script.wait(away + before);
+}
