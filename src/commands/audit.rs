@@ -273,8 +273,9 @@ impl AuditSession<'_> {
             ResultFormat::Json => io.print(&json),
             ResultFormat::Junit => io.print(&junit::of_audit(audit).unwrap_or_default()),
             ResultFormat::Github => {
-                let summary = |remaining_bytes| github::audit_summary(audit, remaining_bytes);
-                github_summary::publish(io, summary, &github::audit_annotations(audit));
+                let summary = |max_bytes| github::audit_summary(audit, max_bytes);
+                let heading = github::heading("audit", audit.verdict(), audit.error.is_some());
+                github_summary::publish(io, &heading, summary, &github::audit_annotations(audit));
             }
         }
         if audit.rows.is_empty() && audit.error.is_none() && !audit.interrupted {

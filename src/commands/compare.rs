@@ -22,6 +22,7 @@ use interregnum_sim::campaign::compare::{
 };
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::latency::shortest_outage_in;
+use interregnum_sim::run::stored_text::needs_whole_object;
 use interregnum_sim::scenario::{ChaosKind, Mistake, Scenario};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::Value;
@@ -172,9 +173,7 @@ fn unfit_message(
         return format!("{row} cannot run under the conditions of {first}: {mistakes_text}");
     };
     // A setting that is an object must be given completely.
-    let needs_whole_object =
-        |what: &str| what.contains("expected an object") || what.starts_with("missing field");
-    let incomplete = mistakes.iter().find(|mistake| needs_whole_object(&mistake.message));
+    let incomplete = mistakes.iter().find(|mistake| needs_whole_object(mistake));
     let hint = incomplete.map_or(String::new(), |Mistake { path, .. }| {
         format!("; give the whole object, as in --over '{path}={{\"NAME\":VALUE,...}},...'")
     });

@@ -13,7 +13,12 @@ const SUMMARY_VARIABLE: &str = "GITHUB_STEP_SUMMARY";
 
 /// Appends the summary to the runner's file, and prints the annotations. Without a runner, prints the summary, too.
 /// `summary` receives the number of bytes that are left in the file.
-pub(crate) fn publish(io: &mut Io, summary: impl Fn(usize) -> String, annotations: &str) {
+pub(crate) fn publish(
+    io: &mut Io,
+    heading: &str,
+    summary: impl Fn(usize) -> String,
+    annotations: &str,
+) {
     // Some CI systems can only empty a variable, not unset it.
     let file = std::env::var_os(SUMMARY_VARIABLE).filter(|file| !file.is_empty());
     let Some(file) = file.map(PathBuf::from) else {
@@ -29,9 +34,7 @@ pub(crate) fn publish(io: &mut Io, summary: impl Fn(usize) -> String, annotation
     // With an empty log, the command would seem to have done nothing.
     io.flush();
     io.print_note("added the results to the summary of this step\n");
-    // The heading has the verdict.
-    let short = summary(2_000);
-    io.print_note_line(short.lines().next().unwrap_or_default().trim_start_matches("## "));
+    io.print_note_line(heading);
 }
 
 /// Appends the summary. Several commands of one step share the file and its limit.

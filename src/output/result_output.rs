@@ -116,9 +116,9 @@ impl<'io> ResultOutput<'io> {
                 self.io.print(&junit::of_run(results, self.version).unwrap_or_default())
             }
             ResultFormat::Github => {
-                let summary =
-                    |remaining_bytes| github::summary(results, self.version, remaining_bytes);
-                github_summary::publish(self.io, summary, &github::annotations(results));
+                let summary = |max_bytes| github::summary(results, self.version, max_bytes);
+                let heading = github::heading("run", results.verdict(), results.error.is_some());
+                github_summary::publish(self.io, &heading, summary, &github::annotations(results));
             }
         }
         let page = self.folder.take()?.end(results, self.version, stored, self.io);

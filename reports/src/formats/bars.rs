@@ -6,7 +6,7 @@ pub(crate) mod figure;
 
 use interregnum_sim::check::{Highlight, HighlightKind};
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::run::stored_text::fault_number;
+use interregnum_sim::run::stored_text::fault_likeness;
 
 /// The bars of a run, with times in nanoseconds.
 #[derive(Debug)]
@@ -86,18 +86,12 @@ impl BarChart {
     }
 }
 
-/// Gives the fault with the same number the time of its end. Faults without a number are matched by the most similar
-/// name, so `pause of n1` ends `pause of n1`. If the beginning was not kept, no fault ends.
+/// Gives the matching fault the time of its end. If the beginning was not kept, no fault ends.
 fn end_fault(faults: &mut [(&Highlight, Option<u64>)], event: &Highlight) {
-    let common_prefix = |label: &str| {
-        label.bytes().zip(event.what.bytes()).take_while(|(one, other)| one == other).count()
-    };
-    let number = fault_number(&event.what);
-    let candidates = faults.iter_mut().filter(|(began, to)| {
-        to.is_none() && began.node == event.node && fault_number(&began.what) == number
-    });
+    let open = faults.iter_mut().filter(|(began, to)| to.is_none() && began.node == event.node);
+    let rated = open.filter_map(|(it, to)| Some((fault_likeness(&it.what, &event.what)?, to)));
     // Of several equal matches, this takes the oldest, because `max_by_key` returns the last one.
-    if let Some((_, to)) = candidates.rev().max_by_key(|(began, _)| common_prefix(&began.what)) {
+    if let Some((_, to)) = rated.rev().max_by_key(|(likeness, _)| *likeness) {
         *to = Some(event.at_ns);
     }
 }

@@ -10,7 +10,7 @@ use crate::ScenarioSummary;
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::format_count;
 use crate::fuzz::{CampaignResults, Course};
-use crate::json::CommandResults;
+use crate::json::{CommandResults, CommandVerdict};
 use crate::tables::overview::Overview;
 use crate::tables::reasons;
 use crate::tables::{self, Section, Text, Tone};
@@ -21,7 +21,7 @@ use std::path::Path;
 
 mod escape;
 
-use escape::{code_block, escape_inline, escape_message, escape_property};
+use escape::{code_block, escape_abridged, escape_inline, escape_message, escape_property};
 
 /// The highest size of a summary in bytes. GitHub refuses more than 1 MiB.
 pub const MAX_SUMMARY_BYTES: usize = 999_999;
@@ -29,9 +29,18 @@ pub const MAX_SUMMARY_BYTES: usize = 999_999;
 const MAX_ANNOTATIONS: usize = 10;
 /// The highest number of failures shown for one scenario.
 const MAX_FAILURES: usize = 3;
+/// The highest number of characters of a sentence, which may be a long list.
+const MAX_SENTENCE_CHARS: usize = 10_000;
 /// The number of bytes reserved for the note about parts that were left out. A table may use a quarter of the rest.
 const RESERVED_BYTES: usize = 200;
 const TABLE_SHARE: usize = 4;
+
+/// Returns the heading of a summary. `has_error` is true if the simulator itself failed.
+#[must_use]
+pub fn heading(command: &str, verdict: Option<Verdict>, has_error: bool) -> String {
+    let verdict = Text::command_verdict(CommandVerdict::of(verdict, has_error));
+    format!("Interregnum {command}: {}", text(&verdict))
+}
 
 /// Returns the summary of a command's results, in at most `max_bytes` bytes.
 #[must_use]
@@ -62,7 +71,8 @@ pub(crate) fn summary_of(
         None => ("run", Overview::of(results, &|_| None)),
     };
     let totals = format!("{}; {}", overview.totals, overview.effort);
-    let mut page = SummaryPage::new(command, &overview.verdict, &totals, version, max_bytes);
+    let heading = heading(command, results.verdict(), results.error.is_some());
+    let mut page = SummaryPage::new(&heading, &totals, version, max_bytes);
     page.add_section(&sentences(&overview.doubts));
     let is_alone = results.summaries.len() == 1 && campaign.is_none();
     let room = page.max_bytes / TABLE_SHARE;
@@ -93,9 +103,8 @@ pub(crate) fn summary_of(
 pub fn audit_summary(audit: &AuditResults, max_bytes: usize) -> String {
     let mut rows: Vec<_> = audit.rows.iter().collect();
     rows.sort_by_key(|row| Reverse(row.verdict()));
-    let (verdict, totals) =
-        (Text::command_verdict(audit.command_verdict()), tables::count_bugs(audit));
-    let mut page = SummaryPage::new("audit", &verdict, &totals, &audit.of, max_bytes);
+    let heading = heading("audit", audit.verdict(), audit.error.is_some());
+    let mut page = SummaryPage::new(&heading, &tables::count_bugs(audit), &audit.of, max_bytes);
     let interrupted =
         audit.interrupted.then(|| Text::toned(Tone::Doubtful, "Interrupted: rows may be missing"));
     let error = audit.error.as_ref().map(|error| Text::toned(Tone::Bad, error));
@@ -166,26 +175,24 @@ fn join_annotations(error: Option<&str>, others: impl Iterator<Item = String>) -
     text
 }
 
-fn text(text: &Text) -> String {
-    let sign = match text.tone {
+const fn sign(text: &Text) -> &'static str {
+    match text.tone {
         Some(Tone::Good) => "✅ ",
         Some(Tone::Bad) => "❌ ",
         Some(Tone::Doubtful) => "⚠️ ",
         Some(Tone::Untested) => "➖ ",
         None => "",
-    };
-    format!("{sign}{}", escape_inline(&text.text))
+    }
+}
+
+fn text(text: &Text) -> String {
+    format!("{}{}", sign(text), escape_inline(&text.text))
 }
 
 /// Each sentence has a sign or begins with our own words, so users' text never begins a line.
 fn sentences<'t>(texts: impl IntoIterator<Item = &'t Text>) -> String {
-    let sentence = |whole: &Text| {
-        // Each item of a list has its own limit of length.
-        let mut items = whole.text.splitn(100, ", ");
-        let first = text(&Text { tone: whole.tone, ..items.next().unwrap_or_default().into() });
-        items.fold(first, |list, item| list + ", " + &escape_inline(item)) + "\n\n"
-    };
-    texts.into_iter().map(sentence).collect()
+    let escaped = |text: &Text| escape_abridged(&text.text, MAX_SENTENCE_CHARS);
+    texts.into_iter().map(|text| format!("{}{}\n\n", sign(text), escaped(text))).collect()
 }
 
 /// Returns the table of a section in at most `max_bytes`, and its sentences.
@@ -261,13 +268,11 @@ struct SummaryPage {
 
 impl SummaryPage {
     /// Begins a page with its heading.
-    fn new(command: &str, verdict: &Text, totals: &str, version: &str, max_bytes: usize) -> Self {
+    fn new(heading: &str, totals: &str, version: &str, max_bytes: usize) -> Self {
         let max_bytes = max_bytes.saturating_sub(RESERVED_BYTES);
         let mut page = Self { text: String::new(), max_bytes, left_out: 0 };
-        let (verdict, version) = (text(verdict), escape_inline(version));
-        page.add_section(&format!(
-            "## Interregnum {command}: {verdict}\n\nCommand {version}: {totals}.\n\n"
-        ));
+        let version = escape_inline(version);
+        page.add_section(&format!("## {heading}\n\nCommand {version}: {totals}.\n\n"));
         page
     }
 

@@ -25,8 +25,7 @@ pub(crate) fn property_title(violation: &Violation) -> String {
 pub(crate) fn beside_violation(run: &KeptRun) -> impl Iterator<Item = &String> {
     let violation = run.outcome.violation.as_ref();
     let reasons = run.judgement.reasons.iter();
-    reasons
-        .filter(move |reason| violation.is_none_or(|violation| !reason.ends_with(&violation.what)))
+    reasons.filter(move |reason| violation.is_none_or(|it| !it.is_repeated_by(reason)))
 }
 
 /// Returns the first reason of the scenario's worst run, and the number of runs with the same verdict.

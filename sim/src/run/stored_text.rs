@@ -3,11 +3,12 @@
 //! An [`Outcome`] and a [`TraceLine`] can gain no fields, and stored ones must open in every release. So the texts of this
 //! module are a format, and their wording must stay. A run that can be repeated gives [`TracedEvent`]s without them.
 
-use super::outcome::{Caveat, Outcome, TraceLine};
+use super::outcome::{Caveat, Outcome, TraceLine, Violation};
 use super::traced::{Detail, TracedEvent};
-use crate::check::Curve;
+use crate::check::{Curve, HolderTerm};
 use crate::cluster::call_id;
 use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
+use crate::scenario::Mistake;
 use std::fmt;
 
 /// Returns the node of a process: 3 for `n3` and for `n3/p1`.
@@ -26,6 +27,36 @@ pub fn part_number(process: &str) -> Option<u8> {
 #[must_use]
 pub fn fault_number(label: &str) -> Option<u64> {
     label.strip_prefix("fault ")?.split_once(':')?.0.parse().ok()
+}
+
+/// Rates how well the label of a fault's end fits that of a beginning. Returns `None` if their numbers differ. Of faults
+/// without a number, the most similar label has the highest rating.
+#[must_use]
+pub fn fault_likeness(began: &str, ended: &str) -> Option<usize> {
+    let common_prefix = began.bytes().zip(ended.bytes()).take_while(|(one, other)| one == other);
+    (fault_number(began) == fault_number(ended)).then(|| common_prefix.count())
+}
+
+/// Returns true if a value must be an object, but is none or lacks a field.
+#[must_use]
+pub fn needs_whole_object(Mistake { message, .. }: &Mistake) -> bool {
+    message.contains("expected an object") || message.starts_with("missing field")
+}
+
+impl Violation {
+    /// Returns true if this reason of a verdict only repeats the violation.
+    #[must_use]
+    pub fn is_repeated_by(&self, reason: &str) -> bool {
+        reason.ends_with(&self.what)
+    }
+}
+
+impl HolderTerm {
+    /// Returns the detail that distinguishes this term, or else the holder: `e7` for `n1/p2, e7`.
+    #[must_use]
+    pub fn short_name(&self) -> &str {
+        self.who.rsplit(", ").next().unwrap_or_default()
+    }
 }
 
 /// Returns the kind of a trace line. Only a line from a file can have none.

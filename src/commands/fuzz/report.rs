@@ -43,7 +43,8 @@ pub(super) fn report_results(
         ResultFormat::Junit => io.print(&junit::of_run(&scenarios, version).unwrap_or_default()),
         ResultFormat::Github => {
             let summary = |max_bytes| github::campaign_summary(campaign, version, max_bytes);
-            github_summary::publish(io, summary, &github::annotations(&scenarios));
+            let heading = github::heading("fuzz", scenarios.verdict(), scenarios.error.is_some());
+            github_summary::publish(io, &heading, summary, &github::annotations(&scenarios));
         }
     }
     if results.interrupted {

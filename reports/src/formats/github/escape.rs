@@ -10,8 +10,12 @@ const MAX_LINES: usize = 60;
 
 /// Escapes text within a line of Markdown.
 pub(super) fn escape_inline(text: &str) -> String {
+    escape_abridged(text, MAX_INLINE_CHARS)
+}
+
+pub(super) fn escape_abridged(text: &str, max_chars: usize) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for c in without_commands(text, MAX_INLINE_CHARS).chars() {
+    for c in without_commands(text, max_chars).chars() {
         match c {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),

@@ -54,8 +54,7 @@ fn term_spans<'a>(figure: &Figure<'_>, terms: &[HolderTerm], paint: Paint<'a>) -
     let next_starts = terms.iter().skip(1).map(|term| term.from_ns).chain([u64::MAX]);
     let span = |(term, next_start): (&HolderTerm, u64)| {
         let to = term.ended.as_ref().map_or(u64::MAX, |(at, _)| *at);
-        // If the full name does not fit, the term alone may: `e7` of `n1/p2, e7`.
-        let names = [&term.who, term.who.rsplit(", ").next().unwrap_or_default()];
+        let names = [&term.who, term.short_name()];
         let alone = paint.span(term.from_ns, to.min(next_start));
         let mut labelled = names.into_iter().map(|name| Span { label: name.to_owned(), ..alone });
         Span { to, ..labelled.find(|span| figure.has_room_for_label(span)).unwrap_or(alone) }
