@@ -52,7 +52,7 @@ impl<S: System> Run<'_, S> {
 
 impl ResolvedTarget {
     fn cut_one_way(&mut self, from: &LinkEnds, to: &LinkEnds) {
-        self.cut_links.push((from.nodes, to.nodes));
+        self.cut_links.extend(split_overlap(from.nodes, to.nodes));
         let clients = |ends: &LinkEnds| LinkEnds { nodes: NodeSet::EMPTY, ..ends.clone() };
         for (from, to) in [(clients(from), to.nodes.into()), (from.nodes.into(), clients(to))] {
             if !from.is_empty() && !to.is_empty() {
@@ -179,6 +179,13 @@ fn reachable_nodes(shape: PartitionShape, ordered_nodes: &[NodeId]) -> Vec<NodeS
     (0..count).map(|a| reached_from(a).collect()).collect()
 }
 
+/// Returns the links from one set to another as pairs of disjoint or equal sets, so that no description names a link from a
+/// node to itself. Some pairs may have no links.
+fn split_overlap(from: NodeSet, to: NodeSet) -> [Links; 3] {
+    let both = from.intersection(to);
+    [(from.difference(both), to), (both, to.difference(both)), (both, both)]
+}
+
 /// Returns true if there is a link from one set to the other. A node has no link to itself.
 fn has_links(from: NodeSet, to: NodeSet) -> bool {
     from.iter().any(|node| !to.is_subset([node].into_iter().collect()))
@@ -202,6 +209,20 @@ mod tests {
             }
         }
         reachable_from.into_iter().map(NodeSet::len).collect()
+    }
+
+    #[test]
+    fn overlapping_sets_keep_each_link_once() {
+        let set = |bits: u8| NodeId::first(3).filter(|it| bits >> it.index() & 1 == 1).collect();
+        let links =
+            |(from, to): Links| from.iter().flat_map(move |a| to.iter().map(move |b| (a, b)));
+        for (from, to) in (0..64).map(|bits| (set(bits / 8), set(bits % 8))) {
+            let parts = split_overlap(from, to);
+            assert!(parts.iter().all(|(from, to)| from == to || from.intersection(*to).is_empty()));
+            let mut kept: Vec<_> = parts.into_iter().flat_map(links).collect();
+            kept.sort_unstable();
+            assert_eq!(kept, Vec::from_iter(links((from, to))));
+        }
     }
 
     #[test]
