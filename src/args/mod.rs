@@ -200,7 +200,7 @@ pub(crate) enum TraceFormat {
     Shiviz,
 }
 
-/// The options that say how the results of a recorded cluster are printed.
+/// The options that say how results are printed.
 #[derive(Clone, Copy, Debug, ClapArgs)]
 pub(crate) struct OutputArgs {
     /// The format of the results on standard output.
@@ -304,12 +304,8 @@ pub(crate) struct AuditArgs {
     /// each failed run into its subfolders.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// The format of the results on standard output.
-    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
-    pub(crate) format: ResultFormat,
-    /// Print only results that did not pass.
-    #[arg(long, short)]
-    pub(crate) quiet: bool,
+    #[command(flatten)]
+    pub(crate) output: OutputArgs,
 }
 
 #[derive(Debug, ClapArgs)]

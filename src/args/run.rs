@@ -2,7 +2,7 @@
 
 use super::seeds::parse_range;
 use super::workload::WorkloadArgs;
-use super::{ResultFormat, parse_jobs};
+use super::{OutputArgs, parse_jobs};
 use clap::Args as ClapArgs;
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use std::path::PathBuf;
@@ -31,12 +31,8 @@ pub(crate) struct RunArgs {
     /// failed runs into its subfolders.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// The format of the results on standard output.
-    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
-    pub(crate) format: ResultFormat,
-    /// Print only results that did not pass.
-    #[arg(long, short)]
-    pub(crate) quiet: bool,
+    #[command(flatten)]
+    pub(crate) output: OutputArgs,
     /// List every scenario, and print the tables of properties and faults also for a failure. By default, several
     /// scenarios are summed up by system, and only those that did not pass are printed.
     #[arg(long, short, conflicts_with = "quiet")]

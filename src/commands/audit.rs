@@ -32,7 +32,7 @@ struct Candidate<'p> {
 
 /// Runs `audit --explore`: searches every order of events for each planted bug that has bounds for a search.
 fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandResult {
-    let format = match args.format {
+    let format = match args.output.format {
         ResultFormat::Human => Format::Human,
         ResultFormat::Json => Format::Json,
         ResultFormat::Junit | ResultFormat::Github => {
@@ -54,7 +54,7 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandR
         }
     }
     let skipped = total - searchable.len();
-    if skipped > 0 && !args.quiet {
+    if skipped > 0 && !args.output.quiet {
         io.print_note(&format!(
             "{skipped} of {total} planted bugs are not searched for: no small search is known that finds them\n"
         ));
@@ -69,7 +69,7 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandR
         jobs: args.jobs,
         out: args.out.clone(),
         format,
-        quiet: args.quiet,
+        quiet: args.output.quiet,
     };
     explore::search(program, &args, &searchable, io)
 }
@@ -88,7 +88,7 @@ pub(crate) fn audit(program: &Program, args: &AuditArgs, io: &mut Io) -> Command
     }
     let pool = start_threads(args.jobs)?;
     let regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
-    let progress = RunProgress::for_bugs(io, candidates.len() as u64, args.quiet);
+    let progress = RunProgress::for_bugs(io, candidates.len() as u64, args.output.quiet);
     let exempt = exempt.iter().map(Into::into).collect();
     let mut audit = AuditResults { of: program.version.clone(), exempt, ..AuditResults::default() };
     let mut session = AuditSession { program, args, pool, progress, regressions, io };
@@ -265,11 +265,11 @@ impl AuditSession<'_> {
             let documents = documents::of_audit(audit);
             report_folder::write_report(out, ("audit.json", &json), documents, &stored, io)
         });
-        if let Some(Ok(page)) = page.as_ref().filter(|_| !args.quiet) {
+        if let Some(Ok(page)) = page.as_ref().filter(|_| !args.output.quiet) {
             io.print_report_path(page);
         }
-        match args.format {
-            ResultFormat::Human => io.print(&terminal::audit(io.style(), audit, args.quiet)),
+        match args.output.format {
+            ResultFormat::Human => io.print(&terminal::audit(io.style(), audit, args.output.quiet)),
             ResultFormat::Json => io.print(&json),
             ResultFormat::Junit => io.print(&junit::of_audit(audit).unwrap_or_default()),
             ResultFormat::Github => {

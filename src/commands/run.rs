@@ -2,7 +2,7 @@
 
 use super::{outdated_history, start_threads};
 use crate::Program;
-use crate::args::{ResultFormat, RunArgs, verbosity};
+use crate::args::{OutputArgs, ResultFormat, RunArgs, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input;
 use crate::io::Io;
@@ -48,7 +48,8 @@ const BATCH_PER_THREAD: usize = 40;
 
 /// Runs every scenario with every seed.
 pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResult {
-    let mut scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
+    let OutputArgs { format, quiet } = args.output;
+    let mut scenarios = input::load_scenarios(program, &args.paths, quiet, io)?;
     let seeds = args.seeds.or(args.seed.map(Seeds::one));
     // If an option gives the seeds, the environment variable is not even read.
     let default_seed = seeds.map_or_else(default_seed, |_| Ok(None))?;
@@ -73,9 +74,9 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResu
         seeds,
         default_seed,
         pool,
-        progress: RunProgress::new(io, total, args.quiet),
+        progress: RunProgress::new(io, total, quiet),
         regressions,
-        output: ResultOutput::begin(io, args.format, args.out.as_deref(), &program.version)?,
+        output: ResultOutput::begin(io, format, args.out.as_deref(), &program.version)?,
         summaries: Vec::new(),
         renewed: Vec::new(),
         is_alone: scenarios.len() == 1,
@@ -263,7 +264,7 @@ impl RunSession<'_> {
         let io = &mut *self.output.io;
         let note =
             format!("{}: {own} does not show the expected failure; {result}", path.display());
-        if !self.args.quiet {
+        if !self.args.output.quiet {
             self.progress.line.suspend(|| io.print_note_line(&note));
         }
     }
@@ -288,7 +289,7 @@ impl RunSession<'_> {
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.
-        let is_printed = self.args.format == ResultFormat::Human;
+        let is_printed = self.args.output.format == ResultFormat::Human;
         let is_printed_next = seeds.count == 1 && is_printed && self.regressions.is_none();
         let prints_failures = self.progress.has_many() && !is_printed_next;
         let (program, output, progress) = (self.program, &mut self.output, &self.progress);
@@ -360,8 +361,8 @@ impl RunSession<'_> {
         let Some(summary) = self.summaries.last() else { return };
         let (style, has_passed) =
             (self.output.io.style(), summary.verdict() == Some(Verdict::Passed));
-        let mut text = match (has_passed && (!self.is_alone || self.args.quiet), self.args.verbose)
-        {
+        let is_short = has_passed && (!self.is_alone || self.args.output.quiet);
+        let mut text = match (is_short, self.args.verbose) {
             (true, is_verbose) => terminal::short_summary(style, summary, !is_verbose),
             (false, true) => terminal::summary(style, summary),
             (false, false) => terminal::brief_summary(style, summary),
@@ -380,7 +381,7 @@ impl RunSession<'_> {
         verdict: Option<Verdict>,
         page: Option<&Path>,
     ) {
-        let RunArgs { quiet, verbose, format, .. } = *self.args;
+        let RunArgs { output: OutputArgs { format, quiet }, verbose, .. } = *self.args;
         let has_passed = verdict == Some(Verdict::Passed);
         let has_overview =
             self.summaries.len() > 1 && format == ResultFormat::Human && !(quiet && has_passed);

@@ -333,6 +333,7 @@ pub fn comparison_files_with(compared: &ComparisonResults, doubts: &[String]) ->
 }
 
 fn page_body(compared: &ComparisonResults, doubts: &[String]) -> Markup {
+    let (columns, rows) = compared.columns_and_cells();
     html! {
         main {
             h1 {
@@ -343,7 +344,7 @@ fn page_body(compared: &ComparisonResults, doubts: &[String]) -> Markup {
             }
             p.soft { (with_code(&compared.describe_faults())) ". " (compared.legend()) }
             @for doubt in doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
-            (results_table(compared))
+            (crate::html::table::plain(&columns, &rows))
             (failures_list(&compared.failures()))
             @if compared.rows.iter().any(|row| !row.figures.is_empty()) {
                 h2 { "Times for each value" }
@@ -379,30 +380,6 @@ fn with_code(text: &str) -> Markup {
     html! {
         @for (index, piece) in text.split('`').enumerate() {
             @if index % 2 == 0 { (piece) } @else { code { (piece) } }
-        }
-    }
-}
-
-fn results_table(compared: &ComparisonResults) -> Markup {
-    let (columns, rows) = compared.columns_and_cells();
-    html! {
-        table {
-            thead {
-                tr {
-                    @for name in &columns {
-                        th.n[name.starts_with('>')] { (name.trim_start_matches('>')) }
-                    }
-                }
-            }
-            tbody {
-                @for row in &rows {
-                    tr {
-                        @for (cell, name) in row.iter().zip(&columns) {
-                            td.n[name.starts_with('>')] { (cell) }
-                        }
-                    }
-                }
-            }
         }
     }
 }

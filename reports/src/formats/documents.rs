@@ -70,12 +70,6 @@ pub fn of_audit(audit: &AuditResults) -> io::Result<Vec<ReportFile>> {
         ReportFile::new("junit.xml", super::junit::of_audit(audit)?),
         ReportFile::new("summary.md", github::audit_summary(audit, github::MAX_SUMMARY_BYTES)),
     ];
-    for row in &audit.rows {
-        for (run, suffix) in [(row.failed.as_ref(), ""), (row.failed_twin_run(), "-sound")] {
-            let name = html::bug_file_name(&row.bug.id, suffix);
-            files.extend(run.into_iter().flat_map(|run| trace_files(&name, run)));
-        }
-    }
     files.extend(html::of_audit(audit));
     Ok(files)
 }

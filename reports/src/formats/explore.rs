@@ -1,13 +1,14 @@
 //! Reports the results of exhaustive searches as a table and as JSON.
 
 use crate::formatting::{format_count, format_number};
-use crate::tables::Text;
+use crate::tables::{Text, Tone, listed};
 use crate::terminal::{TerminalStyle, table};
 use interregnum_sim::explore::ExerciseCount;
 use interregnum_sim::explore::cluster::{SearchReport, ViolatedProperty};
 use interregnum_sim::run::verdict::Verdict;
 use serde_json::{Value, json};
 use std::fmt::Write;
+use std::path::Path;
 use std::time::Duration;
 
 /// The result of searching one scenario. Reports call such a scenario a model.
@@ -117,21 +118,16 @@ pub fn results_text(style: TerminalStyle, results: &[SearchedScenario], quiet: b
     text
 }
 
-/// Returns the name of a file without its folder and extension.
-fn file_name(path: &str) -> &str {
-    let file = path.rsplit('/').next().unwrap_or(path);
-    file.strip_suffix(".json").unwrap_or(file)
-}
-
 fn row_cells(style: TerminalStyle, searched: &SearchedScenario) -> Vec<String> {
     let SearchedScenario { found: report, verdict, took, .. } = searched;
+    let name = Path::new(&searched.path).file_stem().unwrap_or_default();
     let complete = match (&report.violated, report.complete) {
         (Some(violated), _) => format!("{} found", violated.invariant),
         (None, true) => "yes".to_owned(),
         (None, false) => "no".to_owned(),
     };
     vec![
-        style.printable(file_name(&searched.path)),
+        style.printable(&name.to_string_lossy()),
         style.signed(&Text::verdict(Some(*verdict))),
         complete,
         format_number(report.states),
@@ -148,15 +144,9 @@ fn describe_exercised(counts: &[ExerciseCount]) -> String {
         exercised.map(|count| format!("{} {}", count.property, format_number(count.times)));
     let never_exercised =
         counts.iter().filter(|count| count.times == 0).map(|count| count.property.to_owned());
-    let lists = [
-        ("exercised", exercised.collect::<Vec<_>>()),
-        ("not exercised", never_exercised.collect()),
-    ];
-    let lists = lists.iter().filter(|(_, list)| !list.is_empty());
-    lists
-        .map(|(heading, list)| format!("{heading}: {}", list.join(", ")))
-        .collect::<Vec<_>>()
-        .join("; ")
+    let exercised = listed(Tone::Good, "exercised", exercised);
+    let lists = [exercised, listed(Tone::Untested, "not exercised", never_exercised)];
+    lists.into_iter().flatten().map(|list| list.text).collect::<Vec<_>>().join("; ")
 }
 
 /// Describes the bounds, the states that they excluded, and the failure.
@@ -165,13 +155,9 @@ fn write_details(style: TerminalStyle, searched: &SearchedScenario, text: &mut S
     let _ = writeln!(text, "  {}", style.bold(style.printable(&searched.path)));
     let bounds = serde_json::to_string(&report.bounds).unwrap_or_default();
     let _ = writeln!(text, "    searched within these bounds: {bounds}");
-    if !report.cuts.is_empty() {
-        let cuts: Vec<_> = report
-            .cuts
-            .iter()
-            .map(|cut| format!("{} {}", cut.bound, format_number(cut.times)))
-            .collect();
-        let _ = writeln!(text, "    excluded by the bounds: {}", cuts.join(", "));
+    let cuts = report.cuts.iter().map(|cut| format!("{} {}", cut.bound, format_number(cut.times)));
+    if let Some(cuts) = listed(Tone::Untested, "excluded by the bounds", cuts) {
+        let _ = writeln!(text, "    {}", cuts.text);
     }
     if !report.exercised.is_empty() {
         let _ = writeln!(text, "    {}", describe_exercised(&report.exercised));

@@ -148,8 +148,8 @@ impl Section {
 }
 
 /// Returns `label: a, b, c`, or nothing without items.
-fn listed(tone: Tone, label: &str, items: impl IntoIterator<Item = String>) -> Option<Text> {
-    let items: Vec<_> = items.into_iter().collect();
+pub(crate) fn listed(tone: Tone, label: &str, items: impl Iterator<Item = String>) -> Option<Text> {
+    let items: Vec<_> = items.collect();
     (!items.is_empty()).then(|| Text::toned(tone, format!("{label}: {}", items.join(", "))))
 }
 

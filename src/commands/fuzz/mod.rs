@@ -18,7 +18,7 @@ pub(super) use merge::merge;
 
 use super::start_threads;
 use crate::Program;
-use crate::args::{FuzzArgs, ShardChoice, verbosity};
+use crate::args::{FuzzArgs, OutputArgs, ShardChoice, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::files::write_error;
 use crate::input;
@@ -61,14 +61,14 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CommandRe
     // If this campaign is killed, the report of an earlier one must not be taken for its own.
     remove_report(&args.out)?;
     let (state, schedule) = session.run();
-    let verbosity = verbosity(args.quiet, args.verbose);
-    Ok(report_results(program, &state, &schedule, &args.out, args.format, verbosity, io))
+    let verbosity = verbosity(args.output.quiet, args.verbose);
+    Ok(report_results(program, &state, &schedule, &args.out, args.output.format, verbosity, io))
 }
 
 impl<'s> CampaignPlan<'s> {
     /// Reads the scenarios. Prints their mistakes.
     fn new(program: &'s Program, args: &'s FuzzArgs, io: &mut Io) -> Result<Self, CommandError> {
-        let mut scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
+        let mut scenarios = input::load_scenarios(program, &args.paths, args.output.quiet, io)?;
         // The findings of earlier campaigns are added later in any case. Here they would count as scenarios of the
         // user.
         let out = args.out.canonicalize().ok();
@@ -91,14 +91,14 @@ impl<'s> CampaignPlan<'s> {
             };
             return Err(CommandError::new(Exit::Nothing, message));
         }
-        if left_out > 0 && !args.quiet {
+        if left_out > 0 && !args.output.quiet {
             io.print_note_line(&format!(
                 "{left_out} of {total} scenarios left out: they expect a failure or have a history"
             ));
         }
         let pool = start_threads(args.jobs)?;
         let ShardChoice { shard, variable } = args.shard.unwrap_or_default();
-        if let Some(variable) = variable.filter(|_| !args.quiet) {
+        if let Some(variable) = variable.filter(|_| !args.output.quiet) {
             io.print_note_line(&format!("part {shard}, chosen by {variable}"));
         }
         // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
@@ -154,7 +154,7 @@ impl<'s> CampaignPlan<'s> {
     /// Returns the state from which the campaign continues, if `--resume` is given and the journal belongs to this
     /// campaign. Prints a note if earlier progress is lost or the journal is damaged.
     fn load_journal(&self, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
-        let (out, FuzzArgs { resume, quiet, .. }) = (&self.args.out, self.args);
+        let FuzzArgs { out, resume, output: OutputArgs { quiet, .. }, .. } = self.args;
         let JournalContent { state: stored, damage } =
             journal::read(out).map_err(|error| write_error(out, &error))?;
         let runs = stored.as_ref().map_or(0, |(stored, _)| stored.runs);

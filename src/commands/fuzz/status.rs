@@ -41,7 +41,7 @@ impl CampaignStatus {
         args: &FuzzArgs,
         scenario_count: usize,
     ) -> Self {
-        let line = StatusLine::new(io, args.quiet);
+        let line = StatusLine::new(io, args.output.quiet);
         let shard_count = state.shards.first().map_or(1, |shard| u64::from(shard.of));
         Self {
             started: Instant::now(),

@@ -1,6 +1,6 @@
 //! Creates the pages for an audit: a table of all planted bugs, and a page for each run that failed.
 
-use super::{KeptRun, ReportFile, bug_file_name, footer, html_page, run, table};
+use super::{KeptRun, ReportFile, bug_file_name, footer, html_page, run, table, trace_files};
 use crate::FaultSum;
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::format_count;
@@ -9,22 +9,24 @@ use crate::tables::{self, Text};
 use maud::{Markup, html};
 use std::cmp::Reverse;
 
-/// Returns the pages for an audit. `index.html` comes last.
+/// Returns the pages and traces for an audit. `index.html` comes last.
 pub(crate) fn of_audit(audit: &AuditResults) -> Vec<ReportFile> {
-    let mut pages: Vec<_> = audit
-        .rows
-        .iter()
-        .flat_map(|row| [(row, row.failed.as_ref(), ""), (row, row.failed_twin_run(), "-sound")])
-        .filter_map(|(row, run, suffix)| Some(bug_page(row, run?, suffix, &audit.of)))
-        .collect();
+    let mut files = Vec::new();
+    for row in &audit.rows {
+        for (run, suffix) in [(row.failed.as_ref(), ""), (row.failed_twin_run(), "-sound")] {
+            let Some(run) = run else { continue };
+            files.extend(trace_files(&bug_file_name(&row.bug.id, suffix), run));
+            files.push(bug_page(row, run, suffix, &audit.of));
+        }
+    }
     let body = html! {
         (header(audit))
         main { (bugs_table(audit)) (exempt_bugs(audit)) }
         (footer("audit.json"))
     };
     let text = html_page(&format!("Audit: {}", audit.command_verdict().label()), &body);
-    pages.push(ReportFile { path: "index.html".to_owned(), text });
-    pages
+    files.push(ReportFile { path: "index.html".to_owned(), text });
+    files
 }
 
 fn page_path(row: &AuditedBug, suffix: &str) -> String {

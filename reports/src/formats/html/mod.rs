@@ -18,7 +18,7 @@ mod index;
 mod run;
 mod scenario;
 mod spacetime;
-mod table;
+pub(super) mod table;
 mod timeline;
 
 use crate::explanation::Explanation;

@@ -26,6 +26,17 @@ pub(super) fn section(section: &Section) -> Markup {
     }
 }
 
+/// Shows a table that keeps its order. A column whose name begins with `>` is aligned to the right.
+pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Markup {
+    let is_right = |at: usize| columns.get(at).is_some_and(|name| name.as_ref().starts_with('>'));
+    html! { div.scroll { table {
+        thead { tr { @for (at, name) in columns.iter().enumerate() {
+            th.n[is_right(at)] { (name.as_ref().trim_start_matches('>')) }
+        } } }
+        tbody { @for row in rows { tr { @for (at, cell) in row.iter().enumerate() { td.n[is_right(at)] { (cell) } } } } }
+    } } }
+}
+
 pub(super) fn text(text: &Text) -> Markup {
     let linked = html! { @if let Some(link) = &text.link { a href=(link) { (text.text) } } @else { (text.text) } };
     let class = |tone| match tone {

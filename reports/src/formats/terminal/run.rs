@@ -9,9 +9,9 @@ use crate::formatting::{describe_unheld_time, format_count, format_number, forma
 use crate::tables::overview::describe_held;
 use crate::tables::{self, Text};
 use interregnum_sim::check::Finding;
-use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::latency::Latency;
 use interregnum_sim::run::outcome::{ListedFault, Outcome};
+use interregnum_sim::run::stored_text::kind_named;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
 
@@ -183,7 +183,7 @@ fn only_run(summary: &ScenarioSummary) -> Option<&Outcome> {
 
 fn write_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
     // Kinds of events and probes are left out here. They are in the JSON output.
-    let is_event = |name: &str| EventKind::ALL.iter().any(|kind| kind.name() == name);
+    let is_event = |name: &str| kind_named(name).is_some();
     let counts =
         summary.counts.iter().filter(|(name, _)| !is_event(name) && !name.starts_with("probe:"));
     let counts = counts.map(|(name, count)| (name.as_str(), format_number(*count)));

@@ -70,12 +70,7 @@ pub(super) fn figures(run: &KeptRun, nodes: u8) -> Markup {
 fn system_table(table: &ReportTable) -> Markup {
     html! {
         h4 { (table.title) }
-        .scroll {
-            table {
-                thead { tr { @for column in &table.columns { th { (column) } } } }
-                tbody { @for row in &table.rows { tr { @for cell in row { td { (cell) } } } } }
-            }
-        }
+        (super::table::plain(&table.columns, &table.rows))
         @if table.left_out > 0 { p.soft { (format_number(table.left_out)) " earlier rows are not shown." } }
     }
 }

@@ -39,10 +39,8 @@ pub(super) fn add_row(figure: &mut Figure<'_>, latency: &Latency) {
 /// Lists the outages in a table.
 pub(super) fn outages_table(latency: &Latency) -> Markup {
     let outages = listed_outages(latency);
-    let row = |outage: &Outage| {
-        let times = [outage.at_ns, outage.until_ns(), outage.lasted_ns];
-        html! { tr { @for time in times { td.n { (format_time(time)) } } } }
-    };
+    let row = |it: &Outage| [it.at_ns, it.until_ns(), it.lasted_ns].map(format_time).to_vec();
+    let rows: Vec<_> = outages.iter().take(MAX_ROWS).map(row).collect();
     html! {
         @if let Some(start) = &latency.start_up {
             p.soft {
@@ -58,10 +56,7 @@ pub(super) fn outages_table(latency: &Latency) -> Markup {
         @if !outages.is_empty() {
             details {
                 summary { "Outages: times when no client was served" }
-                div.scroll { table {
-                    thead { tr { th.n { "From" } th.n { "Until" } th.n { "Length" } } }
-                    tbody { @for outage in outages.iter().take(MAX_ROWS) { (row(outage)) } }
-                } }
+                (crate::html::table::plain(&[">From", ">Until", ">Length"], &rows))
                 @if let Some(hidden) = outages.len().checked_sub(MAX_ROWS).filter(|hidden| *hidden > 0) {
                     p.soft { "… and " (format_number(hidden as u64)) " more" }
                 }
