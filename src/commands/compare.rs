@@ -165,9 +165,7 @@ fn unfit_message(
     rows: &[NamedScenario],
     UnfitSystem { entry, mistakes }: UnfitSystem,
 ) -> String {
-    let mistakes_text =
-        mistakes.iter().map(|mistake| format!("{}: {}", mistake.path, mistake.message));
-    let mistakes_text = mistakes_text.collect::<Vec<_>>().join("; ");
+    let mistakes_text = mistakes.iter().map(Mistake::to_string).collect::<Vec<_>>().join("; ");
     let (row, first) = (&rows[entry].name, &rows[0].name);
     let Some(SettingValues { field, .. }) = over else {
         return format!("{row} cannot run under the conditions of {first}: {mistakes_text}");

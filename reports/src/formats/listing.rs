@@ -7,7 +7,7 @@ use interregnum_sim::registry::{AnySystem, Registry};
 use interregnum_sim::scenario::{Expectation, ExpectedResult, LocatedMistake, Scenario};
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::fmt::{self, Write};
 
 /// Describes a system: its properties and the notation in its traces.
 #[must_use]
@@ -123,14 +123,9 @@ impl ListedScenario {
     }
 
     fn describe_expectation(&self) -> String {
-        let result = match self.expect.observed {
-            ExpectedResult::Held => "held",
-            ExpectedResult::Violated => "violated",
-            ExpectedResult::Stalled => "stalled",
-            ExpectedResult::InconsistentEvidence => "inconsistent-evidence",
-        };
+        let result = fmt::from_fn(|f| self.expect.observed.serialize(f));
         let property = self.expect.invariant.as_deref();
-        property.map_or(result.to_owned(), |property| format!("{property} {result}"))
+        property.map_or(result.to_string(), |property| format!("{property} {result}"))
     }
 }
 

@@ -18,7 +18,7 @@ mod json_row;
 use json_row::Row;
 
 /// A planted bug and the result of trying to catch it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "Row", from = "Row")]
 pub struct AuditedBug {
     /// The bug.
@@ -145,17 +145,7 @@ impl AuditedBug {
     /// Returns the row of a planted bug that was not tried.
     #[must_use]
     pub fn untried(planted: &PlantedBug) -> Self {
-        Self {
-            bug: planted.into(),
-            case: None,
-            catch: None,
-            seeds: 0,
-            deviations: None,
-            failed: None,
-            replay: None,
-            reduced: None,
-            twin: None,
-        }
+        Self { bug: planted.into(), ..Self::default() }
     }
 
     /// Returns the row of a planted bug that was tried. `bug_command` and `twin_command` return the command line
