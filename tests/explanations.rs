@@ -1,7 +1,16 @@
 //! Tests of the way from a failure under random faults to its explanation.
 
-use crate::fixtures::{Folder, interregnum};
-use interregnum::Exit;
+use crate::fixtures::{ChangedToy, Folder, interregnum, json_of, toy_scenario};
+use crate::support;
+use crate::toy_system::Toy;
+use interregnum::{Exit, Program};
+use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry};
+use interregnum_sim::run::monitor::{Cancelled, Monitor};
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::trace::Recorder;
+use interregnum_sim::scenario::Scenario;
+use serde_json::json;
+use std::time::{Duration, Instant};
 
 const RANDOM_FAILURE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/docs/examples/random-failure.json");
@@ -46,4 +55,61 @@ fn the_tables_of_a_failure_need_verbose() {
 fn a_run_without_a_failure_has_no_steps() {
     let args = ["replay", "paxos/ignores-reported-value", "--sound", "--steps"];
     assert!(output(&args, Exit::Inconclusive).starts_with("No property failed"));
+}
+
+#[test]
+fn a_reduction_keeps_the_workload_of_the_file() {
+    let mut scenario = json_of(&std::fs::read_to_string(RANDOM_FAILURE).unwrap());
+    scenario["workload"] = json!({ "clients": 7, "pause": "30ms" });
+    let folder = Folder::with("a.json", &scenario);
+    let (file, out) = (folder.arg("a.json"), folder.arg("out"));
+    output(&["run", &file, "--out", &out], Exit::Failed);
+    let results = folder.read_json("out/results.json");
+    let reduced = results["scenarios"][0]["kept"][0]["reduction"]["file"].as_str().unwrap();
+    let reduced = folder.read_json(reduced);
+    for field in ["clients", "pause"] {
+        assert_eq!(reduced["workload"][field], scenario["workload"][field], "{reduced}");
+    }
+}
+
+/// Gives a reduction a scenario without faults, whose run ends only when it is cancelled.
+struct EndlessReduction(Box<dyn PreparedScenario>);
+
+impl PreparedScenario for EndlessReduction {
+    fn run(&self, seed: u64) -> Outcome {
+        self.0.run(seed)
+    }
+
+    fn trace(&self, seed: u64, sink: &mut dyn Recorder) -> Outcome {
+        self.0.trace(seed, sink)
+    }
+
+    fn run_until(&self, seed: u64, monitor: &dyn Monitor) -> Result<Outcome, Cancelled> {
+        let outcome = self.run(seed);
+        if !outcome.scripted.is_empty() {
+            return Ok(outcome);
+        }
+        while !monitor.is_cancelled() {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Err(Cancelled { at_ns: 0, events: 0 })
+    }
+
+    fn explicit(&self, seed: u64) -> Option<Scenario> {
+        let seed = format!("{seed:#x}");
+        serde_json::from_value(json!({ "version": 1, "title": "t", "system": "toy", "seed": seed }))
+            .ok()
+    }
+}
+
+#[test]
+fn the_time_of_a_campaign_ends_a_reduction() {
+    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(EndlessReduction(runs)) };
+    let program = Program::new(Registry::new().with(Box::new(toy)));
+    let (folder, started) = (Folder::new(), Instant::now());
+    let args = ["fuzz", &toy_scenario("found"), "--for", "2s", "--out", &folder.arg("out")];
+    let (exit, text, error) = support::run(&program, &args);
+    assert_eq!(exit, Exit::Failed, "{text}{error}");
+    assert!(text.contains("not reduced: it was interrupted, or its time was over"), "{text}");
+    assert!(started.elapsed() < Duration::from_secs(60), "a reduction's own limit is 120 s");
 }
