@@ -11,7 +11,8 @@ mod two_phase_commit;
 #[test]
 fn the_readme_shows_the_current_failure() {
     let mut test = std::process::Command::new(std::env::current_exe().unwrap());
-    let output = test.arg("election::").env("INTERREGNUM_BUG", "votes-early").output().unwrap();
+    let output =
+        test.arg("election::").env("INTERREGNUM_BUG", "counts-old-votes").output().unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
     let readme = include_str!("../README.md");
     let shown = readme.split("```text\n").nth(1).unwrap().split("```").next().unwrap();

@@ -13,6 +13,7 @@ use crate::check::HighlightKind;
 use crate::registry::{AnySystem, PreparedScenario, remove_impossible_faults};
 use crate::run::latency::Outage;
 use crate::run::outcome::{Observed, Outcome};
+use crate::run::stored_text::fault_likeness;
 use crate::run::verdict::{Judgement, judge};
 use crate::scenario::{
     ChaosKind, ChaosLimits, ChaosSettings, Expectation, Fault, Mistake, Scenario, Seed,
@@ -366,11 +367,10 @@ fn fault_times(outcome: &Outcome) -> Vec<(u64, u64, String)> {
             HighlightKind::FaultBegan => {
                 faults.push((highlight.at_ns, outcome.virtual_ns, highlight.what.clone()));
             }
-            // The texts are `fault 3: crash on {n1}` and later `fault 3: crash ended`.
             HighlightKind::FaultEnded => {
-                let name = highlight.what.trim_end_matches(" ended");
-                let has_name =
-                    |(_, _, description): &&mut (u64, u64, String)| description.starts_with(name);
+                let has_name = |(.., began): &&mut (u64, u64, String)| {
+                    fault_likeness(began, &highlight.what).is_some()
+                };
                 if let Some((_, ended_at, _)) = faults.iter_mut().rev().find(has_name) {
                     *ended_at = highlight.at_ns;
                 }
