@@ -10,17 +10,20 @@
 use crate::net::socket::{Role, Socket};
 use crate::net::{Error, SIMULATED};
 use crate::threads::{self, Baton};
-use crate::world::{self, World};
+use crate::world::{self, Failure, World};
 use interregnum_core::Span;
 use libc::*;
 use std::ffi::CStr;
+use std::io::Write as _;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::{mem, ptr, slice};
 
-/// The real seconds for which a thread may wait for a lock. Another run may hold it, such as that of standard output.
-const LOCK_SECONDS: time_t = 3;
+/// The real time for which a thread may wait for a lock. Another run may hold it, such as that of standard output.
+const LOCK_LIMIT: timespec = timespec { tv_sec: 3, tv_nsec: 0 };
+/// The real time for such a wait before the node's own threads run. If they ran at once, other runs would decide their turn.
+const LOCK_BEFORE_THREADS: timespec = timespec { tv_sec: 0, tv_nsec: 250_000_000 };
 const FILES: &str = "Files are not simulated: use `Disk`";
 const SLEEPS: &str =
     "calls `std::thread::sleep`, which stops the whole node. Use `tokio::time::sleep`";
@@ -87,10 +90,14 @@ fn on_socket<T: From<i8>>(
 }
 
 /// # Safety
-/// `length` items can be read.
+/// `first` is null, or `length` items can be read.
 unsafe fn items<'a, T>(first: *const T, length: usize) -> &'a [T] {
-    // SAFETY: As promised. An empty buffer may have any address.
-    if length == 0 { &[] } else { unsafe { slice::from_raw_parts(first, length) } }
+    if length == 0 || first.is_null() {
+        &[]
+    } else {
+        // SAFETY: As promised.
+        unsafe { slice::from_raw_parts(first, length) }
+    }
 }
 
 /// # Safety
@@ -210,6 +217,19 @@ unsafe fn use_file(path: *const c_char, flags: c_int) -> Option<c_int> {
         .then(|| refuse(|| format!("changes the real file `{path}`. {FILES}")))?
 }
 
+fn change_file() -> Option<c_int> {
+    refuse(|| format!("changes a real file or folder. {FILES}"))
+}
+
+/// Ends the process if the run has failed, for a step that cannot end.
+fn exit_if_failed(world: &mut World) {
+    if let Some(Failure::Panic(what) | Failure::Unsupported(what)) = &world.failure {
+        _ = writeln!(std::io::stderr(), "error: {} {what}", world.net.hosts.own);
+        // SAFETY: It demands nothing. `std::process::exit` must not be entered twice.
+        unsafe { _exit(101) }
+    }
+}
+
 fn start_process() -> Option<c_int> {
     refuse(|| {
         "starts a process, which cannot be simulated. Make it a node, or leave it out".to_owned()
@@ -217,7 +237,9 @@ fn start_process() -> Option<c_int> {
 }
 
 fn wait_for_time() -> Option<c_int> {
-    world::try_with(|_| 0).inspect(|_| threads::refuse_wait(SLEEPS))
+    world::try_with(|world| (world.spin() > 0).then(|| exit_if_failed(world)))?;
+    threads::refuse_wait(SLEEPS);
+    Some(0)
 }
 
 type Routine = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
@@ -249,14 +271,17 @@ unsafe fn wait_for_futex(
     if timeout.is_some_and(|end| end <= start) {
         return Some(fail(ETIMEDOUT));
     }
-    if threads::run_waiting() {
+    // `std` parks a thread on -1, and a new `Condvar` waits on 0. Any other value may be that of a lock.
+    let may_be_lock = timeout.is_none() && !matches!(expected & 0xffff_ffff, 0 | 0xffff_ffff);
+    if !may_be_lock && threads::run_waiting() {
         return Some(0);
     }
     if timeout.is_some() {
         threads::refuse_wait(threads::STAYS);
         return Some(fail(ETIMEDOUT));
     }
-    let limit = timespec { tv_sec: LOCK_SECONDS, tv_nsec: 0 };
+    let is_alone = world::try_with(|world| world.threads.is_empty())?;
+    let limit = if is_alone { LOCK_LIMIT } else { LOCK_BEFORE_THREADS };
     let operation = (FUTEX_WAIT | operation & FUTEX_PRIVATE_FLAG).unsigned_abs() as usize;
     // SAFETY: The same wait, with a limit that outlives it.
     let wait = |_: &mut World| unsafe {
@@ -264,8 +289,9 @@ unsafe fn wait_for_futex(
     };
     let is_late = world::try_with(wait)? < 0
         && std::io::Error::last_os_error().raw_os_error() == Some(ETIMEDOUT);
-    if is_late && threads::is_helper() {
-        threads::refuse_wait(threads::STAYS);
+    if is_late && !threads::run_waiting() {
+        threads::is_helper().then(|| threads::refuse_wait(threads::STAYS));
+        world::try_with(exit_if_failed);
     }
     Some(0)
 }
@@ -285,6 +311,16 @@ functions! {
         unsafe { ptr::copy(bytes.as_ptr(), into, length) };
         Some(length.cast_signed())
     }
+    // Libraries choose their numbers of shards and workers by this.
+    fn sched_getaffinity(process: pid_t, length: usize, into: *mut u8) -> c_int {
+        // SAFETY: The contract gives room for `length` bytes.
+        world::try_with(|_| (0..length).for_each(|at| unsafe { into.add(at).write((at == 0).into()) })).map(|()| 0)
+    }
+    // With the status 0, `cargo test` would pass.
+    fn exit(status: c_int) -> () {
+        world::try_with(|world| world.refuse("calls `std::process::exit`, which ends all tests. Return from the program instead"))?;
+        world::try_with(exit_if_failed)
+    }
     // No real process has such a number.
     fn getpid() -> pid_t { world::try_with(|world| (5_000_000 + world.net.life.0).cast_signed()) }
     fn syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long {
@@ -292,7 +328,7 @@ functions! {
         let waits = number == SYS_futex && matches!(operation & FUTEX_CMD_MASK, FUTEX_WAIT | FUTEX_WAIT_BITSET);
         if number == SYS_getrandom {
             // SAFETY: Both have the same contract.
-            return unsafe { getrandom(ptr::with_exposed_provenance_mut(a), b, 0) }.try_into().ok();
+            return unsafe { getrandom(ptr::with_exposed_provenance_mut(a), b, (c & 0xffff).try_into().ok()?) }.try_into().ok();
         }
         // SAFETY: The contract of `futex`.
         waits.then(|| unsafe { wait_for_futex(a, operation, c, ptr::with_exposed_provenance(d)) })?
@@ -304,23 +340,23 @@ functions! {
             let start = Box::into_raw(Box::new(Start(Arc::clone(&baton), routine, argument)));
             // SAFETY: The contract, and `start_thread` takes this box.
             let error = unsafe { pthread_create(id, options, start_thread, start.cast()) };
-            world.threads.extend((error == 0).then(|| baton.starter()));
+            // SAFETY: A call without an error has written `id`.
+            world.threads.extend((error == 0).then(|| (unsafe { id.read() }, baton.starter())));
             error
         })
     }
     fn pthread_join(id: pthread_t, result: *mut c_void) -> c_int {
-        // A thread of `spawn_blocking` joins its predecessor, which has ended.
-        world::try_with(|_| ()).filter(|()| std::thread::current().name() != Some(threads::BLOCKING))?;
-        threads::run_waiting();
+        world::try_with(|world| world.threads.iter().any(|thread| thread.0 == id))?.then(threads::run_waiting);
         // The thread may never end. `std` then panics.
         world::try_with(|world| world.is_refused().then_some(EDEADLK))?
     }
     fn nanosleep(time: *const timespec, left: *mut timespec) -> c_int { wait_for_time() }
     fn clock_nanosleep(clock: clockid_t, flags: c_int, time: *const timespec, left: *mut timespec) -> c_int { wait_for_time() }
-    // A program may wait for a signal, but Ctrl-C must still end the test.
+    // A program may wait for a signal, but Ctrl-C must still end the test, and so must a bad access to memory.
     fn sigaction(signal: c_int, new: *const c_void, old: *mut c_void) -> c_int {
-        // SAFETY: The contract; only `old` is filled.
-        world::try_with(|_| unsafe { sigaction(signal, ptr::null(), old) })
+        let new = if matches!(signal, SIGSEGV | SIGBUS) { new } else { ptr::null() };
+        // SAFETY: The contract, which allows null.
+        world::try_with(|_| unsafe { sigaction(signal, new, old) })
     }
     fn fork() -> pid_t { start_process() }
     fn posix_spawnp(a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_int { start_process().map(|_| EPERM) }
@@ -349,6 +385,12 @@ functions! {
         // SAFETY: The contract gives a path.
         unsafe { use_file(path, O_WRONLY) }
     }
+    fn rmdir(path: *const c_char) -> c_int { change_file() }
+    fn chmod(path: *const c_char, mode: mode_t) -> c_int { change_file() }
+    fn fchmod(fd: c_int, mode: mode_t) -> c_int { change_file() }
+    fn ftruncate64(fd: c_int, length: off64_t) -> c_int { change_file() }
+    fn symlink(path: *const c_char, link: *const c_char) -> c_int { change_file() }
+    fn linkat(from: c_int, path: *const c_char, to: c_int, link: *const c_char, flags: c_int) -> c_int { change_file() }
 
     fn epoll_create1(flags: c_int) -> c_int {
         in_node(|world| match world.has_runtime {

@@ -118,7 +118,7 @@ fn watch_panics() {
             if world.failure.is_none() && !world.is_over {
                 let place =
                     info.location().map(|place| format!(", at {place}")).unwrap_or_default();
-                world.failure = Some(Failure::Panic(
+                world.fail(Failure::Panic(
                     info.payload_as_str().unwrap_or("no message").to_owned() + &place,
                 ));
                 wants_backtrace.then(|| previous(info));

@@ -1,8 +1,8 @@
 //! A tokio runtime as a machine. A step hands over one input, and runs the tasks until all of them wait.
 
-use crate::net::Network;
 use crate::net::hosts::Hosts;
 use crate::net::packet::{Content, Id, Packet};
+use crate::net::{Network, earlier};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
 use crate::{isolation, threads};
 use interregnum_core::mixed::Erased;
@@ -65,7 +65,10 @@ impl Process {
     fn start(program: &Program, world: World) -> Self {
         let mut process = Self { runtime: None, world: Some(Box::new(world)), wakes_at: None };
         let mut builder = Builder::new_current_thread();
-        builder.enable_all().thread_keep_alive(Duration::ZERO).thread_name(threads::BLOCKING);
+        builder.enable_all().thread_keep_alive(Duration::ZERO);
+        // The hook for panics misses `resume_unwind`, and a program may replace it.
+        #[cfg(tokio_unstable)]
+        builder.unhandled_panic(tokio::runtime::UnhandledPanic::ShutdownRuntime);
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
             &process.world().rng.word().to_le_bytes(),
@@ -92,8 +95,13 @@ impl Process {
         world::replace(self.world.take());
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
         self.world = world::replace(None);
-        if let Err(panic) = result {
-            self.world().failure.get_or_insert(Failure::Panic(panic_message(&*panic).to_owned()));
+        if let Err(panic) = result
+            && self.world().failure.is_none()
+        {
+            let world = self.world();
+            world.fail(Failure::Panic(panic_message(&*panic).to_owned()));
+            // Tokio has dropped all tasks, in an order that no seed decides.
+            world.outputs.clear();
         }
     }
 
@@ -272,8 +280,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
             }
         }
         let net = &self.process.world().net;
-        let (now, next) =
-            (net.wire.now, net.next_timer().into_iter().chain(self.process.wakes_at).min());
+        let (now, next) = (net.wire.now, earlier(net.next_timer(), self.process.wakes_at));
         if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
             self.armed = Some(next);
             cx.arm((), Window::exactly(next.since(now).max(Span::micros(1))));

@@ -5,6 +5,7 @@ use crate::net::packet::{Content, Id};
 use crate::world::{self, Origin, Output};
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, Life, MachineData, NodeId, NodeSet};
+use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -46,11 +47,16 @@ impl<S: Shown, C: MachineData, R: MachineData> Node<S, C, R> {
     /// # Panics
     /// If `change` calls this method again.
     pub fn show<T>(self, change: impl FnOnce(&mut S) -> T) -> T {
-        let mut shown =
-            world::with(|world| world.shown.take()).expect("calls of `show` are not nested");
-        let result = change(shown.downcast_mut().expect("a `Node` stays in its node"));
-        world::with(|world| world.shown = Some(shown));
-        result
+        /// Gives the state back after a panic, too, because destructors and the explanation need it.
+        struct Lent(Option<Box<dyn Any + Send>>);
+        impl Drop for Lent {
+            fn drop(&mut self) {
+                world::try_with(|world| world.shown = self.0.take());
+            }
+        }
+        let mut lent = Lent(world::with(|world| world.shown.take()));
+        let shown = lent.0.as_mut().expect("calls of `show` are not nested");
+        change(shown.downcast_mut().expect("a `Node` stays in its node"))
     }
 
     /// Waits for the next call of a client. If the wait is cancelled, no call is lost.

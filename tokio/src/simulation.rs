@@ -39,7 +39,7 @@ fn erased<S, C, R>(main: impl AsyncMain<S, C, R>) -> Main {
         Box::pin(async {
             let Some(error) = running.await.violation() else { return };
             let failure = Failure::Panic(format!("the program ended with an error: {error}"));
-            world::with(|world| _ = world.failure.get_or_insert(failure));
+            world::with(|world| world.fail(failure));
         })
     })
 }

@@ -5,8 +5,6 @@ use crate::world::{self, WaitingThread, World};
 use std::cell::RefCell;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
-/// The name of the threads of `spawn_blocking`.
-pub(crate) const BLOCKING: &str = "blocking";
 pub(crate) const STAYS: &str =
     "has a thread that waits. Threads run one at a time, each to its end: use a task instead";
 
@@ -66,7 +64,7 @@ pub(crate) fn is_helper() -> bool {
 /// Runs the threads that wait for their turn. Returns true if there were any.
 pub(crate) fn run_waiting() -> bool {
     let mut has_run = false;
-    while let Some(thread) =
+    while let Some((_, thread)) =
         world::try_with(|world| world.threads.pop_front().filter(|_| !world.is_refused())).flatten()
     {
         world::replace(world::replace(None).map(thread));

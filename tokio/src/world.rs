@@ -86,7 +86,7 @@ pub(crate) struct World {
     /// By the names of their mailboxes. The calls of clients have none.
     pub(crate) queues: BTreeMap<Option<&'static str>, Queue>,
     pub(crate) requests: BTreeMap<Id, oneshot::Sender<Erased>>,
-    pub(crate) threads: VecDeque<WaitingThread>,
+    pub(crate) threads: VecDeque<(libc::pthread_t, WaitingThread)>,
     pub(crate) outputs: Vec<Output>,
     pub(crate) failure: Option<Failure>,
     pub(crate) step: Step,
@@ -110,11 +110,13 @@ impl Step {
 }
 
 /// Puts a world into this thread, or none, and returns the one that was there.
+#[inline]
 pub(crate) fn replace(world: Option<Box<World>>) -> Option<Box<World>> {
     CURRENT.replace(world.map(ManuallyDrop::new)).map(ManuallyDrop::into_inner)
 }
 
 /// Returns `None` outside of a node.
+#[inline]
 pub(crate) fn try_with<T>(work: impl FnOnce(&mut World) -> T) -> Option<T> {
     let mut world = replace(None)?;
     let result = work(&mut world);
@@ -143,16 +145,27 @@ pub(crate) fn random_bytes(count: usize) -> Option<Vec<u8>> {
 impl World {
     pub(crate) fn push(&mut self, output: Output) {
         self.collect_packets();
-        self.outputs.push(output);
+        if self.failure.is_none() {
+            self.outputs.push(output);
+        }
     }
 
     pub(crate) fn collect_packets(&mut self) {
+        if self.failure.is_some() || self.net.notes.is_empty() && self.net.wire.outbox.is_empty() {
+            return;
+        }
         self.outputs.extend(self.net.notes.drain(..).map(Output::Note));
         self.net.send_packets(|to, content| self.outputs.push(Output::Send(to, content)));
     }
 
+    /// Keeps the first failure. Nothing that the program does after it is passed on.
+    pub(crate) fn fail(&mut self, failure: Failure) {
+        self.collect_packets();
+        self.failure.get_or_insert(failure);
+    }
+
     pub(crate) fn refuse(&mut self, what: impl Into<String>) {
-        self.failure.get_or_insert(Failure::Unsupported(what.into()));
+        self.fail(Failure::Unsupported(what.into()));
     }
 
     pub(crate) const fn is_refused(&self) -> bool {
@@ -168,6 +181,7 @@ impl World {
     }
 
     /// Returns the number of spins beyond the limit.
+    #[inline]
     pub(crate) fn spin(&mut self) -> u32 {
         self.step.spin_count = self.step.spin_count.saturating_add(1);
         if self.step.spin_count == MAX_SPINS {

@@ -40,6 +40,14 @@ impl From<String> for Error {
     }
 }
 
+#[inline]
+pub(crate) fn earlier(one: Option<LocalTime>, other: Option<LocalTime>) -> Option<LocalTime> {
+    match (one, other) {
+        (Some(one), Some(other)) => Some(one.min(other)),
+        _ => one.or(other),
+    }
+}
+
 struct Tracked {
     connection: Connection,
     /// Its socket, or its listener until it is accepted.
@@ -109,12 +117,7 @@ impl Network {
     }
 
     pub(crate) fn next_timer(&self) -> Option<LocalTime> {
-        self.timers
-            .first()
-            .map(|it| it.0)
-            .into_iter()
-            .chain(self.loopback.front().map(|it| it.0))
-            .min()
+        earlier(self.timers.first().map(|it| it.0), self.loopback.front().map(|it| it.0))
     }
 
     pub(crate) fn on_timer(&mut self) {

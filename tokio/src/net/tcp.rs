@@ -1,5 +1,6 @@
 //! One end of a TCP connection, with the errors and the times of Linux. There is no congestion control.
 
+use super::earlier;
 use super::packet::{Bytes, Content, Id, Load, Ports, Segment};
 use interregnum_core::{LocalTime, NodeId, Span};
 use libc::{EAGAIN, ECONNREFUSED, ECONNRESET, EPIPE, ETIMEDOUT, c_int};
@@ -63,8 +64,9 @@ pub(super) struct Connection {
     pub(super) is_orphan: bool,
     outgoing: Outgoing,
     incoming: Incoming,
-    heard_at: LocalTime,
-    /// The number of repetitions and probes since then.
+    /// The time of the last packet from the other end, or of a later repetition or probe.
+    quiet_since: LocalTime,
+    /// The number of repetitions and probes since that packet.
     retry_count: u32,
     /// The beginning of the wait for an answer, and the time of the next repetition.
     waiting: Option<(LocalTime, LocalTime)>,
@@ -115,7 +117,7 @@ impl Connection {
             is_orphan: false,
             outgoing: Outgoing::default(),
             incoming: Incoming::default(),
-            heard_at: wire.now,
+            quiet_since: wire.now,
             retry_count: 0,
             waiting: Some((wire.now, wire.now.after(OPEN_RETRIES.0))),
             ack_at: None,
@@ -221,7 +223,7 @@ impl Connection {
     }
 
     pub(super) fn close(&mut self, is_abrupt: bool, wire: &mut Wire) {
-        (self.is_orphan, self.heard_at) = (true, wire.now);
+        (self.is_orphan, self.quiet_since) = (true, wire.now);
         if is_abrupt || self.phase != Phase::Open || !self.incoming.readable.is_empty() {
             self.abort(wire);
         }
@@ -275,7 +277,7 @@ impl Connection {
     }
 
     fn hear(&mut self, wire: &Wire) {
-        (self.heard_at, self.retry_count) = (wire.now, 0);
+        (self.quiet_since, self.retry_count) = (wire.now, 0);
         if self.phase != Phase::Open {
             (self.phase, self.waiting, self.has_news) = (Phase::Open, None, true);
         }
@@ -308,11 +310,15 @@ impl Connection {
                 if self.is_orphan && !bytes.0.is_empty() {
                     return self.abort(wire);
                 }
-                incoming.early.insert(*number, bytes.clone());
-                while let Some(Bytes(bytes)) = incoming.early.remove(&incoming.received) {
+                let mut next = Some(bytes.clone());
+                if *number > incoming.received {
+                    incoming.early.extend(next.take().map(|bytes| (*number, bytes)));
+                }
+                while let Some(Bytes(bytes)) = next {
                     incoming.received += 1;
                     incoming.readable.extend(&*bytes);
                     (incoming.has_ended, self.has_news) = (bytes.is_empty(), true);
+                    next = incoming.early.remove(&incoming.received);
                 }
                 self.ack_at.get_or_insert(wire.now.after(ACK_DELAY));
                 if *is_repeated || incoming.has_ended {
@@ -331,10 +337,10 @@ impl Connection {
             return Some(limit.map_or((at, self.retries().1), |end| (end, 0)));
         }
         if self.is_orphan {
-            return Some((self.heard_at.after(ORPHAN_TIME), 0));
+            return Some((self.quiet_since.after(ORPHAN_TIME), 0));
         }
         let Keepalive { idle, interval, count } = self.timeouts.keepalive?;
-        Some((self.heard_at.after(idle + interval.times(self.retry_count.into())), count))
+        Some((self.quiet_since.after(if self.retry_count == 0 { idle } else { interval }), count))
     }
 
     fn retries(&self) -> (Span, u32) {
@@ -342,9 +348,8 @@ impl Connection {
     }
 
     pub(super) fn next_timer(&self) -> Option<LocalTime> {
-        let times =
-            [self.ack_at, self.reset.map(|reset| reset.1), self.next_retry().map(|retry| retry.0)];
-        times.into_iter().flatten().min().filter(|_| self.phase != Phase::Over)
+        let (reset, retry) = (self.reset.map(|it| it.1), self.next_retry().map(|it| it.0));
+        earlier(self.ack_at, earlier(reset, retry)).filter(|_| self.phase != Phase::Over)
     }
 
     pub(super) fn on_timer(&mut self, wire: &mut Wire) {
@@ -353,7 +358,7 @@ impl Connection {
             _ if self.reset.is_some_and(|(_, at)| at <= wire.now) => self.fail(ECONNRESET),
             Some((_, limit)) if self.retry_count >= limit => self.fail(ETIMEDOUT),
             Some(_) => {
-                self.retry_count += 1;
+                (self.quiet_since, self.retry_count) = (wire.now, self.retry_count + 1);
                 let wait = self.retries().0.times(1 << self.retry_count.min(16)).min(MAX_WAIT);
                 self.waiting = self.waiting.map(|(since, _)| (since, wire.now.after(wait)));
                 self.repeat(wire);
@@ -368,13 +373,12 @@ impl Connection {
     /// Returns the flags for `epoll_wait`.
     pub(super) fn readiness(&self) -> c_int {
         use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
-        let flags = [
-            (!self.incoming.readable.is_empty(), EPOLLIN),
-            (self.incoming.has_ended, EPOLLIN | EPOLLRDHUP),
-            (self.phase == Phase::Open && (self.room() > 0 || self.outgoing.has_ended), EPOLLOUT),
-            (self.phase == Phase::Over, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP),
-            (self.error.is_some(), EPOLLERR),
-        ];
-        flags.into_iter().filter(|flag| flag.0).fold(0, |all, flag| all | flag.1)
+        let when = |is_true, flags| if is_true { flags } else { 0 };
+        let can_write = self.room() > 0 || self.outgoing.has_ended;
+        when(!self.incoming.readable.is_empty(), EPOLLIN)
+            | when(self.incoming.has_ended, EPOLLIN | EPOLLRDHUP)
+            | when(self.phase == Phase::Open && can_write, EPOLLOUT)
+            | when(self.phase == Phase::Over, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP)
+            | when(self.error.is_some(), EPOLLERR)
     }
 }

@@ -181,3 +181,21 @@ fn each_node_has_clocks_of_its_own() {
     seeing(2, main, &["(2, 62)"]).faults(step(0)).assert_holds(0..2);
     seeing(2, main, &["(2, 2)"]).faults(step(1)).assert_holds(0..2);
 }
+
+#[test]
+fn a_late_probe_of_keepalive_waits_for_its_answer() {
+    let main = async |node: Node<Seen>| {
+        if node.id() == NodeId(1) {
+            return echo().await;
+        }
+        let mut stream = TcpStream::connect("n1:7").await?;
+        let second = Duration::from_secs(1);
+        let times = socket2::TcpKeepalive::new().with_time(second).with_interval(second);
+        socket2::SockRef::from(&stream).set_tcp_keepalive(&times.with_retries(2))?;
+        sleep(9000).await;
+        stream.write_u8(1).await?;
+        stream.read_u8().await.map(|byte| see(node, byte))
+    };
+    let pause = Fault::pause(0.into()).at(SECOND).lasting(Span::secs(5));
+    seeing(2, main, &["1"]).faults([pause]).assert_holds(0..5);
+}

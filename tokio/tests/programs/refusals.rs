@@ -89,3 +89,59 @@ fn a_task_that_never_yields_ends_the_process() {
         "{output}"
     );
 }
+
+#[test]
+fn real_folders_links_and_permissions_stay() {
+    const FOLDER: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/never-removed");
+    const LINK: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/never-linked");
+    std::fs::create_dir_all(FOLDER).unwrap();
+    refused("real file", async || std::fs::remove_dir(FOLDER));
+    refused("real file", async || std::os::unix::fs::symlink(FOLDER, LINK));
+    refused("real file", async || std::fs::hard_link(FOLDER, LINK));
+    refused("real file", async || {
+        std::fs::set_permissions(FOLDER, std::fs::metadata(FOLDER)?.permissions())
+    });
+}
+
+#[test]
+fn a_panic_that_passes_no_hook_fails_the_run() {
+    refused("task panicked", async || {
+        drop(tokio::spawn(async { std::panic::resume_unwind(Box::new(())) }))
+    });
+}
+
+#[test]
+fn a_destructor_can_show_after_a_panic_in_show() {
+    struct Leaving(Node<Seen>);
+    impl Drop for Leaving {
+        fn drop(&mut self) {
+            see(self.0, "left");
+        }
+    }
+    let main = async |node| Leaving(node).0.show(|seen| assert!(!seen.is_empty(), "lost"));
+    failure(seeing(1, main, &[]), &["n0: lost"]);
+}
+
+#[test]
+fn a_call_that_cannot_return_ends_the_process_with_its_cause() {
+    let nap = || std::thread::sleep(Duration::from_millis(1));
+    match std::env::var("CALL").as_deref() {
+        Ok("exit") => refused("", async || std::process::exit(0)),
+        Ok("scope") => {
+            refused("", move || async move { std::thread::scope(|it| drop(it.spawn(nap))) })
+        }
+        Ok(_) => refused("", move || async move {
+            loop {
+                nap()
+            }
+        }),
+        Err(_) => {
+            for (call, cause) in
+                [("exit", "process::exit"), ("scope", "thread::sleep"), ("loop", "thread::sleep")]
+            {
+                let output = output_of("cannot_return", &[("CALL", call)]);
+                assert!(output.contains(&format!("error: n0 calls `std::{cause}`")), "{output}");
+            }
+        }
+    }
+}

@@ -110,3 +110,39 @@ fn many_runs_leak_nothing() {
         assert!(after.0 == before.0 && after.1 < before.1 + 500);
     }
 }
+
+#[test]
+fn a_lock_that_another_run_holds_starts_no_thread() {
+    static LOCK: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    let main = async |node| {
+        let thread = tokio::task::spawn_blocking(|| ());
+        drop(LOCK.lock());
+        see(node, thread.is_finished());
+    };
+    let test = std::thread::spawn(move || seeing(1, main, &["false"]).assert_holds(0..20));
+    while !test.is_finished() {
+        let held = LOCK.lock();
+        std::thread::sleep(Duration::from_millis(5));
+        drop(held);
+        std::thread::sleep(Duration::from_micros(100));
+    }
+    test.join().unwrap();
+}
+
+#[test]
+fn a_thread_can_wait_for_one_that_it_starts() {
+    let main = async |node| {
+        let work = || {
+            std::thread::scope(|scope| drop(scope.spawn(|| ())));
+            std::thread::spawn(|| 7).join().unwrap()
+        };
+        see(node, tokio::task::spawn_blocking(work).await.unwrap());
+    };
+    seeing(1, main, &["7"]).assert_holds(0..2);
+}
+
+#[test]
+fn a_node_has_one_processor_on_every_computer() {
+    let main = async |node| see(node, std::thread::available_parallelism());
+    seeing(1, main, &["Ok(1)"]).assert_holds(0..2);
+}
