@@ -102,6 +102,11 @@ impl OperatingSystem<Packet> for Linux {
         static HOOK: Once = Once::new();
         HOOK.call_once(watch_panics);
         // A `static` that builds a `HashMap` at its first use changes the order of all later ones in that run.
+        // Its own order must not depend on the seed that happens to come first.
+        let rehearse = || {
+            world::RUN_SEED.set(Some(0));
+            rehearse();
+        };
         self.rehearsal.call_once_force(|_| self.in_new_thread(seed, rehearse));
         self.in_new_thread(seed, run);
     }
