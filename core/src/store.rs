@@ -22,9 +22,11 @@ pub mod faults {
     pub const CONFLICT: &str = "conflict";
     /// The request is carried out at once, and answered much later.
     pub const SLOW_ANSWER: &str = "slow-answer";
+    /// A write without a condition succeeds at its second attempt, and the first one arrives afterwards.
+    pub const LATE_COPY: &str = "late-copy";
     /// All of them.
-    pub const ALL: [&str; 6] =
-        [LOST_REQUEST, LOST_ANSWER, LATE_EFFECT, HIDDEN_RETRY, CONFLICT, SLOW_ANSWER];
+    pub const ALL: [&str; 7] =
+        [LOST_REQUEST, LOST_ANSWER, LATE_EFFECT, HIDDEN_RETRY, CONFLICT, SLOW_ANSWER, LATE_COPY];
 }
 
 /// Names a request by the life of its sender and a count. A request that arrives again gets its first answer again, as TCP would
@@ -120,7 +122,7 @@ pub enum StoreError {
     NotFound,
     /// `IfAbsent` is false. The object may be the sender's own, and after a conflict there may be none.
     AlreadyExists,
-    /// `IfMatch` is false, perhaps because of the sender's own write.
+    /// `IfMatch` is false or the object is gone, perhaps because of the sender's own write.
     PreconditionFailed,
     /// The range is wrong, or a part is missing.
     Invalid,
@@ -144,7 +146,7 @@ pub struct Object {
     pub content: Blob,
     /// The tag of all its bytes.
     pub etag: ETag,
-    /// The time of the write, on the wall clock of the store.
+    /// The time at which the write or the upload began, on the wall clock of the store.
     pub modified: WallTime,
 }
 

@@ -3,7 +3,9 @@
 use crate::simulation::{NodeKinds, Simulation, name_of};
 use crate::state_checks::Cluster;
 use interregnum_core::mixed::MixedConfig;
+use interregnum_core::store::faults;
 use interregnum_core::{Contains, Machine, Mixed, NodeId, NodeSet};
+use interregnum_sim::scenario::suggest_name;
 use interregnum_sim::system::NodeKind;
 
 impl<M: Machine> Simulation<M> {
@@ -52,11 +54,18 @@ impl<M: Machine> Simulation<Mixed<M>> {
 
     /// Names the faults that services ask for with `Context::has_fault`, in place of those named before. They are drawn at
     /// random, unless the kind `Loss` is left out.
+    ///
+    /// # Panics
+    /// If the only service is a store, and that has no such fault.
     pub fn service_faults(self, classes: impl IntoIterator<Item = &'static str>) -> Self {
-        Self {
-            classes: Vec::from_iter(std::iter::once(self.classes[0]).chain(classes)).leak(),
-            ..self
+        let classes = Vec::from_iter(std::iter::once(self.classes[0]).chain(classes));
+        let services = self.node_kinds.0.iter().filter(|kind| kind.is_service);
+        let has_only_store = self.seam_finder.is_some() && services.count() == 1;
+        for class in classes[1..].iter().filter(|_| has_only_store) {
+            let help = suggest_name(class, "its faults", faults::ALL).unwrap_or_default();
+            assert!(faults::ALL.contains(class), "a store has no fault `{class}`; {help}");
         }
+        Self { classes: classes.leak(), ..self }
     }
 
     /// Heals at least this many nodes of a kind after the faults, instead of a majority.

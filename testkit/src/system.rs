@@ -9,9 +9,6 @@ use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
 use serde_json::Value;
 use std::sync::Arc;
 
-/// The time for which healed nodes run at least, so that invariants see their recovery.
-const MIN_CALM_TIME: Span = Span::millis(500);
-
 impl<M: Machine> System for Simulation<M> {
     type Process = M;
     type Settings = NoOptions;
@@ -139,6 +136,7 @@ impl<M: Machine> System for Simulation<M> {
         let mut checks: Vec<_> = self.checks.iter().map(|new_check| new_check(self)).collect();
         checks.push(Box::new(Declared {
             properties: self.properties.clone(),
+            calm_time: self.min_calm_time(),
             calm_at: None,
             is_settled: false,
         }));
@@ -173,7 +171,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
-        self.calm_bound.max(MIN_CALM_TIME)
+        self.calm_bound.max(self.min_calm_time())
     }
 
     fn target_words(&self) -> &'static [&'static str] {
@@ -216,6 +214,11 @@ impl<M: Machine> Membership<M> for Simulation<M> {
 }
 
 impl<M: Machine> Simulation<M> {
+    /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
+    fn min_calm_time(&self) -> Span {
+        Span::millis(if System::service_faults(self).is_empty() { 500 } else { 2100 })
+    }
+
     fn first_kind(&self, setup: &Setup<'_, Self>) -> NodeSet {
         self.node_kinds
             .0
@@ -241,9 +244,10 @@ impl<M: Machine> Simulation<M> {
 }
 
 /// Lists the properties in each outcome, even assertions that the run has not reached. Keeps the run going for
-/// [`MIN_CALM_TIME`].
+/// `calm_time`.
 struct Declared {
     properties: Vec<&'static Property>,
+    calm_time: Span,
     calm_at: Option<TrueTime>,
     is_settled: bool,
 }
@@ -257,7 +261,7 @@ impl<M: Machine> Check<M> for Declared {
         if let Event::Calm { .. } = event {
             self.calm_at = Some(view.now());
         }
-        self.is_settled = self.calm_at.is_some_and(|at| view.now().since(at) >= MIN_CALM_TIME);
+        self.is_settled = self.calm_at.is_some_and(|at| view.now().since(at) >= self.calm_time);
     }
 
     fn settled(&self) -> bool {

@@ -18,6 +18,7 @@ use object_store::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, UNIX_EPOCH};
 
 /// A request is sent again after this time, as TCP would do. The store carries it out once.
@@ -173,7 +174,13 @@ impl ObjectStore for Client {
     ) -> Result<Box<dyn MultipartUpload>> {
         let request = Request::BeginUpload(path.to_string(), metadata(&options.attributes));
         let Answer::Begun(id) = self.ask(path, request).await? else { unreachable!() };
-        Ok(Box::new(Upload { client: *self, path: path.clone(), id, part_count: 0 }))
+        Ok(Box::new(Upload {
+            client: *self,
+            path: path.clone(),
+            id,
+            part_count: 0,
+            confirmed: Arc::default(),
+        }))
     }
 
     /// The whole object costs no copy, so conditions and ranges are applied here, by the crate's own rules.
@@ -248,7 +255,12 @@ impl ObjectStore for Client {
         } else {
             Precondition::Always
         };
-        self.ask(from, Request::Copy(from.to_string(), to.to_string(), condition)).await.map(drop)
+        match self.ask(from, Request::Copy(from.to_string(), to.to_string(), condition)).await {
+            Err(Error::AlreadyExists { source, .. }) => {
+                Err(Error::AlreadyExists { path: to.to_string(), source })
+            }
+            result => result.map(drop),
+        }
     }
 }
 
@@ -258,6 +270,8 @@ struct Upload {
     path: Path,
     id: UploadId,
     part_count: usize,
+    /// The number of parts whose answers have come. Like the real client, `complete` uses them up, even if it fails.
+    confirmed: Arc<AtomicUsize>,
 }
 
 #[async_trait]
@@ -266,10 +280,14 @@ impl MultipartUpload for Upload {
         let request = Request::PutPart(self.id, self.part_count, Blob::new(Bytes::from(payload)));
         self.part_count += 1;
         let answer = self.client.ask(self.path.clone(), request);
-        Box::pin(async { answer.await.map(drop) })
+        let confirmed = Arc::clone(&self.confirmed);
+        Box::pin(async move { answer.await.map(|_| _ = confirmed.fetch_add(1, Relaxed)) })
     }
 
     async fn complete(&mut self) -> Result<PutResult> {
+        if self.confirmed.swap(0, Relaxed) != self.part_count {
+            return Err(generic("a part is missing"));
+        }
         self.client.write(&self.path, Request::CompleteUpload(self.id, self.part_count)).await
     }
 

@@ -23,11 +23,12 @@ struct Upload {
 }
 
 impl Bucket {
+    /// A page has this many eighths of the objects that it could have.
     pub(super) fn apply(
         &mut self,
         request: Request,
         now: WallTime,
-        page_size: usize,
+        eighths: usize,
     ) -> Result<Answer, StoreError> {
         match request {
             Request::Get(key) => self.get(&key).map(Answer::Found),
@@ -55,7 +56,7 @@ impl Bucket {
                 self.objects.remove(&key);
                 Ok(Answer::Done)
             }
-            Request::List { prefix, after } => Ok(self.list(&prefix, &after, page_size)),
+            Request::List { prefix, after } => Ok(self.list(&prefix, &after, eighths)),
             Request::BeginUpload(key, metadata) => {
                 self.upload_count += 1;
                 let id = UploadId(self.upload_count);
@@ -99,13 +100,14 @@ impl Bucket {
         Ok(Answer::Written(self.objects.entry(key).insert_entry(object).get().etag))
     }
 
-    fn list(&self, prefix: &str, after: &str, page_size: usize) -> Answer {
+    fn list(&self, prefix: &str, after: &str, eighths: usize) -> Answer {
         let start = if after < prefix { Included(prefix) } else { Excluded(after) };
         let mut rest = self
             .objects
             .range::<str, _>((start, Unbounded))
             .take_while(|(key, _)| key.starts_with(prefix))
             .fuse();
+        let page_size = (rest.clone().take(1000).count() * eighths).div_ceil(8);
         let objects = rest
             .by_ref()
             .take(page_size)

@@ -7,7 +7,9 @@ pub use interregnum_core::store::*;
 
 use crate::{Cluster, Simulation};
 use bucket::Bucket;
-use faults::{CONFLICT, HIDDEN_RETRY, LATE_EFFECT, LOST_ANSWER, LOST_REQUEST, SLOW_ANSWER};
+use faults::{
+    CONFLICT, HIDDEN_RETRY, LATE_COPY, LATE_EFFECT, LOST_ANSWER, LOST_REQUEST, SLOW_ANSWER,
+};
 use interregnum_sim::prelude::{
     Contains, Context, Event, Input, Machine, Mixed, ProcessId, Span, System, Window, machine,
 };
@@ -24,7 +26,7 @@ const EIGHT: NonZeroU32 = NonZeroU32::new(8).expect("it is not zero");
 type Caller = (ProcessId, RequestId);
 type Outcome = Result<Answer, StoreError>;
 
-/// The machine of the store. [`Simulation::store`] adds it to a test.
+/// The machine of the store. It keeps all answers until the run ends. [`Simulation::store`] adds it to a test.
 #[derive(Default)]
 pub struct Store {
     bucket: Bucket,
@@ -86,6 +88,7 @@ impl Store {
             }
             Some(CONFLICT) => (", says the answer to a conflict, although it does not", None),
             Some(SLOW_ANSWER) => (", but the answer is slow", Some(Rest::Answer(outcome.clone()))),
+            Some(LATE_COPY) => (", but an earlier attempt is still on its way", Some(Rest::Effect)),
             _ => ("", None),
         };
         tell(caller, &request, &outcome, words, cx);
@@ -105,6 +108,10 @@ impl Store {
     fn can_hit(&self, class: &str, request: &Request) -> bool {
         match class {
             LATE_EFFECT => request.is_write(),
+            LATE_COPY => matches!(
+                request,
+                Request::Put(.., Precondition::Always) | Request::Copy(.., Precondition::Always)
+            ),
             // S3 may answer a repeated completion as it did the first.
             HIDDEN_RETRY => request.is_write() && !matches!(request, Request::CompleteUpload(..)),
             CONFLICT => {
@@ -117,7 +124,7 @@ impl Store {
     fn finish(&mut self, caller: Caller, cx: &mut Context<'_, Self>) {
         let Some((request, rest)) = self.delayed.remove(&caller) else { return };
         let (outcome, words) = match &rest {
-            Rest::Effect => (self.apply(&request, cx), ", long after its error"),
+            Rest::Effect => (self.apply(&request, cx), ", long after its answer"),
             Rest::Retry => (self.apply(&request, cx), ", at the unseen second attempt"),
             Rest::Answer(outcome) => (outcome.clone(), ", says the slow answer from earlier"),
         };
@@ -130,8 +137,8 @@ impl Store {
     fn apply(&mut self, request: &Request, cx: &mut Context<'_, Self>) -> Outcome {
         // S3 may end a page early. Tests have too few objects to fill one.
         let is_short = matches!(request, Request::List { .. }) && cx.pick(EIGHT) == 0;
-        let page_size = if is_short { 1 + cx.pick(EIGHT) as usize } else { 1000 };
-        self.bucket.apply(request.clone(), cx.preview().wall, page_size)
+        let eighths = if is_short { 1 + cx.pick(EIGHT) as usize } else { 8 };
+        self.bucket.apply(request.clone(), cx.preview().wall, eighths)
     }
 
     fn answer(&mut self, caller: Caller, outcome: Outcome, cx: &mut Context<'_, Self>) {

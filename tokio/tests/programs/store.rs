@@ -167,3 +167,26 @@ fn each_fault_shows_the_caller_what_it_says() {
         &["lost answer on n0", "n0 creates wal/6 with \"x\" #", ": done, but the answer is lost"],
     );
 }
+
+#[test]
+fn a_late_copy_undoes_a_later_write() {
+    let main = async |node: Node<Seen>| {
+        let (store, path) = (node.object_store(), Path::from("latest"));
+        for value in ["1", "2"] {
+            store.put(&path, value.into()).await?;
+        }
+        sleep(3000).await;
+        store.get(&path).await?.bytes().await.map(|bytes| see(node, bytes))
+    };
+    let fault = store_fault(faults::LATE_COPY, "user".into(), 100).lasting(Span::millis(2));
+    with_store(main, "b\"1\"")
+        .faults([fault])
+        .scenario(|it| it.network.delay.mean = it.network.delay.min)
+        .assert_holds(0..5);
+}
+
+#[test]
+#[should_panic = "did you mean `lost-answer`?"]
+fn a_mistyped_fault_is_an_error() {
+    drop(with_store(async |_| (), "").service_faults(["lost-anwser"]));
+}
