@@ -151,10 +151,12 @@ impl World {
     }
 
     pub(crate) fn collect_packets(&mut self) {
-        if self.failure.is_some() || self.net.notes.is_empty() && self.net.wire.outbox.is_empty() {
+        if self.failure.is_some()
+            || self.net.wire.notes.is_empty() && self.net.wire.outbox.is_empty()
+        {
             return;
         }
-        self.outputs.extend(self.net.notes.drain(..).map(Output::Note));
+        self.outputs.extend(self.net.wire.notes.drain(..).map(Output::Note));
         self.net.send_packets(|to, content| self.outputs.push(Output::Send(to, content)));
     }
 

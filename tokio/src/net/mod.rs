@@ -60,8 +60,6 @@ pub(crate) struct Network {
     pub(crate) hosts: Hosts,
     pub(crate) life: Life,
     pub(crate) wire: Wire,
-    /// Errors that no packet explains, for the steps of a failure.
-    pub(crate) notes: Vec<String>,
     sockets: BTreeMap<c_int, Socket>,
     /// Ports and their sockets.
     bound: BTreeSet<(u16, c_int)>,
@@ -85,7 +83,6 @@ impl Network {
             hosts,
             life,
             wire: Wire::default(),
-            notes: Vec::new(),
             sockets: BTreeMap::new(),
             bound: BTreeSet::new(),
             connections: BTreeMap::new(),
@@ -153,7 +150,7 @@ impl Network {
             if let Some(error) = connection.error.filter(|_| before != Phase::Over) {
                 let (ports, error) =
                     (connection.ports(), std::io::Error::from_raw_os_error(error).kind());
-                self.notes.push(format!(
+                self.wire.notes.push(format!(
                     "its connection {ports:?} with {} fails: {error}",
                     connection.node
                 ));

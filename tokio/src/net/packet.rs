@@ -142,9 +142,10 @@ impl Debug for Bytes {
             f.write_str("0x")?;
             return self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"));
         }
+        // Compressed bytes often look like a few letters.
         let words =
-            Vec::from_iter(text.split(|c| !is_text(c)).filter(|word| word.chars().count() > 4))
-                .join("…");
+            text.split(|c| !is_text(c)).filter(|it| it.matches(char::is_alphanumeric).count() > 7);
+        let words = Vec::from_iter(words).join("…");
         write!(f, "{length} bytes #{:.4}", Fingerprint::of(self).to_string())?;
         if words.is_empty() {
             Ok(())

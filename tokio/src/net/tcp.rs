@@ -22,6 +22,8 @@ const ORPHAN_TIME: Span = Span::secs(60);
 #[derive(Default)]
 pub(crate) struct Wire {
     pub(crate) now: LocalTime,
+    /// What no packet explains, for the steps of a failure.
+    pub(crate) notes: Vec<String>,
     pub(crate) outbox: Vec<(NodeId, Content)>,
 }
 
@@ -319,6 +321,13 @@ impl Connection {
                     incoming.readable.extend(&*bytes);
                     (incoming.has_ended, self.has_news) = (bytes.is_empty(), true);
                     next = incoming.early.remove(&incoming.received);
+                }
+                if incoming.received > number + 1 {
+                    let (count, end) = (
+                        incoming.readable.len(),
+                        if incoming.has_ended { " and the end" } else { "" },
+                    );
+                    wire.notes.push(format!("that fills a gap, so it can read {count} bytes{end}"));
                 }
                 self.ack_at.get_or_insert(wire.now.after(ACK_DELAY));
                 if *is_repeated || incoming.has_ended {
