@@ -110,7 +110,7 @@ fn assert_defect(test: Test, name: &str, failure: &'static str) {
 fn version_010_under_random_faults() {
     version_010()
         .sometimes("a snapshot is installed")
-        .planted_bugs(["acknowledges-early", "reads-locally", "forgets-clients"])
+        .planted_bugs(["acknowledges-early", "forgets-clients"])
         .planted_bugs(["keeps-members", "truncates-too-little"])
         .assert_holds(0..40);
 }

@@ -2,7 +2,7 @@
 
 use super::{Raft, adapter, confirm_read, openraft, openraft::ChangeMembers};
 use crate::{Mode, Request, Server};
-use interregnum_tokio::prelude::{NodeSet, has_bug};
+use interregnum_tokio::prelude::NodeSet;
 use std::{collections::BTreeSet, error::Error, sync::Arc};
 
 /// Takes the next step of a change. The operator repeats its call until the change is complete.
@@ -24,10 +24,7 @@ async fn serve(node: Server, raft: Raft, mode: Mode, request: Request) -> Option
     match request {
         _ if !node.show(|it| it.leads) => Some(None),
         Request::Increment(it) => Some(Some(raft.client_write(it).await.ok()?.data)),
-        Request::Read => {
-            let is_current = has_bug("reads-locally") || confirm_read(&raft).await;
-            Some(is_current.then(|| node.show(|it| it.count)))
-        }
+        Request::Read => Some(confirm_read(&raft).await.then(|| node.show(|it| it.count))),
         Request::Change { from, to } => change(raft, mode, from, to).await.and(None),
     }
 }
