@@ -19,7 +19,7 @@ use std::{env, fs, io, thread};
 
 const REDUCED_FILE: &str = "reduced.json";
 
-/// Prints lines about the test with this name at once. `cargo test` would hold `eprintln!` back until the test has failed.
+/// Prints lines after these words at once. `cargo test` would hold `eprintln!` back until the test has failed.
 struct Notes(String);
 
 impl Monitor for Notes {
@@ -30,7 +30,7 @@ impl Monitor for Notes {
     fn finished(&self, _: &Outcome) {}
 
     fn show_progress(&self, line: &str) {
-        let _ = io::stderr().write_all(format!("test `{}`: {line}\n", self.0).as_bytes());
+        let _ = io::stderr().write_all(format!("{}: {line}\n", self.0).as_bytes());
     }
 }
 
@@ -47,7 +47,8 @@ pub(crate) fn explain(
     let (judgement, replay) = (&judge(scenario, failed), &replay_command(&test, failed.seed));
     let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
     summary.add_run(&RunRecord { case, outcome: failed, judgement, replay });
-    let notes = Notes(test);
+    let property = failed.violation.as_ref().map_or("expect", |it| &it.invariant);
+    let notes = Notes(format!("test `{test}` has failed at `{property}`"));
     let mut investigation = Investigation::new(system, scenario, &notes);
     (investigation.reduces, investigation.records) = (true, true);
     // Its runs repeat a panic of the machine hundreds of times.

@@ -321,11 +321,12 @@ impl<'t> Test<'t> {
             outcome.violation.is_some() && !is_dropped && is_new
         })?;
         match caught {
-            Some(Outcome { seed, faults, .. }) => {
+            Some(Outcome { seed, faults, violation, .. }) => {
+                let property = violation.map(|it| it.invariant).unwrap_or_default();
                 let (begun, effective) =
                     faults.iter().fold((0, 0), |sum, kind| (sum.0 + kind.fired, sum.1 + kind.bit));
                 println!(
-                    "{bug}: caught after {events} events, by seed {seed:#x} with {begun} faults, {effective} with an effect"
+                    "{bug}: caught after {events} events, by seed {seed:#x} with {begun} faults, {effective} with an effect: `{property}`"
                 );
                 Ok(seed)
             }

@@ -220,8 +220,11 @@ impl Explanation {
             return Some(format!("The run was not reduced: {reason}."));
         }
         let ReducedRun { run, nodes, faults, seeds, gave_up } = &**self.reduced.as_ref()?;
-        let begun =
-            original.outcome.faults.iter().fold(0, |sum, kind| kind.fired.saturating_add(sum));
+        let [begun, still_begun] = [original, run].map(|run| {
+            run.outcome.faults.iter().fold(0, |sum, kind| kind.fired.saturating_add(sum))
+        });
+        // A reduction that stopped early still lists faults that never begin.
+        let faults = if *gave_up { still_begun.min(*faults) } else { *faults };
         let share = (seeds.tried > 0).then(|| {
             let tried = format_count(seeds.tried.into(), "other seed");
             format!("; {} of {tried} fail in the same way", format_number(seeds.failing.into()))
@@ -230,7 +233,7 @@ impl Explanation {
             "Reduced from {} and {} to {} and {} on {}{}.{}",
             format_count(begun, "fault"),
             format_count(original.outcome.events, "event"),
-            format_count(*faults, "fault"),
+            format_count(faults, "fault"),
             format_count(run.outcome.events, "event"),
             format_count(u64::from(*nodes), "node"),
             share.unwrap_or_default(),
