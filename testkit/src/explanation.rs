@@ -59,6 +59,12 @@ pub(crate) fn explain(
         failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
     }
     failure.set_reduced_file(&folder.join(REDUCED_FILE));
+    // The line would name both files, and the shell takes the last.
+    if let Some((reduced, original)) =
+        failure.explanation.reduced.as_mut().zip(assignment("INTERREGNUM_SCENARIO"))
+    {
+        reduced.run.replay = reduced.run.replay.replacen(&original, "", 1);
+    }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
     summary.add_explanations([explanation]);
@@ -77,9 +83,11 @@ fn test_name() -> String {
     thread::current().name().filter(|name| *name != "main").unwrap_or_default().to_owned()
 }
 
+fn assignment(name: &str) -> Option<String> {
+    Some(format!("{name}={} ", shell_quoted(Path::new(&env::var_os(name)?))))
+}
+
 fn replay_command(test: &str, seed: u64) -> String {
-    let assignment =
-        |name| Some(format!("{name}={} ", shell_quoted(Path::new(&env::var_os(name)?))));
     let others: String =
         ["INTERREGNUM_BUG", "INTERREGNUM_SCENARIO"].into_iter().filter_map(assignment).collect();
     format!("INTERREGNUM_SEED={seed:#x} {others}cargo test {test}").trim_end().to_owned()
