@@ -111,7 +111,7 @@ fn points(text: &str) -> Vec<Point> {
             ")" | "}" | "]" if skipped_depth > 0 => skipped_depth -= 1,
             _ if skipped_depth > 0 => {}
             "{" | "[" if word.is_empty() => skipped_depth = 1,
-            "(" | "{" | "[" => outer.push(std::mem::replace(&mut place, inner)),
+            "(" | "{" | "[" => outer.push(std::mem::replace(&mut place, Fingerprint::of(&inner))),
             "," => place = Fingerprint::of(&place),
             _ => place = outer.pop().unwrap_or(place),
         }
