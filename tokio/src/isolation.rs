@@ -112,7 +112,8 @@ impl OperatingSystem<Packet> for Linux {
     }
 }
 
-/// Notes panics in the world, because tokio catches those of tasks.
+/// Notes panics in the world, because tokio catches those of tasks. Its own `unhandled_panic` aborts the process if the
+/// destructors of the other tasks wake tasks.
 fn watch_panics() {
     // The simulator's hook must not come in front of this one.
     with_silent_panics(|| ());

@@ -66,9 +66,6 @@ impl Process {
         let mut process = Self { runtime: None, world: Some(Box::new(world)), wakes_at: None };
         let mut builder = Builder::new_current_thread();
         builder.enable_all().thread_keep_alive(Duration::ZERO);
-        // The hook for panics misses `resume_unwind`, and a program may replace it.
-        #[cfg(tokio_unstable)]
-        builder.unhandled_panic(tokio::runtime::UnhandledPanic::ShutdownRuntime);
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
             &process.world().rng.word().to_le_bytes(),
@@ -95,13 +92,8 @@ impl Process {
         world::replace(self.world.take());
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
         self.world = world::replace(None);
-        if let Err(panic) = result
-            && self.world().failure.is_none()
-        {
-            let world = self.world();
-            world.fail(Failure::Panic(panic_message(&*panic).to_owned()));
-            // Tokio has dropped all tasks, in an order that no seed decides.
-            world.outputs.clear();
+        if let Err(panic) = result {
+            self.world().fail(Failure::Panic(panic_message(&*panic).to_owned()));
         }
     }
 

@@ -104,9 +104,14 @@ fn real_folders_links_and_permissions_stay() {
 }
 
 #[test]
-fn a_panic_that_passes_no_hook_fails_the_run() {
-    refused("task panicked", async || {
-        drop(tokio::spawn(async { std::panic::resume_unwind(Box::new(())) }))
+fn destructors_can_wake_tasks_after_a_panic() {
+    refused("n0: lost", async || {
+        let (senders, receivers): (Vec<_>, Vec<_>) =
+            (0..64).map(|_| tokio::sync::oneshot::channel::<()>()).unzip();
+        tokio::spawn(async { (senders, sleep(100).await) });
+        receivers.into_iter().for_each(|receiver| drop(tokio::spawn(receiver)));
+        sleep(1).await;
+        panic!("lost")
     });
 }
 
