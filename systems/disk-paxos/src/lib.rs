@@ -3,17 +3,9 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and the requests of its clients |
-//! | `decisions` | a check of the decisions that processors report: K2, K6 |
-//! | `blocks` | a check of the blocks that processors write to the disks: K3, K4, K5 |
-//! | `committed_values` | a check that a decision is on a majority of the disks: K8 |
-//! | `phases` | a check that phase 2 follows from phase 1: K12 |
-//! | `good_copies` | a check that a good copy of each block remains: K10, K11 |
-//! | `latest_answers` | a check of answers about the latest decision: K7 |
-//! | `recorded_decisions` | a check that processors record their decisions on all disks: K9 |
-//! | `calls` | a check that clients get the decisions that they asked for: K6 |
-//! | `recent_instances` | the instances that checks remember |
 //! | `disks` | the effects of damaged disks |
 //! | `stack` | functions for systems that contain Disk Paxos as a layer |
+//! | `checks` | the checks of blocks on the disks, of decisions, and of the answers to clients |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -21,21 +13,13 @@
 //! The shared disks are numbered as nodes after those of the cluster. Processors send no messages to each other, so
 //! partitions between them have no effect.
 
-mod blocks;
-mod calls;
+mod checks;
 mod clients;
-mod committed_values;
 mod compat;
-mod decisions;
 pub mod disks;
 mod explore;
-mod good_copies;
-mod latest_answers;
-mod phases;
 mod planted_bugs;
 pub mod properties;
-mod recent_instances;
-mod recorded_decisions;
 mod settings;
 pub mod stack;
 
@@ -43,6 +27,10 @@ pub use clients::ProposeLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{DiskPaxosSettings, Pause};
 
+use checks::{
+    blocks, calls, committed_values, decisions, good_copies, latest_answers, phases,
+    recorded_decisions,
+};
 use interregnum_core::disk_paxos::{Config, DiskPaxos, Phase, Proposal, Record, Reply, record};
 use interregnum_sim::check::{CallsAnswered, PropertyKind};
 use interregnum_sim::prelude::*;

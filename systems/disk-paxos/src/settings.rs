@@ -1,6 +1,6 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
-use crate::recent_instances::MAX_KEPT_INSTANCES;
+use crate::checks::recent_instances::MAX_KEPT_INSTANCES;
 use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings, SlotReuse};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Scenario, decode_settings};

@@ -2,11 +2,11 @@
 //!
 //! In the signatures, `U` is the machine that contains Disk Paxos, and `V` is the type of its proposals.
 
-use super::blocks::BlockCheck;
-use super::decisions::DecisionCheck;
 use super::disks;
 use super::properties::{K2, K3, K4, K5};
 use super::settings::{DiskPaxosSettings, slot_reuse};
+use crate::checks::blocks::BlockCheck;
+use crate::checks::decisions::DecisionCheck;
 use interregnum_core::disk_paxos::{DiskPaxos, Rules};
 use interregnum_core::{Layered, Machine, NodeSet, OpaqueValue};
 use interregnum_sim::check::{Check, CheckRule, LayerCheck, Property, SufficientSets, View};

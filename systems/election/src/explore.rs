@@ -18,14 +18,6 @@ pub(super) fn resource(scenario: &Scenario) -> ProcessId {
     }
 }
 
-/// Returns the number of bricks of the register.
-pub(super) const fn bricks(scenario: &Scenario) -> u8 {
-    match scenario.explore {
-        Some(_) => 1,
-        None => scenario.cluster.nodes,
-    }
-}
-
 type Process = <ElectionSystem<OnRegister> as System>::Process;
 
 impl ExplorableSystem for ElectionSystem<OnRegister> {

@@ -7,32 +7,28 @@
 //! | --- | --- |
 //! | `substrates` | the three substrates below the election, and the choice between them |
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
-//! | `leaders` | checks which node leads, and which acts the resource accepts: L1, L6, F3, F2 |
-//! | `requests` | checks when nodes ask for a period, how they number their attempts, and for how long they lead: L7, F6, L6 |
-//! | `act_replies`, `refusals` | check what clients are told about their acts: F4, F7, V21 |
-//! | `steady_leaders` | checks that a leader keeps its leadership, and that all candidates learn of it: V19, V20 |
+//! | `process` | the machine that this system simulates |
+//! | `checks` | the checks of leaders, of their requests for periods, and of the replies to clients |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
 //! Two assumptions limit the scenarios: clock rates stay within the configured bound, and disks behave as the substrate
 //! requires.
 
-mod act_replies;
+mod checks;
 mod clients;
 mod explore;
-mod leaders;
 mod planted_bugs;
+mod process;
 pub mod properties;
-mod refusals;
-mod requests;
 mod settings;
-mod steady_leaders;
 mod substrates;
 
 pub use clients::ActLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{ElectionSettings, Substrate};
 
+use checks::{act_replies, leaders, refusals, requests, steady_leaders};
 use interregnum_core::election::{
     Config, ConfigError, ElectionProcess, Fact, Record, Reply, Resource,
 };
@@ -45,9 +41,6 @@ use interregnum_sim::system::{Chunk, EndOfClaims, concat_names};
 use serde_json::Value;
 use std::marker::PhantomData;
 use substrates::{AnySubstrate, OnDiskPaxos, OnPaxos, OnRegister, SubstrateSetup, SubstrateSystem};
-
-/// A candidate or the resource, over the machine `D` of a substrate.
-type Process<D> = ElectionProcess<D, Planted>;
 
 /// The election system over one substrate, with or without a planted bug.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,6 +1,6 @@
 //! The substrates below the election, and the choice between them.
 
-use super::explore;
+use super::process::Process;
 use super::settings::{ElectionSettings, Substrate};
 use interregnum_core::disk_paxos::{self, DiskPaxos};
 use interregnum_core::election::{Decree, DecreeService, Periods};
@@ -24,7 +24,7 @@ pub(super) const RECORD_KINDS: [&str; disks::RECORD_KINDS.len() + stack::RECORD_
 
 type ConfigOf<S> = <<S as SubstrateSystem>::LowerMachine as Machine>::Config;
 type RecordOf<S> = <<S as SubstrateSystem>::LowerMachine as Machine>::Record;
-type ElectionOver<S> = super::Process<<S as SubstrateSystem>::LowerMachine>;
+type ElectionOver<S> = Process<<S as SubstrateSystem>::LowerMachine>;
 type ElectionView<'a, S> = View<'a, ElectionOver<S>>;
 
 /// A scenario, and its settings of the election.
@@ -94,7 +94,7 @@ impl SubstrateSystem for OnRegister {
     type LowerMachine = Register<Decree, register::CorrectRules>;
 
     fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>> {
-        let bricks = explore::bricks(setup.scenario);
+        let bricks = bricks(setup.scenario);
         let settings = RegisterSettings::default();
         settings.config_with_bricks(bricks, register::CorrectRules, node, setup.scenario)
     }
@@ -345,5 +345,13 @@ impl AnySystem for AnySubstrate {
     /// settings.
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         self.system_for(scenario).prepare(scenario)
+    }
+}
+
+/// Returns the number of bricks of the register.
+pub(super) const fn bricks(scenario: &Scenario) -> u8 {
+    match scenario.explore {
+        Some(_) => 1,
+        None => scenario.cluster.nodes,
     }
 }

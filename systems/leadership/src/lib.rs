@@ -15,28 +15,9 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
-//! | `leaders` | checks that a role has one leader at a time: SI1, SI2, SI3 |
-//! | `proposals` | the changes that services propose, as evidence |
-//! | `role_liveness` | checks that a role gets a leader after faults: V2 |
-//! | `watchers` | checks the answers to watchers of a role: SI7 |
-//! | `role_table` | checks that the log decides who leads, and that healthy nodes take part: SI8, V15, V16, V17, V22, V23 |
-//! | `waits` | the waits of a liveness property, and those that have put it to the test |
-//! | `members` | the members, as the disks show them |
-//! | `forgetting` | limits the memory of checks in long runs |
-//! | `expected_roles` | the table of roles that follows from the agreed changes |
-//! | `healthy_nodes` | the nodes whose clients must be served while faults last |
-//! | `service_restarts` | the services that restart while nothing else is disturbed |
-//! | `home_moves` | checks when roles move back to their home nodes: V4 |
-//! | `release` | checks that ended and unwilling leaders free their roles: SI4 |
-//! | `stores` | checks that stores refuse former leaders: F1 |
-//! | `store_disks` | checks that stores remember epochs, refuse with reason and answer: F5, F1, V18 |
-//! | `calls` | checks that clients answer every call: SI9 |
-//! | `replies` | checks that users get true answers: SI5 |
-//! | `periods` | checks that clients want roles for as long as their users do: SI14 |
-//! | `priorities` | checks that the client with the highest priority is elected: V14 |
-//! | `leader_notices` | checks what services tell leaders, and which sessions they ask for: SI10, SI11, SI12, SI13 |
-//! | `leader_terms` | the terms of all leaders, for reports |
-//! | `fault_targets` | the targets of faults: roles, messages, records and seams |
+//! | `faults` | the targets of faults: roles, messages, records and seams |
+//! | `workload` | the settings of the users and watchers |
+//! | `checks` | the checks of roles, of stores, and of the answers to users |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
@@ -45,40 +26,25 @@
 //! Two assumptions limit the scenarios: clock rates stay within the configured bound, and disks report data that they
 //! have lost. All other faults may affect any number of nodes at once.
 
-mod calls;
+mod checks;
 mod clients;
-mod expected_roles;
 mod explore;
-mod fault_targets;
-mod forgetting;
-mod healthy_nodes;
-mod home_moves;
-mod leader_notices;
-mod leader_terms;
-mod leaders;
-mod members;
-mod periods;
+mod faults;
 mod planted_bugs;
-mod priorities;
 mod process;
 pub mod properties;
-mod proposals;
-mod release;
-mod replies;
-mod role_liveness;
-mod role_table;
-mod service_restarts;
 mod settings;
-mod store_disks;
-mod stores;
-mod waits;
-mod watchers;
+mod workload;
 
-pub use clients::Users;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::LeadershipSettings;
+pub use workload::Users;
 
-use healthy_nodes::HealthyNodes;
+use checks::evidence::healthy_nodes::HealthyNodes;
+use checks::evidence::members::Members;
+use checks::roles::{home_moves, leader_notices, leaders, priorities, release, role_table};
+use checks::users::{calls, periods, replies, watchers};
+use checks::{store_disks, stores};
 use interregnum_core::leadership::{self, ChangingLog, Config, Fact, Reply, SERVICE, STORE};
 use interregnum_core::paxos;
 use interregnum_core::{
@@ -97,7 +63,6 @@ use interregnum_sim::system::{
     ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SufficientSets, System,
     Tolerance, Workload, concat_names,
 };
-use members::Members;
 use process::{PART_NAMES, Process};
 use serde_json::Value;
 
@@ -292,15 +257,15 @@ impl System for LeadershipSystem {
         argument: Option<&Value>,
         view: View<'_, Process>,
     ) -> Vec<ProcessId> {
-        fault_targets::resolve(word, argument, view)
+        faults::resolve(word, argument, view)
     }
 
     fn wrong_argument(&self, scenario: &Scenario, word: &str, argument: &Value) -> Option<String> {
-        fault_targets::wrong_argument(scenario, word, argument)
+        faults::wrong_argument(scenario, word, argument)
     }
 
     fn target_words(&self) -> &'static [&'static str] {
-        fault_targets::TARGET_WORDS
+        faults::TARGET_WORDS
     }
 
     fn targets_with_argument(&self) -> &'static [&'static str] {
@@ -308,7 +273,7 @@ impl System for LeadershipSystem {
     }
 
     fn process_words(&self) -> &'static [&'static str] {
-        fault_targets::PROCESS_WORDS
+        faults::PROCESS_WORDS
     }
 
     fn parts(&self) -> &'static [&'static str] {
@@ -316,15 +281,15 @@ impl System for LeadershipSystem {
     }
 
     fn message_class(message: &<Process as Machine>::Message) -> &'static str {
-        fault_targets::message_class(message)
+        faults::message_class(message)
     }
 
     fn record_kind(record: &<Process as Machine>::Record) -> &'static str {
-        fault_targets::record_kind(record)
+        faults::record_kind(record)
     }
 
     fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
-        fault_targets::seam(event)
+        faults::seam(event)
     }
 
     fn glance(process: &Process) -> String {

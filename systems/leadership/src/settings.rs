@@ -1,7 +1,7 @@
 //! The settings of a scenario, the configurations made from them, and the bounds that follow.
 
-use crate::clients::Users;
 use crate::planted_bugs::Planted;
+use crate::workload::Users;
 use interregnum_core::leadership::{Config, ProcessLayout, SERVICE, STORE, Terms};
 use interregnum_core::{NodeId, Ppm, Span, paxos};
 use interregnum_paxos::{PaxosSettings, eras, stack};

@@ -4,11 +4,7 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and the requests of its clients |
-//! | `leases` | events translated for the lease check: L1, L2, L3 |
-//! | `ballots` | a check of the ballots in which nodes ask for the lease: L5 |
-//! | `messages` | a check that each message is true when it is sent: L8 |
-//! | `first_holder` | a check that a node gets the lease after the faults: a part of V10 |
-//! | `counts` | the counters of a run |
+//! | `checks` | the checks of leases, ballots and messages, and the counters of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
 //!
@@ -17,13 +13,9 @@
 //!
 //! There is no resource that rejects late actions by a fencing token.
 
-mod ballots;
+mod checks;
 mod clients;
-mod counts;
 mod explore;
-mod first_holder;
-mod leases;
-mod messages;
 mod planted_bugs;
 pub mod properties;
 mod settings;
@@ -35,10 +27,11 @@ pub use settings::{Pause, PaxosLeaseSettings};
 /// Items that only the tests of this crate use. They are not part of its interface.
 #[doc(hidden)]
 pub mod internals {
-    pub use crate::ballots::BallotCheck;
-    pub use crate::leases::lease_check;
+    pub use crate::checks::ballots::BallotCheck;
+    pub use crate::checks::leases::lease_check;
 }
 
+use checks::{ballots, counts, first_holder, leases, messages};
 use interregnum_core::paxos_lease::{Config, Fact, Message, PaxosLease, Record, Reply, record};
 use interregnum_sim::check::PropertyKind;
 use interregnum_sim::prelude::*;

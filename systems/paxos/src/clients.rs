@@ -1,8 +1,8 @@
 //! The clients' requests: reads and writes of a few keys. Every written value is unique, so an answer shows which
 //! write it reflects. Requests are numbered, so a retried request takes effect only once.
 
-use super::sequential_map::MapApp;
 use super::workload::KvLoad;
+use crate::checks::safety::sequential_map::MapApp;
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::kv::{KvCommand, KvOutput, KvQuery};
 use interregnum_core::paxos::{Call, ReadMode, Reply};

@@ -8,7 +8,7 @@
 //! Every kind of Paxos event is read by some check. Of the facts that a machine reports about itself, only three are
 //! Paxos events: the beginning and the end of a leadership, and fingerprints of the state.
 
-use super::losses::DiskPart;
+use super::disk_part::DiskPart;
 use interregnum_core::consensus::{App, LogEntry, LogSlot};
 use interregnum_core::paxos::record::{self, EntryArea, SlotPurpose};
 use interregnum_core::paxos::{

@@ -3,10 +3,11 @@
 //! Scenarios without `workload.members` run the one without eras. It is faster, and has reductions for searches and an
 //! encoding for live runs.
 
+use crate::checks::paxos_check::LogChecks;
 use crate::eras::{self, AnyEra, ErasCheck};
 use crate::evidence::PaxosAlone;
-use crate::paxos_check::LogChecks;
-use crate::{KvLoad, PaxosSettings, Planted, fault_targets, stack};
+use crate::faults::targets;
+use crate::{KvLoad, PaxosSettings, Planted, stack};
 use interregnum_core::consensus::Consensus;
 use interregnum_core::kv::Kv;
 use interregnum_core::paxos::eras::{Stoppable, Ticket};
@@ -63,7 +64,7 @@ impl MapLog for Paxos<Kv, Planted> {
     }
 
     fn seam(event: &Event<'_, Self>) -> Option<&'static str> {
-        fault_targets::seam::<_, PaxosAlone<Kv>>(event, |ticket| Some(ticket))
+        targets::seam::<_, PaxosAlone<Kv>>(event, |ticket| Some(ticket))
     }
 
     fn decided(&self) -> Fingerprint {
@@ -101,7 +102,7 @@ impl MapLog for Eras<Kv, Planted> {
     }
 
     fn seam(event: &Event<'_, Self>) -> Option<&'static str> {
-        fault_targets::seam::<_, AnyEra>(event, |ticket| match ticket {
+        targets::seam::<_, AnyEra>(event, |ticket| match ticket {
             Ticket::Log { ticket, .. } => Some(ticket),
             _ => None,
         })

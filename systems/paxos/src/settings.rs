@@ -1,9 +1,8 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
-use super::catch_up::CatchUpBounds;
-use super::damage::{DiskReliability, may_occur};
-use super::progress::LivenessBounds;
+use super::bounds::{CatchUpBounds, LivenessBounds};
 use super::workload::KvLoad;
+use crate::faults::damage::{DiskReliability, may_occur};
 use interregnum_core::paxos::{Config, ConfigError, Lease, Rules, Settings as CoreSettings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::Mistake;

@@ -3,11 +3,11 @@
 //!
 //! In the signatures, `U` is the machine that contains Paxos, and `A` is the application that Paxos replicates.
 
-use super::damage;
+use super::bounds::LivenessBounds;
 use super::evidence::PaxosAlone;
-use super::paxos_check::LogChecks;
-use super::progress::LivenessBounds;
 use super::settings::PaxosSettings;
+use crate::checks::paxos_check::LogChecks;
+use crate::faults::damage;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Fact, Message, Paxos, Record, Rules};
 use interregnum_core::{DiskPlace, Layered, NodeSet, ProcessId};
@@ -87,21 +87,21 @@ where
 }
 
 /// All classes of messages.
-pub const MESSAGE_CLASSES: &[&str] = super::fault_targets::MESSAGE_CLASSES;
+pub const MESSAGE_CLASSES: &[&str] = crate::faults::targets::MESSAGE_CLASSES;
 
 /// All kinds of records.
-pub const RECORD_KINDS: &[&str] = super::fault_targets::RECORD_KINDS;
+pub const RECORD_KINDS: &[&str] = crate::faults::targets::RECORD_KINDS;
 
 /// Returns the kind of a record, one of [`RECORD_KINDS`].
 #[must_use]
 pub const fn record_kind<A: App>(record: &Record<A>) -> &'static str {
-    super::fault_targets::record_kind(record)
+    crate::faults::targets::record_kind(record)
 }
 
 /// Returns the class of a message, one of [`MESSAGE_CLASSES`].
 #[must_use]
 pub const fn message_class<A: App>(message: &Message<A>) -> &'static str {
-    super::fault_targets::message_class(&message.body)
+    crate::faults::targets::message_class(&message.body)
 }
 
 /// Returns the fact that a forging host reports instead of this one.

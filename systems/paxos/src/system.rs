@@ -1,10 +1,11 @@
 //! The system `paxos`: its deployment, clients, checks and searches, for either machine of `map_log`.
 
+use crate::checks::safety::sequential_map::SequentialMap;
 use crate::clients::{self, KvRequests};
+use crate::faults::{damage, targets};
 use crate::map_log::MapLog;
-use crate::sequential_map::SequentialMap;
 use crate::{COUNTERS, KvLoad, MUTANTS, PaxosSettings, Planted};
-use crate::{damage, eras, fault_targets, planted_bugs, properties, settings};
+use crate::{eras, planted_bugs, properties, settings};
 use interregnum_core::kv::Kv;
 use interregnum_core::paxos::{Config, Eras, Fact, Paxos, Reply};
 use interregnum_sim::prelude::*;
@@ -67,7 +68,7 @@ macro_rules! implement_system {
                 "consensus service: a replicated log under one stable leader, with snapshots and leases";
             const NOTATION: &'static [(&'static str, &'static str)] = properties::NOTATION;
             const MESSAGE_CLASSES: &'static [&'static str] = <$log>::MESSAGE_CLASSES;
-            const SEAMS: &'static [&'static str] = fault_targets::SEAMS;
+            const SEAMS: &'static [&'static str] = targets::SEAMS;
             const RECORD_KINDS: &'static [&'static str] = <$log>::RECORD_KINDS;
 
             fn properties(&self) -> Vec<Property> {

@@ -19,26 +19,9 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
-//! | `evidence` | the members of each epoch according to durable records, used by most checks |
-//! | `lockstep` | checks that only one epoch goes on, with one history: FS4, FS5, FS20 |
-//! | `rollback` | checks the state to which the job goes back: FS5, FS6, FS12, FS19, FS22 |
-//! | `reports` | checks that reports to the log belong to their epoch: FS23 |
-//! | `abandoned_work` | checks that the job never returns to abandoned work: FS21 |
-//! | `saved_states` | checks that saved states are durable on two nodes: FS13 |
-//! | `kept_states` | checks that nodes keep the checkpoints of two stable states: FS24 |
-//! | `results`, `plain_training` | compares the results with those of a plain loop: FS11 |
-//! | `idle_programs` | checks that programs are idle during a recovery: FS14 |
-//! | `agreed_epochs` | checks the table of epochs with a second implementation: FS27 |
-//! | `accusations` | checks that accusations and new epochs have a cause: FS16, FS28 |
-//! | `recent_faults`, `lost_messages` | the possible causes: faults, and messages that `network.loss` has hit |
-//! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
-//! | `progress` | checks that the job goes on after the faults: FL1 |
-//! | `growth` | checks that a job that has shrunk uses all healed nodes again: FL2 |
-//! | `needed_nodes` | the nodes that the job needs in order to go on |
-//! | `recovery_counts`, `recoveries` | the counters, and a table of all recoveries for reports |
-//! | `training` | the curve of the trained model's error |
-//! | `checkpoint_interval`, `formulas` | formulas for planning a job, and measured values to compare with them |
-//! | `fault_targets` | the classes of messages and records, and the points at which faults can begin |
+//! | `process` | the machine that this system simulates |
+//! | `checks` | the checks of epochs, of checkpoints, and of the work of the job |
+//! | `faults` | the targets of faults, and the nodes that the job needs in spite of them |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of methods |
 //!
@@ -46,42 +29,25 @@
 //!
 //! Random faults destroy the data of one node at most. All other faults may affect any number of nodes at once.
 
-mod abandoned_work;
-mod accusations;
-mod agreed_epochs;
-mod assignments;
-mod checkpoint_interval;
+mod checks;
 mod clients;
 mod compat;
-mod directors;
-mod evidence;
-mod fault_targets;
-mod formulas;
-mod growth;
-mod idle_programs;
-mod kept_states;
-mod lockstep;
-mod lost_messages;
-mod needed_nodes;
-mod plain_training;
+mod faults;
 mod planted_bugs;
-mod progress;
+mod process;
 pub mod properties;
-mod recent_faults;
-mod recoveries;
-mod recovery_counts;
-mod reports;
-mod results;
-mod rollback;
-mod saved_states;
 mod settings;
-mod training;
 
 pub use clients::ResultLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{OnLoss, RecoverySettings};
 
-use evidence::Process;
+use checks::checkpoints::{abandoned_work, kept_states, rollback, saved_states};
+use checks::epochs::{accusations, assignments, directors, growth, reports};
+use checks::evidence;
+use checks::job::{idle_programs, lockstep, progress, results};
+use checks::measurements::{formulas, recovery_counts, training};
+use faults::{needed_nodes, targets};
 use interregnum_core::paxos::{self, CorrectRules, record};
 use interregnum_core::recovery::{
     self, CHECKPOINTS, Config, Epochs, LIBRARY, Log, MANAGER, PROGRAM, PROXY, ROLE_VOLUMES, Reply,
@@ -90,6 +56,7 @@ use interregnum_paxos::stack;
 use interregnum_sim::check::PropertyKind;
 use interregnum_sim::prelude::*;
 use interregnum_sim::system::{Chunk, Recommendation, RunTotals, TimingFigure};
+use process::Process;
 use serde_json::Value;
 
 /// The fault management system, with or without a planted bug.
@@ -131,9 +98,9 @@ impl System for RecoverySystem {
     const ID: &'static str = "recovery";
     const ABOUT: &'static str = "fault management: after a fault, a job on several nodes goes on from their newest common state";
     const NOTATION: &'static [(&'static str, &'static str)] = properties::NOTATION;
-    const MESSAGE_CLASSES: &'static [&'static str] = fault_targets::MESSAGE_CLASSES;
-    const RECORD_KINDS: &'static [&'static str] = &fault_targets::RECORD_KINDS;
-    const SEAMS: &'static [&'static str] = fault_targets::SEAMS;
+    const MESSAGE_CLASSES: &'static [&'static str] = targets::MESSAGE_CLASSES;
+    const RECORD_KINDS: &'static [&'static str] = &targets::RECORD_KINDS;
+    const SEAMS: &'static [&'static str] = targets::SEAMS;
 
     fn properties(&self) -> Vec<Property> {
         use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, V1, V7};
@@ -311,15 +278,15 @@ impl System for RecoverySystem {
     }
 
     fn message_class(message: &<Process as Machine>::Message) -> &'static str {
-        fault_targets::message_class(message)
+        targets::message_class(message)
     }
 
     fn record_kind(record: &<Process as Machine>::Record) -> &'static str {
-        fault_targets::record_kind(record)
+        targets::record_kind(record)
     }
 
     fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
-        fault_targets::seam(event)
+        targets::seam(event)
     }
 
     fn glance(process: &Process) -> String {

@@ -5,15 +5,9 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and the requests of its clients |
-//! | `sequential_blocks` | the sequential object that clients must not be able to tell the blocks from: RI1, RI2 |
-//! | `timestamps` | a check that each timestamp belongs to one value: RI3, RI4 |
-//! | `bricks` | a check of the durable records on bricks: RI5, RI6 |
-//! | `brick_answers` | a check of the answers of bricks, and of the values that clients read: RI7, RI8 |
-//! | `good_copies` | a check that a good copy of each block remains: RI9 |
-//! | `calls` | a check that every call is answered in time: V12 |
 //! | `disks` | the effects of damaged disks on which bricks can serve |
-//! | `counts` | the counters of a run |
 //! | `stack` | functions for systems that contain the register as a layer |
+//! | `checks` | the checks of bricks, timestamps and calls, and the counters of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -21,31 +15,26 @@
 //! Scenarios must meet one condition. For each block, a brick keeps one of its two copies intact, except on a minority
 //! of bricks, which may lose everything. All other faults may hit any number of nodes at once.
 
-mod brick_answers;
-mod bricks;
-mod calls;
+mod checks;
 mod clients;
 mod compat;
-mod counts;
 pub mod disks;
 mod explore;
-mod good_copies;
 mod planted_bugs;
 pub mod properties;
-mod sequential_blocks;
 mod settings;
 pub mod stack;
-mod timestamps;
 
 pub use clients::BlockLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::RegisterSettings;
 
+use checks::sequential_blocks::SequentialBlocks;
+use checks::{brick_answers, bricks, calls, counts, timestamps};
 use interregnum_core::register::{Config, Message, Register, Reply, Ticket, record};
 use interregnum_sim::check::StrictLinearizability;
 use interregnum_sim::prelude::*;
 use interregnum_sim::system::{Chunk, EndOfClaims};
-use sequential_blocks::SequentialBlocks;
 
 /// The storage register, with the planted bug that a scenario names, if any.
 #[derive(Clone, Copy, Debug, Default)]

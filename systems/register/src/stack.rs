@@ -2,9 +2,9 @@
 //!
 //! In the signatures, `U` is the machine that contains the register, and `V` is the type of the values in its blocks.
 
-use super::bricks::BrickCheck;
 use super::properties::{RI3, RI4, RI6};
-use super::timestamps::TimestampCheck;
+use crate::checks::bricks::BrickCheck;
+use crate::checks::timestamps::TimestampCheck;
 use interregnum_core::register::{Register, Rules};
 use interregnum_core::{Layered, OpaqueValue};
 use interregnum_sim::check::{Check, CheckRule, LayerCheck, Property};

@@ -3,7 +3,7 @@
 
 // The library itself has no tests, so this file is compiled here with its own.
 #[expect(dead_code, reason = "only the library uses the other items")]
-#[path = "../../disk-paxos/src/recent_instances.rs"]
+#[path = "../../disk-paxos/src/checks/recent_instances.rs"]
 mod recent_instances;
 mod runs;
 

@@ -2,7 +2,7 @@
 
 mod claims;
 // The library itself has no tests, so this file is compiled here with its own.
-#[path = "../../recovery/src/checkpoint_interval.rs"]
+#[path = "../../recovery/src/checks/measurements/checkpoint_interval.rs"]
 mod checkpoint_interval;
 mod conditions;
 mod model;

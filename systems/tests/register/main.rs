@@ -2,7 +2,7 @@
 
 mod runs;
 // The library itself has no tests, so this file is compiled here with its own.
-#[path = "../../register/src/timestamps.rs"]
+#[path = "../../register/src/checks/timestamps.rs"]
 mod timestamps;
 
 use interregnum_register::properties;

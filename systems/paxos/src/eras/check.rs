@@ -6,9 +6,10 @@
 
 use super::entries::{NewLog, NodeDisk, VolumeUse};
 use super::{AnyEra, change_bound};
+use crate::checks::paxos_check::LogChecks;
+use crate::checks::property_judge::COUNTERS;
+use crate::disk_part::DiskPart;
 use crate::evidence::PaxosEvent;
-use crate::losses::DiskPart;
-use crate::paxos_check::{COUNTERS, LogChecks};
 use crate::properties::{A10, A11, L1, V24};
 use crate::{KvLoad, PaxosSettings};
 use interregnum_core::consensus::{App, Consensus, LogSlot, Replica};

@@ -10,8 +10,9 @@ mod entries;
 
 pub(crate) use check::ErasCheck;
 
+use crate::PaxosSettings;
 use crate::evidence::PaxosLayer;
-use crate::{PaxosSettings, damage, fault_targets};
+use crate::faults::{damage, targets};
 use interregnum_core::consensus::{App, ClientId, RequestId};
 use interregnum_core::paxos::eras::{self, Command, ERA_RECORD, Era, Member, Stop, Stoppable};
 use interregnum_core::paxos::{self, Call, Config, Eras, Fact, Reply, Rules, record};
@@ -151,7 +152,7 @@ pub fn end_of_claims<U: Layered<Eras<A, R>>, A: App, R: Rules>(
 #[must_use]
 pub const fn message_class<A: App>(message: &eras::Message<A>) -> &'static str {
     match message {
-        eras::Message::Log { message, .. } => fault_targets::message_class(&message.body),
+        eras::Message::Log { message, .. } => targets::message_class(&message.body),
         eras::Message::Announce(_) => "announce",
         eras::Message::InEra(_) => "in-era",
         _ => "handover",
@@ -162,7 +163,7 @@ pub const fn message_class<A: App>(message: &eras::Message<A>) -> &'static str {
 #[must_use]
 pub const fn record_kind<A: App>(record: &eras::Record<A>) -> &'static str {
     match record {
-        eras::Record::Log(record) => fault_targets::record_kind(record),
+        eras::Record::Log(record) => targets::record_kind(record),
         eras::Record::Era(_) => "era",
     }
 }

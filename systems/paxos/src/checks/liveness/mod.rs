@@ -1,0 +1,8 @@
+//! The checks that the cluster recovers after the faults.
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `progress`, `catch_up` | checks of recovery after the faults: V1, V7 |
+
+pub(crate) mod catch_up;
+pub(crate) mod progress;

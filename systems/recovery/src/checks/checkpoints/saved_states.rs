@@ -1,0 +1,209 @@
+//! Checks FS13: saved states are durable on two nodes.
+//!
+//! The check judges each notice in which a proxy calls a checkpoint saved by the content of the disks at that moment.
+
+use crate::checks::evidence::{
+    KEPT_EPOCHS, RostersByEpoch, forget_earliest, node_failure, sent_notice, state_of,
+};
+use crate::process::Process;
+use crate::properties::FS13;
+use interregnum_core::recovery::{
+    CHECKPOINTS, Epoch, JobState, LibraryNotice, Message, Notice, Rank, Record, Report as Progress,
+    Roster,
+};
+use interregnum_sim::prelude::*;
+use litemap::LiteMap;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SavedStateCheck {
+    /// True if the run goes on after a failure, because the scenario expects its consequence.
+    holds_back: bool,
+    rosters: RostersByEpoch,
+    /// The latest epoch with a roster. Earlier ones are not judged, because later ones delete their checkpoints.
+    latest_epoch: Epoch,
+    /// The last epoch that a service has let run.
+    running_epoch: Epoch,
+    checkpoints: LiteMap<(NodeId, DiskSlot), Checkpoint>,
+    last_reports: LiteMap<NodeId, Progress>,
+    /// The last state whose barrier each node has entered, and the epoch.
+    last_barriers: LiteMap<NodeId, (Epoch, JobState)>,
+    /// The nodes that have reported in each epoch that they can go on.
+    ready_nodes: LiteMap<Epoch, NodeSet>,
+}
+
+/// The durable content of a disk slot.
+#[derive(Clone, Copy, Debug)]
+struct Checkpoint {
+    rank: Rank,
+    state: JobState,
+    /// True if a fault has destroyed the checkpoint. It counts until the node's next epoch, whose proxy reads the disk.
+    is_damaged: bool,
+}
+
+impl SavedStateCheck {
+    pub(crate) fn new(holds_back: bool) -> Self {
+        Self { holds_back, ..Self::default() }
+    }
+
+    /// Follows the checkpoints on all disks.
+    fn record_disks(&mut self, event: &Event<'_, Process>) {
+        match *event {
+            Event::Durable {
+                node,
+                at,
+                record: &Layers::Upper(Record::Checkpoint { rank, work }),
+                ..
+            } => {
+                let checkpoint = Checkpoint { rank, state: state_of(&work), is_damaged: false };
+                self.checkpoints.insert((node, at.slot), checkpoint);
+            }
+            Event::Durable { node, record: Layers::Upper(Record::Roster(roster)), .. } => {
+                self.latest_epoch = self.latest_epoch.max(roster.epoch);
+                self.checkpoints.retain(|(on, _), held| *on != node || !held.is_damaged);
+            }
+            Event::Erased { node, volume: CHECKPOINTS, slots, .. } => {
+                self.checkpoints.retain(|(on, slot), _| *on != node || !slots.contains(slot));
+            }
+            Event::Damaged { node, at, .. } if at.volume == CHECKPOINTS => {
+                if let Some(held) = self.checkpoints.get_mut(&(node, at.slot)) {
+                    held.is_damaged = true;
+                }
+            }
+            Event::Replaced { node } => {
+                self.checkpoints
+                    .iter_mut()
+                    .for_each(|((on, _), held)| held.is_damaged |= *on == node);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the nodes whose disks hold a rank's part of a state. If a proxy names a state by its step alone, FS5
+    /// judges the histories.
+    fn holders(&self, rank: Rank, state: JobState) -> NodeSet {
+        let is_part = |held: &Checkpoint| {
+            let by_step = JobState { step: held.state.step, ..JobState::START };
+            held.rank == rank && [held.state, by_step].contains(&state)
+        };
+        self.checkpoints.iter().filter(|(_, held)| is_part(held)).map(|((on, _), _)| *on).collect()
+    }
+
+    /// Returns the roster of an epoch, if its notices are judged.
+    fn roster(&self, epoch: Epoch) -> Option<&Roster> {
+        self.rosters.get(epoch).filter(|_| epoch == self.latest_epoch)
+    }
+
+    /// Judges a proxy that relies on two copies of the parts of a state: those of node `of`, or else all.
+    fn judge_saved(
+        &mut self,
+        (epoch, state): (Epoch, JobState),
+        of: Option<NodeId>,
+        judge: &mut Judge,
+    ) -> Option<String> {
+        let roster = self.roster(epoch).filter(|_| state.step > 0)?;
+        let mut ranks = Rank::all(roster.ranks.len())
+            .filter(|rank| of.is_none() || roster.node_of(*rank) == of);
+        // A copy on a node that takes no part in the epoch does not count, because the node may never return.
+        let unsaved =
+            ranks.find(|rank| self.holders(*rank, state).intersection(roster.nodes()).len() < 2);
+        judge.exercised(&FS13);
+        Some(format!(
+            "relies on {state:?}, but the part of {:?} is not durable on two nodes",
+            unsaved?
+        ))
+    }
+
+    /// Judges a report of a proxy if it names a new state.
+    fn on_report(
+        &mut self,
+        node: NodeId,
+        progress: &Progress,
+        judge: &mut Judge,
+    ) -> Option<String> {
+        let (last, epoch) = (self.last_reports.insert(node, *progress), progress.epoch);
+        let last = last.unwrap_or_default();
+        if progress.ready.is_some() {
+            self.ready_nodes.entry(epoch).or_default().insert(node);
+            forget_earliest(&mut self.ready_nodes, KEPT_EPOCHS);
+        }
+        let ready = progress.ready.filter(|_| last.ready != progress.ready);
+        let stable = progress.stable.filter(|_| last.stable != progress.stable);
+        let mistake = ready.and_then(|state| self.judge_saved((epoch, state), Some(node), judge));
+        mistake.or_else(|| self.judge_saved((epoch, stable?), None, judge))
+    }
+
+    /// Judges a message in which `node` tells another node of checkpoints on its disk.
+    fn on_message(
+        &mut self,
+        node: NodeId,
+        to: NodeId,
+        message: &Message,
+        judge: &mut Judge,
+    ) -> Option<String> {
+        let parts: Vec<_> = match *message {
+            // An inventory never changes, so it is outdated once the epoch runs.
+            Message::Inventory { epoch, ref held, .. } if epoch > self.running_epoch => {
+                self.roster(epoch).map(|_| held.iter().copied().collect())?
+            }
+            Message::Kept { epoch, state } => {
+                let roster = self.roster(epoch)?;
+                let ranks = roster.ranks_of(to);
+                let kept = ranks.filter(|rank| roster.second_holder(*rank) == Some(node));
+                kept.map(|rank| (rank, state)).collect()
+            }
+            _ => return None,
+        };
+        judge.checked(&FS13);
+        let (rank, state) =
+            parts.into_iter().find(|(rank, state)| !self.holders(*rank, *state).contains(node))?;
+        Some(format!(
+            "tells {to} that it has the part of {rank:?} of {state:?}, which is not durable on its disk"
+        ))
+    }
+
+    /// Judges that a service lets an epoch run. A node that is not ready may still lack the second copy of its part.
+    fn on_run(&mut self, epoch: Epoch, judge: &mut Judge) -> Option<String> {
+        self.running_epoch = self.running_epoch.max(epoch);
+        let ready = self.ready_nodes.get(&epoch).copied().unwrap_or_default();
+        let missing = self.rosters.get(epoch)?.working_nodes().difference(ready);
+        judge.checked(&FS13);
+        (!missing.is_empty())
+            .then(|| format!("lets {epoch} run before {missing} has saved its part twice"))
+    }
+
+    /// Returns the mistake in a notice, as a clause about its node.
+    fn on_notice(&mut self, node: NodeId, notice: &Notice, judge: &mut Judge) -> Option<String> {
+        match *notice {
+            Notice::Report(ref progress) => self.on_report(node, progress, judge),
+            Notice::Run { epoch, .. } => self.on_run(epoch, judge),
+            Notice::Library(LibraryNotice::Send { to, ref message }) => {
+                self.on_message(node, to, message, judge)
+            }
+            Notice::Library(LibraryNotice::Reduce { epoch, saved, .. }) => {
+                let is_new =
+                    self.last_barriers.insert(node, (epoch, saved)) != Some((epoch, saved));
+                is_new.then(|| self.judge_saved((epoch, saved), Some(node), judge))?
+            }
+            _ => None,
+        }
+    }
+}
+
+impl CheckRule<Process> for SavedStateCheck {
+    const PROPERTIES: &[Property] = &[FS13];
+    const EVENTS: EventKinds = {
+        use EventKind::{Damaged, Durable, Erased, Notified, Replaced};
+        EventKinds::of(&[Damaged, Durable, Erased, Notified, Replaced])
+    };
+
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, judge: &mut Judge) {
+        self.rosters.on_event(event);
+        self.record_disks(event);
+        if let Some((from, notice)) = sent_notice(event)
+            && let Some(summary) = self.on_notice(from.node, notice, judge)
+        {
+            let failure = node_failure(&FS13, view.now(), from.node, summary);
+            if self.holds_back { judge.hold_back(failure) } else { judge.fail(failure) }
+        }
+    }
+}

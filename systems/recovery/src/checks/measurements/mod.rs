@@ -1,0 +1,13 @@
+//! The counters, tables and curves for reports, and formulas to compare them with.
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `recovery_counts`, `recoveries` | the counters, and a table of all recoveries for reports |
+//! | `training` | the curve of the trained model's error |
+//! | `checkpoint_interval`, `formulas` | formulas for planning a job, and measured values to compare with them |
+
+mod checkpoint_interval;
+pub(crate) mod formulas;
+mod recoveries;
+pub(crate) mod recovery_counts;
+pub(crate) mod training;

@@ -1,0 +1,267 @@
+//! Collects the counters of a run, and the data for its timelines.
+
+use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes};
+use crate::checks::evidence::{RostersByEpoch, sent_message};
+use crate::process::Process;
+use crate::settings::RecoverySettings;
+use interregnum_core::recovery::{Command, Epoch, Message, Record, Reply};
+use interregnum_sim::check::{ReportTable, RoleLane};
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::Scenario;
+
+/// The counters of a run. This check judges nothing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RecoveryCounts {
+    /// The longest time between two steps that is no standstill.
+    patience: Span,
+    /// The time after which a fault cannot be the cause of an accusation, if the job has gone on.
+    longest_until_accused: Span,
+    /// The time of the last event, or the end of the run.
+    now: TrueTime,
+    rosters: RostersByEpoch,
+    /// The last epoch that ran, its working nodes, and the last step that it reached.
+    latest_epoch: Epoch,
+    working_nodes: NodeSet,
+    latest_step: u64,
+    /// The stages that the recovery under way has reached, if there is one.
+    stage_times: StageTimes,
+    recoveries: RecoveryHistory,
+    epoch_count: u64,
+    /// The number of nodes that took over a rank.
+    replaced_count: u64,
+    /// The numbers of epochs with fewer and with more working nodes than the one before.
+    shrunk_count: u64,
+    grown_count: u64,
+    step_count: u64,
+    lost_step_count: u64,
+    checkpoint_count: u64,
+    /// The number of checkpoints that nodes copied from each other.
+    fetched_count: u64,
+    result_count: u64,
+    /// The time at which any node last began a step that was new.
+    last_step_at: TrueTime,
+    /// The number and the total time of the standstills that have ended. A standstill lasts from the last step of an
+    /// epoch to the first step of the next, or longer than `patience` between two steps of one epoch.
+    standstill_count: u64,
+    total_standstill: Span,
+    /// The number of faults that led to an accusation, and the total time from fault to accusation.
+    accused_count: u64,
+    total_until_accused: Span,
+}
+
+/// The names of the counters, in the order of [`RecoveryCounts::counts`].
+pub(crate) const COUNTERS: &[&str] = &[
+    "epochs",
+    "replaced",
+    "shrunk",
+    "grown",
+    "steps",
+    "lost_steps",
+    "checkpoints",
+    "fetched",
+    "results",
+    "standstills",
+    "stood_still_us",
+    "accused",
+    "until_accused_us",
+    "unnoticed",
+];
+
+impl RecoveryCounts {
+    pub(crate) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
+        Self {
+            patience: settings.patience(scenario),
+            longest_until_accused: settings.longest_until_accused(scenario),
+            recoveries: RecoveryHistory::new(settings.rank_count(scenario)),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the duration of the standstill that lasts at present, if there is one.
+    fn open_standstill(&self) -> Option<Span> {
+        let StageTimes { accused_at, formed_at, .. } = self.stage_times;
+        let has_stopped =
+            self.epoch_count == 0 || accused_at.or(formed_at) >= Some(self.last_step_at);
+        Some(self.now.since(self.last_step_at)).filter(|time| has_stopped || *time > self.patience)
+    }
+
+    fn end_standstill(&mut self, now: TrueTime) {
+        self.standstill_count += 1;
+        self.total_standstill = self.total_standstill + now.since(self.last_step_at);
+    }
+
+    /// Records that the latest epoch reaches a new step.
+    fn on_step(&mut self, now: TrueTime, step: u64) {
+        if now.since(self.last_step_at) > self.patience {
+            self.end_standstill(now);
+            self.recoveries.on_resumed(self.last_step_at, now);
+        }
+        (self.latest_step, self.last_step_at) = (step, now);
+        self.step_count += 1;
+        // The job has outlived the fault, which therefore is not the cause of the next recovery.
+        self.stage_times.fault_at.take_if(|at| now.since(*at) > self.longest_until_accused);
+    }
+
+    fn on_accusation(&mut self, now: TrueTime) {
+        if self.stage_times.accused_at.is_some() {
+            return;
+        }
+        self.stage_times.accused_at = Some(now);
+        if let Some(fault_at) = self.stage_times.fault_at {
+            self.accused_count += 1;
+            self.total_until_accused = self.total_until_accused + now.since(fault_at);
+        }
+    }
+
+    /// Records that a later epoch starts to work, beginning with this step. This completes a recovery, unless it is the
+    /// first epoch of the run.
+    fn on_epoch_begin(&mut self, now: TrueTime, epoch: Epoch, step: u64, report: &mut Report) {
+        let stage_times = std::mem::take(&mut self.stage_times);
+        self.latest_epoch = epoch;
+        let last_step = std::mem::replace(&mut self.latest_step, step);
+        self.epoch_count += 1;
+        self.end_standstill(now);
+        self.last_step_at = now;
+        let Some(roster) = self.rosters.get(epoch) else { return };
+        let nodes_now = roster.working_nodes();
+        let nodes_before = std::mem::replace(&mut self.working_nodes, nodes_now);
+        if nodes_before.is_empty() {
+            let (nodes, stage_times) = (format!("{nodes_now} begin"), StageTimes::default());
+            report.highlight(None, HighlightKind::Rose, format!("{epoch}: {nodes}"));
+            let first = CompletedRecovery {
+                epoch,
+                nodes,
+                step,
+                lost_steps: 0,
+                stage_times,
+                running_at: now,
+            };
+            return self.recoveries.on_epoch_begin(first, roster);
+        }
+        let new_nodes = nodes_now.difference(nodes_before);
+        let left_nodes = nodes_before.difference(nodes_now);
+        let lost_steps = last_step.saturating_sub(step);
+        self.replaced_count += u64::from(new_nodes.len());
+        self.shrunk_count += u64::from(nodes_now.len() < nodes_before.len());
+        self.grown_count += u64::from(nodes_now.len() > nodes_before.len());
+        self.lost_step_count += lost_steps;
+        let nodes = match (new_nodes.is_empty(), left_nodes.is_empty()) {
+            (true, true) => "the same nodes".to_owned(),
+            (true, false) => format!("{nodes_now} without {left_nodes}"),
+            (false, true) => format!("{nodes_now} with {new_nodes}"),
+            (false, false) => format!("{new_nodes} in place of {left_nodes}"),
+        };
+        let mut summary =
+            format!("{epoch}: {nodes} go on from step {step}, {lost_steps} steps back");
+        let recovery =
+            CompletedRecovery { epoch, nodes, step, lost_steps, stage_times, running_at: now };
+        for (stage, took) in stage_times.stages(Some(now)) {
+            summary += &took.map_or_else(String::new, |took| format!("; {stage} after {took}"));
+        }
+        report.highlight(None, HighlightKind::Rose, summary);
+        self.recoveries.on_epoch_begin(recovery, roster);
+    }
+}
+
+impl Check<Process> for RecoveryCounts {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[
+            EventKind::Sent,
+            EventKind::Durable,
+            EventKind::Answered,
+            EventKind::Crashed,
+            EventKind::Paused,
+        ])
+    }
+
+    fn observe(
+        &mut self,
+        event: &Event<'_, Process>,
+        view: View<'_, Process>,
+        report: &mut Report,
+    ) {
+        let now = view.now();
+        self.now = now;
+        self.rosters.on_event(event);
+        match sent_message(event) {
+            Some((from, Message::Contribute { epoch, step, .. })) => {
+                if *epoch > self.latest_epoch {
+                    self.on_epoch_begin(now, *epoch, *step, report);
+                } else if *epoch == self.latest_epoch && *step > self.latest_step {
+                    self.on_step(now, *step);
+                }
+                if *epoch == self.latest_epoch {
+                    self.recoveries.on_contribution(now, from.node, *step);
+                }
+            }
+            Some((_, Message::Part { .. })) => self.fetched_count += 1,
+            Some((_, Message::Order { command: Command::Accuse { epoch, .. }, .. }))
+                if *epoch >= self.latest_epoch =>
+            {
+                self.on_accusation(now);
+            }
+            _ => {}
+        }
+        match event {
+            Event::Durable { record: Layers::Upper(Record::Checkpoint { .. }), .. } => {
+                self.checkpoint_count += 1;
+            }
+            Event::Durable { record: Layers::Upper(Record::Roster(roster)), .. }
+                if roster.epoch > self.latest_epoch =>
+            {
+                self.stage_times.formed_at.get_or_insert(now);
+            }
+            Event::Crashed { why: CrashCause::Killed, .. } => {}
+            Event::Crashed { .. } | Event::Paused { .. } => self.stage_times.fault_at = Some(now),
+            Event::Answered { reply: Layers::Upper(Reply::Digest(_)), .. } => {
+                self.result_count += 1
+            }
+            _ => {}
+        }
+    }
+
+    fn finish(&mut self, view: View<'_, Process>, _: &mut Report) {
+        self.now = view.now();
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        Vec::new()
+    }
+
+    fn lanes(&self) -> Vec<RoleLane> {
+        self.recoveries.lanes(self.open_standstill().map(|_| self.last_step_at))
+    }
+
+    fn tables(&self) -> Vec<ReportTable> {
+        let unfinished = self.open_standstill().filter(|_| self.epoch_count > 0);
+        self.recoveries.table(unfinished.map(|time| (self.stage_times, time))).into_iter().collect()
+    }
+
+    fn counts(&self) -> Vec<(&'static str, u64)> {
+        let micros = |span: Span| span.as_nanos() / 1_000;
+        let standstill = self.open_standstill();
+        // A fault has stopped the job, and no node has noticed it.
+        let StageTimes { fault_at, accused_at, formed_at } = self.stage_times;
+        let unnoticed =
+            fault_at.filter(|_| standstill.is_some() && accused_at.or(formed_at).is_none());
+        let counts = [
+            self.epoch_count,
+            self.replaced_count,
+            self.shrunk_count,
+            self.grown_count,
+            self.step_count,
+            self.lost_step_count,
+            self.checkpoint_count,
+            self.fetched_count,
+            self.result_count,
+            self.standstill_count + u64::from(standstill.is_some()),
+            micros(self.total_standstill + standstill.unwrap_or_default()),
+            self.accused_count,
+            micros(
+                self.total_until_accused + unnoticed.map_or(Span::ZERO, |at| self.now.since(at)),
+            ),
+            u64::from(unnoticed.is_some()),
+        ];
+        COUNTERS.iter().copied().zip(counts).collect()
+    }
+}
