@@ -3,9 +3,8 @@
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::cluster::event::EventKind;
 use crate::registry::AnySystem;
-use crate::run::LEADER_COUNTS;
-use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
 use crate::run::verdict::CLIENTS_NEVER_SERVED;
+use crate::run::{LEADER_COUNTS, WALL_CLOCK_READ};
 use crate::scenario::Scenario;
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use crate::registry::live::{
     self, FollowedCluster, LiveClients, LiveProcess, LiveScenario, RecordedCluster,
 };
 use crate::registry::{PreparedScenario, warnings};
-use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
+use crate::run::WALL_CLOCK_READ;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::panics::{as_silent_as_here, with_silent_panics};

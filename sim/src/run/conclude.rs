@@ -6,7 +6,7 @@ use super::faults::fault_report::FaultReport;
 use super::faults::targets::ResolvedTarget;
 use super::leader_counts::{Periods, count_leaders};
 use super::staging::tolerance;
-use super::stored_text::Untested;
+use super::stored_text::{TimeLineRow, Untested};
 use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
@@ -52,7 +52,8 @@ impl<S: System> Run<'_, S> {
         lanes.extend(self.operator.take_if(|it| !it.is_idle).map(|operator| operator.lane));
         let tables = observers.checks.iter().flat_map(|check| check.tables()).collect();
         let curves = observers.checks.iter().flat_map(|check| check.curves());
-        let curves = curves.chain(summary).chain(observers.waits.take_refusals()).collect();
+        let refusals = observers.waits.take_refusals().map(|it| TimeLineRow::Refused.curve(it));
+        let curves = curves.chain(summary).chain(refusals).collect();
         let latency = self.take_latency();
         Outcome {
             seed: self.seed,

@@ -6,8 +6,6 @@
 //! answers. Several calls that a client makes at once count as one wait. A wait without an end is counted separately, in
 //! the bucket in which it began. Refusals and redirects are counted in a curve.
 
-use super::stored_text::TimeLineRow;
-use crate::check::Curve;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use crate::scenario::{Network, Scenario};
@@ -228,14 +226,14 @@ impl LatencyWatch {
         self.latency.add(now, LatencyBucket { worst_ns: took, total_ns: took, ..one_answer });
     }
 
-    /// Returns the number of refusals and redirects in each bucket, or `None` if there were none.
-    pub(crate) fn take_refusals(&mut self) -> Option<Curve> {
+    /// Returns the start of each bucket with its number of refusals and redirects, or `None` if there were none.
+    pub(crate) fn take_refusals(&mut self) -> Option<Vec<(u64, u64)>> {
         let Latency { bucket_ns, buckets, .. } = std::mem::take(&mut self.refusals);
         let counts = buckets.iter().map(|bucket| bucket.answered).chain([0]);
         let mut points: Vec<_> =
             (0_u64..).map(|index| index.saturating_mul(bucket_ns)).zip(counts).collect();
         points.dedup_by(|next, point| next.1 == 0 && point.1 == 0);
-        (!buckets.is_empty()).then(|| TimeLineRow::Refused.curve(points))
+        (!buckets.is_empty()).then_some(points)
     }
 
     /// Returns the measured times. Clients that still wait are counted as waiting.
@@ -322,7 +320,7 @@ mod tests {
             watch.on_answer(TrueTime(id * 100 + 10), client, CallId(id), answer);
         }
         assert_eq!(watch.take().buckets, [bucket(1, 110, 0, 0)]);
-        assert_eq!(watch.take_refusals().unwrap().points, [(0, 2), (MS, 0)]);
+        assert_eq!(watch.take_refusals().unwrap(), [(0, 2), (MS, 0)]);
         assert_eq!(watch.take_refusals(), None);
     }
 

@@ -36,8 +36,8 @@ pub mod trace;
 pub mod traced;
 pub mod verdict;
 
-pub use faults::ineffective_faults::WALL_CLOCK_READ;
 pub(crate) use leader_counts::LEADER_COUNTS;
+pub use observers::WALL_CLOCK_READ;
 pub use plan::time_until_calm;
 
 use crate::check::common::PANIC;

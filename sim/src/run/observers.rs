@@ -7,17 +7,18 @@ use crate::check::{Highlight, HighlightKind};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
-use crate::run::faults::fault_report::describe_fault_start;
-use crate::run::faults::ineffective_faults::WALL_CLOCK_READ;
 use crate::run::highlights::Highlights;
 use crate::run::latency::{Answer, CALL_KINDS, LatencyWatch};
 use crate::run::service::ServiceTracker;
-use crate::run::trace::Tracer;
+use crate::run::trace::{Tracer, describe_fault_start};
 use crate::system::EndOfClaims;
 use interregnum_core::{FingerprintHasher, Machine, ProcessId};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// The name of the count of wall clock readings.
+pub const WALL_CLOCK_READ: &str = "wall-clock-read";
 
 /// A failure that a check reports only at the end of the run, and the moment at which it happened.
 struct HeldBack {

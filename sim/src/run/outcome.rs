@@ -256,13 +256,6 @@ pub struct TraceLine {
     pub state: Option<String>,
 }
 
-impl TraceLine {
-    /// Returns the number of the node: 3 for the process `n3/p1`.
-    pub(crate) fn node(&self) -> Option<u8> {
-        super::stored_text::node_number(self.process.as_ref()?)
-    }
-}
-
 /// Serializes fingerprints as text.
 pub mod as_text {
     use interregnum_core::Fingerprint;

@@ -248,6 +248,11 @@ impl Curve {
 }
 
 impl TraceLine {
+    /// Returns the number of the node: 3 for the process `n3/p1`.
+    pub(crate) fn node(&self) -> Option<u8> {
+        node_number(self.process.as_ref()?)
+    }
+
     /// Returns the process or client at which the line happened, and the one at its other end. Calls and answers happen at
     /// the client.
     #[must_use]

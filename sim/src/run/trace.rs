@@ -8,10 +8,11 @@ use crate::check::{EventName, View};
 use crate::cluster::clock::{ClockChange, TrueTime};
 use crate::cluster::event::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
-use crate::run::faults::fault_report::describe_fault_start;
 use crate::run::outcome::TraceLine;
+use crate::run::plan::CALM_FAULT;
 use crate::run::traced::{Detail, TracedEvent, TracedFault};
-use interregnum_core::{CallId, Fingerprint, Machine, ProcessId, Span, Volume};
+use crate::scenario::Members;
+use interregnum_core::{CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -390,5 +391,15 @@ fn describe_event<M: Machine>(event: &Event<'_, M>) -> String {
         Event::FaultBegan { index, kind, nodes } => describe_fault_start(*index, kind, *nodes),
         Event::FaultEnded { index, kind } => format!("fault {index}: {kind}"),
         Event::Calm { core } => format!("healed nodes {core}"),
+    }
+}
+
+/// Describes the beginning of a fault: `fault 3: crash on {n1}`.
+pub(super) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) -> String {
+    match fault_id {
+        CALM_FAULT => format!("calm: {kind} on {nodes}"),
+        _ if kind == Members::CHANGE => format!("fault {fault_id}: {kind} of members to {nodes}"),
+        _ if nodes.is_empty() => format!("fault {fault_id}: {kind} on clients"),
+        _ => format!("fault {fault_id}: {kind} on {nodes}"),
     }
 }

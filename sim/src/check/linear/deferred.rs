@@ -6,7 +6,8 @@
 //! configuration (a possible order of the operations so far) contains it afterwards.
 
 use super::configuration::OperationStatus;
-use super::key_history::{Completion, KeyHistory, NeededState, Operation};
+use super::key_history::KeyHistory;
+use super::operation::{Completion, NeededState, Operation};
 use super::operation_map::OperationMap;
 use super::search::ConfigurationOf;
 use super::{OperationId, Sequential};

@@ -1,7 +1,7 @@
 //! The operations on a key that have ended. They are shown with a violation and never affect a verdict.
 
 use super::Sequential;
-use super::key_history::Operation;
+use super::operation::Operation;
 use super::violation::ObservedOperation;
 use std::collections::VecDeque;
 

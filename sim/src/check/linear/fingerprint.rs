@@ -1,6 +1,7 @@
 //! Fingerprints of checkers. They differ if two checkers may judge the same continuation differently.
 
-use super::key_history::{KeyHistory, Operation};
+use super::key_history::KeyHistory;
+use super::operation::Operation;
 use super::{Checker, Sequential};
 use interregnum_core::{FingerprintHasher, StableHash};
 

@@ -37,6 +37,7 @@ mod deferred;
 mod ended;
 mod fingerprint;
 mod key_history;
+mod operation;
 mod operation_map;
 mod search;
 mod violation;

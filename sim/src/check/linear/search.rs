@@ -7,7 +7,7 @@
 //! write of 1 and the second read together, immediately before the write of 2.
 
 use super::configuration::{Configuration, ConfigurationSet, OperationStatus};
-use super::key_history::{Completion, Operation};
+use super::operation::{Completion, Operation};
 use super::{OperationId, Sequential};
 use std::collections::VecDeque;
 

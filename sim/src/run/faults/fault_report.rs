@@ -10,23 +10,13 @@ use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::run::plan::{CALM_FAULT, Plan};
 use crate::run::stored_text::Untested;
 use crate::run::traced::TracedFault;
-use crate::scenario::{ChaosKind, Members};
-use interregnum_core::{NodeSet, Span};
+use crate::scenario::ChaosKind;
+use interregnum_core::Span;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest time between the end of a fault and a violation for which the fault is still named with the violation.
 const SHORTLY_BEFORE: Span = Span::secs(2);
-
-/// Describes the beginning of a fault: `fault 3: crash on {n1}`.
-pub(in crate::run) fn describe_fault_start(fault_id: u32, kind: &str, nodes: NodeSet) -> String {
-    match fault_id {
-        CALM_FAULT => format!("calm: {kind} on {nodes}"),
-        _ if kind == Members::CHANGE => format!("fault {fault_id}: {kind} of members to {nodes}"),
-        _ if nodes.is_empty() => format!("fault {fault_id}: {kind} on clients"),
-        _ => format!("fault {fault_id}: {kind} on {nodes}"),
-    }
-}
 
 /// The faults of a run and their states.
 pub(in crate::run) struct FaultReport<'r> {

@@ -6,9 +6,6 @@ use crate::cluster::clock::TrueTime;
 use crate::run::stored_text::AFTER_THE_END;
 use crate::scenario::{Fault, FaultKind};
 
-/// The name of the count of wall clock readings.
-pub const WALL_CLOCK_READ: &str = "wall-clock-read";
-
 const HAD_STOPPED: &str = "its target had already stopped";
 
 /// Returns the reason that a run, which ended at `end`, recorded for a fault without an effect.

@@ -16,7 +16,7 @@
 
 mod effects;
 pub(super) mod fault_report;
-pub(crate) mod ineffective_faults;
+mod ineffective_faults;
 mod partitions;
 pub(super) mod targets;
 
