@@ -1,6 +1,7 @@
 //! The clients of a test.
 
-use crate::simulation::{NewCall, ReplyTest, Turn};
+use crate::reply_checks::ReplyTest;
+use crate::simulation::{NewCall, Turn};
 use interregnum_sim::prelude::*;
 
 /// The requests of the clients.

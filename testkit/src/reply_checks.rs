@@ -1,6 +1,5 @@
 //! The checks of replies: invariants, and linearizability.
 
-use crate::simulation::ReplyTest;
 use crate::state_checks::{Condition, shortened, violation, with_memory};
 use interregnum_core::{Machine, MachineData};
 use interregnum_sim::check::EventName;
@@ -11,6 +10,8 @@ use interregnum_sim::prelude::{
 };
 use std::fmt::Debug;
 use std::sync::Arc;
+
+pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
 
 pub(crate) struct ReplyInvariant<M: Machine, T, F> {
     counts: PropertyCounts,

@@ -1,6 +1,6 @@
 //! The description of a test: nodes, properties, clients and faults.
 
-use crate::reply_checks::{Model, ModelCheck, ReplyInvariant};
+use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::state_checks::{Cluster, Committed, Condition, Eventually, StateInvariant};
 use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
@@ -19,7 +19,6 @@ use std::sync::{Arc, OnceLock};
 
 pub(crate) const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
 
-pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
