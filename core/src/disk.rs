@@ -7,6 +7,13 @@
 //! A sync covers every earlier write on its volume, including writes from previous lives of the process. So the first
 //! sync after a crash makes durable everything that can still be read. A write has no completion of its own. If a write
 //! fails, the next sync of the volume fails, and later successful syncs do not cover that write.
+//!
+//! After a failed sync, a machine must restart and read the disk; to sync again is not enough. A crash keeps the page
+//! cache, and a power failure does not. So a restarted machine must sync before it relies on a record that it read. A
+//! torn write also destroys the record that it replaces.
+//!
+//! Requests of one process to one shared disk stay in order. A lost read or sync never completes, so the machine needs
+//! a timer.
 
 use crate::{FingerprintHasher, NodeId, StableHash};
 use alloc::vec::Vec;

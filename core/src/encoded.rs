@@ -1,7 +1,8 @@
 //! The binary encoding of machines, for hosts on real computers.
 //!
 //! Such a host stores and sends bytes. [`EncodedMachineConfig::of`] wraps a machine so that its messages, records and
-//! other values are bytes. If bytes cannot be decoded, a record counts as damaged, and any other input is ignored.
+//! other values are bytes. So the host is compiled once for all protocols. If bytes cannot be decoded, a record
+//! counts as damaged, and any other input is ignored.
 //!
 //! The format is that of `postcard`. It depends on the order of variants and fields, so new variants must be added at
 //! the end, and the fields of stored and sent types must stay as they are. Otherwise old records count as damaged, and

@@ -5,7 +5,7 @@
 //! [`Layers`] is such a type. *Inward* conversions unwrap values for the layer, and *outward* ones wrap its values for
 //! the upper machine. Machines and checkers use the same conversions. [`LayerHost`] is the host of the lower machine.
 //! [`Layered::inward`] and [`Layered::image`] unwrap its inputs. Checks of the lower machine see only the events of
-//! their layer.
+//! their layer, so they also work in the stack.
 //!
 //! `core/tests/layers.rs` has a small example of two layers.
 //!

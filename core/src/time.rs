@@ -153,7 +153,8 @@ impl fmt::Debug for LocalTime {
 }
 
 /// A point in time on a node's monotonic clock. Only the time left can be read from it, so all deadlines that have
-/// passed are equivalent. This limits the number of states when a search lets time pass.
+/// passed are equivalent. This limits the number of states when a search lets time pass: two states are equal if the
+/// same time is left in both. So machines store deadlines, not clock readings, which would differ in every state.
 ///
 /// ```
 /// use interregnum_core::{Deadline, LocalTime, Span};

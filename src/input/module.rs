@@ -1,4 +1,7 @@
 //! `--module`: runs the command for a WebAssembly module, and names scenarios for it that need no file.
+//!
+//! It needs the feature `wasi`. The command gets another registry, name and version, so reports and replays need to
+//! know nothing of modules.
 
 use crate::Program;
 use crate::args::WORKLOADS;

@@ -1,4 +1,7 @@
 //! A compiled module, and its running instances.
+//!
+//! Modules are interpreted. A compiler to machine code would run them five times as fast, but takes seven times as long
+//! to build.
 
 use crate::os::{Arguments, Cause, Interrupt, Memory, Os, Stop, SystemCall, find_call};
 use interregnum_core::Fingerprint;

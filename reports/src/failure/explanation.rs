@@ -1,4 +1,7 @@
 //! The explanation of a failure: one sentence, the faults, and the steps that led to it.
+//!
+//! It is stored beside its run, not in it: programs write `KeptRun` and `Evidence` as literals, so these cannot gain
+//! fields. Older results are explained from their recordings.
 
 use super::debug_tree::outline;
 use super::evidence::{PlacedEvidence, last_lines};

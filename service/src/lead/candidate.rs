@@ -1,4 +1,5 @@
-//! The client of the election, for one role.
+//! The client of the election, for one role. It is part of `regent lead`, which therefore knows its deadline while the
+//! service restarts.
 //!
 //! When a client is asked to yield, it gives up its role in the same step. The program needs time to stop, so that notice
 //! is held back until it has. The election allows any delay of a notice.

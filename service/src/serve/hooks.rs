@@ -59,7 +59,7 @@ impl NodeHooks for Hooks<'_> {
         }
     }
 
-    /// Lets the renewals of all nodes share their syncs, unless one is late.
+    /// Lets the renewals of all nodes share their syncs, unless one is late. The election sees a slow disk.
     fn sync_interval(&mut self, record: &[u8]) -> Duration {
         if let Some(Layers::Lower(eras::Record::Log(record))) = decode::<Record>(record)
             && let paxos::Record::Accepted { entry: LogEntry::Order(command), .. } = record

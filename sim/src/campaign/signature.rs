@@ -5,6 +5,9 @@
 //!
 //! Signatures say nothing about causes. Two bugs that violate the same property in the same words share a signature,
 //! and one bug that violates several properties has several.
+//!
+//! The words up to the first semicolon identify a finding. To reword a description, change only its values and the part
+//! after that semicolon, or change the explanation.
 
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::verdict::Judgement;

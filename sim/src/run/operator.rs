@@ -1,7 +1,10 @@
 //! Changes the members, as an operator would.
 //!
 //! A change is planned and reported like a fault: it begins when it is first requested, and ends when the members have
-//! changed. If they have changed in another way, a competing change has won.
+//! changed. If they have changed in another way, a competing change has won. So reductions, explanations and pages
+//! need no second mechanism.
+//!
+//! The operator's calls bypass the network, so that a leader that is cut off still gets them.
 
 use super::Run;
 use super::faults::targets::ResolvedTarget;

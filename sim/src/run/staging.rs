@@ -3,7 +3,7 @@
 //!
 //! The system deploys once for each combination of settings, and each node is taken from the matching deployment. So
 //! systems need no code for nodes that differ. Only checks that depend on settings must read those of the node
-//! ([`View::config`]).
+//! ([`View::config`]). Bounds on time assume that all nodes have the same settings.
 //!
 //! [`View::config`]: crate::check::View::config
 

@@ -1,4 +1,4 @@
-//! A system with its shared disks as processes, so that it can be searched.
+//! A system with its shared disks as processes, so that it can be searched. Checks see the same events as in a run.
 
 use super::{
     Chunk, ClientContext, ClosedLoop, ExplorableSystem, Setup, SufficientSets, System, Tolerance,

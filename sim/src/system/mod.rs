@@ -321,7 +321,7 @@ pub trait System: Send + Sync + 'static {
 
     /// Returns the reason if the system claims nothing any more after this event. Nothing is judged from then on. The
     /// run then does not pass on the strength of earlier events, unless its scenario says that it goes beyond the
-    /// limits.
+    /// limits. Typical events are lost writes, misdirected writes and stale reads that the system cannot detect.
     fn ends_claims(event: &Event<'_, Self::Process>) -> Option<EndOfClaims> {
         None
     }

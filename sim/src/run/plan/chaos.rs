@@ -1,5 +1,6 @@
 //! Generates random faults. Two seeds in three get episodes, and few other faults. The others get many independent faults.
 //! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
+//! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes.
 
 use super::cluster_info::ClusterInfo;
 use super::fault_generator::FaultGenerator;

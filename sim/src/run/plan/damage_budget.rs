@@ -7,7 +7,8 @@
 //! For example, a system of five nodes may lose two copies of each chunk. One seed makes node 3 expendable: it may lose
 //! its whole disk. Then one more node may lose its copy of chunk 1, and perhaps another one its copy of chunk 2.
 //!
-//! The choice depends only on the seed. So removing one fault does not change the records that the others may damage.
+//! The choice depends only on the seed, not on whether a spare has replaced a lost node. So removing one fault does not
+//! change the records that the others may damage. `System::chunk` says which records are copies of each other.
 
 use super::{random_nodes, to_u32};
 use crate::cluster::rng::{RandomSource, SeededRng};

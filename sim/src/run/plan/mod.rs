@@ -13,7 +13,7 @@
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
-//! scenario.
+//! scenario that gives the same run.
 
 // A new kind of fault must not compile until each match has decided about it.
 #![deny(clippy::wildcard_enum_match_arm)]
