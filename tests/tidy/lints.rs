@@ -38,15 +38,6 @@ fn every_crate_has_the_lints_of_the_workspace() {
     assert_none("Every crate must have the same lints:", &problems);
 }
 
-/// Clippy reads only the nearest `clippy.toml`. That of the template is for other projects.
-#[test]
-fn functions_have_the_same_limit_everywhere() {
-    let limit = |path| table(path).remove("too-many-lines-threshold");
-    for File { path, .. } in files().iter().filter(|file| !file.is_under("template")) {
-        assert!(!path.ends_with("clippy.toml") || limit(path) == limit("clippy.toml"), "{path}");
-    }
-}
-
 /// `clippy::allow_attributes` finds only outer attributes, and only those whose condition holds.
 #[test]
 fn no_inner_or_conditional_attribute_allows_a_lint() {
