@@ -65,14 +65,12 @@ done"#;
 #[test]
 fn ctrl_c_ends_a_shell_loop() {
     let folder = Folder::with("endless.json", ENDLESS);
-    // A test that runs in the background inherits an ignored SIGINT, which a shell cannot change.
-    let default_signal = ["env", "--default-signal=INT"];
     let shell = ["bash", "-c", LOOP, env!("CARGO_BIN_EXE_interregnum")];
-    let shell = shlex::try_join(default_signal.into_iter().chain(shell)).unwrap();
+    let shell = shlex::try_join(shell).unwrap();
     // `script` runs the shell in a terminal of its own.
-    let mut command = Command::new("script");
+    let mut command = piped("script");
     command.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
-    command.current_dir(folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command.current_dir(folder.path()).stdin(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let read_pid = || fs::read_to_string(folder.join("pid")).unwrap_or_default();
     while !read_pid().ends_with('\n') {

@@ -1,6 +1,6 @@
 //! The options, exit codes and signals of `regent lead`.
 
-use crate::support::{Cluster, Process, REGENT, ROLE, text};
+use crate::support::{Cluster, REGENT, ROLE, text};
 use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
@@ -58,10 +58,7 @@ fn try_and_timeout_give_up_only_while_the_role_is_taken() {
 fn signals_reach_the_program_and_end_a_waiting_lead() {
     let cluster = Cluster::start("2s");
     let script = "trap 'echo got HUP' HUP; trap 'echo got USR1' USR1; trap 'exit 3' TERM; echo ready; while :; do sleep 0.05; done";
-    // Under `nohup`, this test and all its children would ignore SIGHUP.
-    let mut command = cluster.command_of(0, Path::new("env"));
-    command.args(["--default-signal=HUP", REGENT, "lead", ROLE, "--", "sh", "-c", script]);
-    let mut leader = Process::spawn(&mut command, &cluster.path("leader.log"));
+    let mut leader = cluster.spawn(0, &["lead", ROLE, "--", "sh", "-c", script], "leader.log");
     cluster.await_text("leader.log", "ready");
     let mut waiting = cluster.spawn(1, &["lead", ROLE, "--", "true"], "waiting.log");
     cluster.await_text("waiting.log", "waiting, because node a has the role");
@@ -157,8 +154,7 @@ fn a_worker_behind_a_shell_gets_the_signal_and_its_grace() {
     ];
     for (sent, script, code, is_saved) in cases {
         let lead = ["lead", ROLE, "--grace", "1s", "--", "sh", "-c", &script];
-        let lead = [&["env", "--default-signal=INT", REGENT][..], &lead].concat();
-        let mut lead = cluster.spawn_program(0, &lead, "lead.log");
+        let mut lead = cluster.spawn(0, &lead, "lead.log");
         cluster.await_text("lead.log", "ready");
         lead.signal(sent);
         assert_eq!(

@@ -26,7 +26,12 @@ pub(crate) fn toy_path() -> PathBuf {
 
 /// Returns a program whose output is captured, and which gets no seed or summary file from the environment.
 pub(crate) fn piped(program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new(program);
+    let mut command = Command::new(&program);
+    if cfg!(target_os = "linux") {
+        // Children inherit ignored signals, such as SIGHUP under `nohup`.
+        command = Command::new("/usr/bin/env");
+        command.arg("--default-signal").arg(program);
+    }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command.env_remove("INTERREGNUM_SEED").env_remove("GITHUB_STEP_SUMMARY");
     command

@@ -276,9 +276,10 @@ impl Cluster {
     pub(crate) fn command_of(&self, node: usize, program: &Path) -> Command {
         let processes =
             self.cgroup.as_ref().map(|cgroup| cgroup.join(COMPUTERS[node]).join("cgroup.procs"));
-        let mut command = Command::new("sh");
+        // Children inherit ignored signals, such as SIGHUP under `nohup`, and a shell cannot change them.
+        let mut command = Command::new("env");
         command
-            .args(["-c", r#"echo $$ > "$0" && exec "$@""#])
+            .args(["--default-signal", "sh", "-c", r#"echo $$ > "$0" && exec "$@""#])
             .arg(processes.unwrap_or("/dev/null".into()))
             .args(self.network.iter().flat_map(|network| network.prefix(node)))
             .arg(program);
