@@ -13,8 +13,8 @@
 //! A quarter have random changes of members, if the system has any.
 //!
 //! A scenario is counted as warned if `scenario check` says that its settings cannot work. It may then stall, but it
-//! must not violate an invariant. The exit code is 1 if a scenario failed, if more than a tenth were warned, or if
-//! most were inconclusive.
+//! must not violate an invariant. The exit code is 1 if a scenario failed, if more than a tenth were warned, if most
+//! were inconclusive, or if a kind of fault that a system tolerates never occurred.
 
 use clap::Parser;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
@@ -24,6 +24,7 @@ use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::{ChaosKind, Members, to_formatted_json};
 use rayon::prelude::*;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -61,6 +62,12 @@ enum Class {
     Failed,
 }
 
+struct Run {
+    class: Class,
+    /// The kinds of faults that the system tolerates with these settings, and how many of each found a target.
+    faults: Vec<(ChaosKind, u64)>,
+}
+
 fn main() -> ExitCode {
     let args = Args::parse();
     #[cfg(feature = "systems")]
@@ -73,11 +80,12 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     }
     let count = |all: &[Class], class| all.iter().filter(|other| **other == class).count();
-    let mut all = Vec::new();
+    let (mut all, mut missing) = (Vec::new(), Vec::new());
     for system in registry.iter() {
         if args.systems.is_empty() || args.systems.iter().any(|id| id == system.id()) {
             let seeds = args.seeds.clone().into_par_iter();
-            let classes: Vec<_> = seeds.map(|seed| run(&args, &registry, system, seed)).collect();
+            let runs: Vec<_> = seeds.map(|seed| run(&args, &registry, system, seed)).collect();
+            let classes: Vec<_> = runs.iter().map(|run| run.class).collect();
             let [passed, inconclusive, warned, failed] =
                 [Class::Passed, Class::Inconclusive, Class::Warned, Class::Failed]
                     .map(|class| count(&classes, class));
@@ -86,6 +94,14 @@ fn main() -> ExitCode {
                 "{id}: {passed} passed, {inconclusive} inconclusive, {warned} warned, {failed} failed"
             );
             all.extend(classes);
+            let mut faults = BTreeMap::new();
+            for (kind, count) in runs.iter().flat_map(|run| &run.faults) {
+                *faults.entry(kind.name()).or_insert(0) += count;
+            }
+            let counts = faults.iter().map(|(kind, count)| format!("{count} {kind}"));
+            println!("  faults: {}", Vec::from_iter(counts).join(", "));
+            faults.retain(|_, count| *count == 0);
+            missing.extend(faults.keys().map(|kind| format!("`{kind}` in `{id}`")));
         }
     }
     let problem = if all.contains(&Class::Failed) {
@@ -94,6 +110,8 @@ fn main() -> ExitCode {
         "more than a tenth of the scenarios were warned".to_owned()
     } else if count(&all, Class::Inconclusive) * 2 > all.len() {
         "most scenarios were inconclusive".to_owned()
+    } else if !missing.is_empty() {
+        format!("these faults never occurred: {}", missing.join(", "))
     } else {
         return ExitCode::SUCCESS;
     };
@@ -102,7 +120,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs the scenario of one seed. If it fails, stores it and prints the reason.
-fn run(args: &Args, registry: &Registry, system: &dyn AnySystem, seed: u64) -> Class {
+fn run(args: &Args, registry: &Registry, system: &dyn AnySystem, seed: u64) -> Run {
     let mut generator = Generator { rng: SeededRng::new(seed, RandomSource::Settings) };
     let loaded = (0..10_000)
         .find_map(|_| generator.scenario(registry, system, seed, args.max_events))
@@ -126,7 +144,11 @@ fn run(args: &Args, registry: &Registry, system: &dyn AnySystem, seed: u64) -> C
         let reason = judgement.reasons.first().map_or(String::new(), |it| format!(": {it}"));
         println!("{} {}{warning}{reason}", file.display(), judgement.verdict);
     }
-    class
+    let faults = loaded.prepared.survives().iter().map(|kind| {
+        let count = outcome.faults.iter().find(|count| count.kind == kind.field());
+        (*kind, count.map_or(0, |count| count.fired))
+    });
+    Run { class, faults: faults.collect() }
 }
 
 /// The values of durations in settings and workloads.
