@@ -19,10 +19,16 @@ const COMPARISONS: &str = "docs/compare.md";
 /// The document that names a scenario for each element of the patents.
 const PATENTS: &str = "docs/patents.md";
 
-const DOCUMENTS: [&str; 18] = [
+/// The document that gives a first command for each system.
+const BUILT_IN_SYSTEMS: &str = "docs/built-in-systems.md";
+
+const DOCUMENTS: [&str; 22] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
+    "docs/alternatives.md",
+    BUILT_IN_SYSTEMS,
+    "docs/compatibility.md",
     "docs/running.md",
     "docs/checking-the-checks.md",
     COMPARISONS,
@@ -37,6 +43,7 @@ const DOCUMENTS: [&str; 18] = [
     "docs/stores.md",
     "docs/systems.md",
     "docs/tokio.md",
+    "docs/wasi.md",
     "docs/your-own-protocol.md",
 ];
 
@@ -82,10 +89,22 @@ fn scenarios_show_the_elements_of_the_patents() {
     let rows = text.lines().filter(|line| line.starts_with("| ") && line.contains('`'));
     let scenarios = rows.map(|row| row.split('`').nth(3).expect(row)).map(str::to_owned);
     let scenarios: Vec<_> = scenarios.collect();
-    assert!(scenarios.len() >= 15, "{scenarios:?}");
+    assert!(scenarios.len() >= 23, "{scenarios:?}");
     let run = ["interregnum", "run", "--quiet"].map(str::to_owned);
     let (exit, output) = interregnum(&[run.as_slice(), &scenarios].concat());
     assert_eq!(exit, Exit::Passed, "{output}");
+}
+
+#[test]
+fn the_first_command_of_each_built_in_system_passes() {
+    let text = read(BUILT_IN_SYSTEMS);
+    let sections: Vec<_> = text.split("\n## ").skip(1).collect();
+    assert_eq!(sections.len(), 7);
+    for section in sections {
+        let command = section.split('`').find(|span| span.starts_with("interregnum run "));
+        let (exit, output) = interregnum(&shlex::split(command.expect(section)).unwrap());
+        assert_eq!(exit, Exit::Passed, "{output}");
+    }
 }
 
 /// The limit of clients is tested with the message of a scenario that exceeds it.
@@ -301,11 +320,18 @@ fn the_first_page_is_short_and_begins_with_the_clone() {
     let text = read("README.md");
     assert!(text.lines().count() <= 120, "{} lines", text.lines().count());
     let first_screen = text.lines().take(24).collect::<Vec<_>>().join("\n");
-    for part in ["git clone", "run scenarios", "cargo test", " minutes"] {
+    for part in ["git clone", "run scenarios", "cargo test", " minutes", "assert_holds"] {
         assert!(first_screen.contains(part), "{part}");
     }
-    let headings =
-        ["\n## A failure", "\n## Built-in systems\n", "\n## Found with it\n", "\n## Pages\n"];
+    let introduction = text.split("\n## ").next().unwrap();
+    assert!(introduction.contains("✘ evidence"), "the failure must precede all sections");
+    let headings = [
+        "\n## Testing your code\n",
+        "\n## Found with it\n",
+        "\n## Built-in systems\n",
+        "\n## Installing\n",
+        "\n## Pages\n",
+    ];
     let places = headings.map(|heading| text.find(heading).expect(heading));
     assert!(places.is_sorted(), "{places:?}");
 }
