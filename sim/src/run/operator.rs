@@ -18,7 +18,7 @@ use crate::cluster::rng::SeededRng;
 use crate::scenario::{MemberChange, Members, Scenario};
 use crate::system::{ChangeRequest, SufficientSets, System};
 use interregnum_core::{NodeSet, Span};
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 /// The shortest time between two calls of one change.
 const MIN_INTERVAL: Span = Span::millis(10);
@@ -33,16 +33,16 @@ pub(super) struct Operator {
     /// The spares that have never been members.
     spares: NodeSet,
     /// The wanted members of each change that may still take effect, by its index among the planned faults.
-    requested: BTreeMap<u32, NodeSet>,
+    requested: LiteMap<u32, NodeSet>,
     /// The requests that ended with the latest change, each with the time until it is next repeated. The time doubles, so they
     /// also arrive at the leaders of the new members. The next change ends this, because it might restore the former members.
-    outdated: BTreeMap<u32, (ChangeRequest, Span)>,
+    outdated: LiteMap<u32, (ChangeRequest, Span)>,
     /// The nodes that [`Members::TARGET_WORDS`] name.
     latest: [NodeSet; 2],
     /// The faults that wait for the beginning of a change, each with the number of changes still to come.
-    pub(super) waiting_faults: BTreeMap<u32, u32>,
+    pub(super) waiting_faults: LiteMap<u32, u32>,
     /// The reason for each change that has ended without an effect.
-    failures: BTreeMap<u32, String>,
+    failures: LiteMap<u32, String>,
     pub(super) lane: RoleLane,
     pub(super) completed_count: u64,
     call_count: u32,
@@ -62,11 +62,11 @@ impl Operator {
             version: 0,
             is_idle: scenario.has_fixed_members(),
             spares: NodeSet::first(scenario.cluster.nodes).difference(members),
-            requested: BTreeMap::new(),
-            outdated: BTreeMap::new(),
+            requested: LiteMap::new_vec(),
+            outdated: LiteMap::new_vec(),
             latest: [NodeSet::EMPTY; 2],
-            waiting_faults: BTreeMap::new(),
-            failures: BTreeMap::new(),
+            waiting_faults: LiteMap::new_vec(),
+            failures: LiteMap::new_vec(),
             lane,
             completed_count: 0,
             call_count: 0,
@@ -123,6 +123,15 @@ impl Operator {
         let whole = attempt(change.add, leaving);
         smaller.into_iter().fold(whole, |to, (add, leaving)| to.or_else(|_| attempt(add, leaving)))
     }
+
+    /// Counts a change for each waiting fault, and returns those that wait no longer.
+    fn take_due_faults(&mut self) -> Vec<u32> {
+        let due = self.waiting_faults.iter().filter(|(_, count)| **count <= 1);
+        let due = due.map(|(index, _)| *index).collect();
+        self.waiting_faults.retain(|_, count| *count > 1);
+        self.waiting_faults.iter_mut().for_each(|(_, count)| *count -= 1);
+        due
+    }
 }
 
 impl<S: System> Run<'_, S> {
@@ -155,11 +164,10 @@ impl<S: System> Run<'_, S> {
         self.timeline.observers.service.member_sets = operator.member_sets();
         operator.outdated.clear();
         operator.latest = [to.difference(from), from.difference(to)];
-        operator.waiting_faults.values_mut().for_each(|count| *count = count.saturating_sub(1));
-        let due = Vec::from_iter(operator.waiting_faults.extract_if(.., |_, count| *count == 0));
+        let due = operator.take_due_faults();
         self.record_start(index, &ResolvedTarget { nodes: to, ..Default::default() });
         self.repeat_change(index);
-        for (fault_index, _) in due {
+        for fault_index in due {
             self.trigger(fault_index);
         }
     }
@@ -212,13 +220,14 @@ impl<S: System> Run<'_, S> {
         operator.lane.begin(members.to_string(), self.timeline.time());
         let ended = std::mem::take(&mut operator.requested);
         self.timeline.observers.service.member_sets = operator.member_sets();
-        let repeat = |(index, to): (&u32, &NodeSet)| {
-            (*index, (ChangeRequest { to: *to, ..former }, operator.interval))
-        };
-        operator.outdated = ended.iter().map(repeat).collect();
-        let lost = ended.iter().filter(|(_, to)| **to != members);
-        let reason = format!("another change came first, and made {members} the members");
-        operator.failures.extend(lost.map(|(index, _)| (*index, reason.clone())));
+        operator.outdated.clear();
+        for (&index, &to) in &ended {
+            operator.outdated.insert(index, (ChangeRequest { to, ..former }, operator.interval));
+            if to != members {
+                let reason = format!("another change came first, and made {members} the members");
+                operator.failures.insert(index, reason);
+            }
+        }
         for (index, to) in ended {
             self.record_end(index);
             if to == members {

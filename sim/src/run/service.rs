@@ -39,7 +39,8 @@ use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
 use crate::scenario::{ChaosKind, Members};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
-use std::collections::{BTreeMap, BTreeSet};
+use litemap::LiteMap;
+use std::collections::BTreeSet;
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
@@ -102,7 +103,7 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     /// The number of answers that served their clients.
     pub(crate) served_count: u64,
     /// For each client that has made a call, true if it was ever served.
-    pub(crate) was_served: BTreeMap<Client, bool>,
+    pub(crate) was_served: LiteMap<Client, bool>,
     /// True until a client is served, or until a fault stops a process or cuts a link.
     is_starting: bool,
     outages: Vec<Outage>,
@@ -129,7 +130,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             waiting_with_quorum_since: None,
             longest_wait_with_quorum: Outage::default(),
             served_count: 0,
-            was_served: BTreeMap::new(),
+            was_served: LiteMap::new_vec(),
             is_starting: true,
             waiting_since: None,
             outages: Vec::new(),

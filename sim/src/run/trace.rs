@@ -289,15 +289,23 @@ impl Origins {
             Event::Delivered { id, .. } | Event::Dropped { id, .. } => {
                 return self.0.get(&OriginKey::Message(id)).copied();
             }
-            Event::Called { id, .. } => return self.0.remove(&OriginKey::Call(id)),
-            Event::Noticed { .. } => return self.0.remove(&OriginKey::Line(marked_cause?)),
+            Event::Called { id, .. } => return self.take(OriginKey::Call(id)),
+            Event::Noticed { .. } => return self.take(OriginKey::Line(marked_cause?)),
             _ => return None,
         };
+        self.remember(key, line);
+        self.take(cause?)
+    }
+
+    fn remember(&mut self, key: OriginKey, line: Origin) {
         if self.0.len() >= MAX_ORIGINS {
             self.0.pop_first();
         }
         self.0.insert(key, line);
-        self.0.remove(&cause?)
+    }
+
+    fn take(&mut self, key: OriginKey) -> Option<Origin> {
+        self.0.remove(&key)
     }
 }
 

@@ -16,6 +16,7 @@ use crate::system::System;
 use interregnum_core::encoded::{EncodableMachine, checksum, decode, encode};
 use interregnum_core::recorded::{RecordedInput, Recording};
 use interregnum_core::{CallId, Life, LocalTime, Machine, NodeId, NodePart, ProcessId};
+use litemap::LiteMap;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -77,7 +78,7 @@ pub(super) struct RerunState {
     /// The keys of the calls that were made and have not arrived, by the index of their process.
     sent_calls: BTreeMap<(usize, CallId), u32>,
     /// The process that writes each volume. The recorded processes had files of their own, so no volume has two.
-    writers: BTreeMap<(NodeId, u8), ProcessId>,
+    writers: LiteMap<(NodeId, u8), ProcessId>,
     processes: Vec<RecordedProcess>,
 }
 
