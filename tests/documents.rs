@@ -258,6 +258,10 @@ fn files_named_in_the_documents_exist() {
         "testkit/",
         "examples/",
         "benches/",
+        "host/",
+        "tokio/",
+        "wasi/",
+        "template/",
         "docs/",
         ".ci/",
     ];

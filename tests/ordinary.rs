@@ -14,7 +14,7 @@
 //!
 //! A scenario is counted as warned if `scenario check` says that its settings cannot work. It may then stall, but it
 //! must not violate an invariant. The exit code is 1 if a scenario failed, if more than a tenth were warned, if most
-//! were inconclusive, or if a kind of fault that a system tolerates never occurred.
+//! were inconclusive, or if a kind of fault that a system tolerates never had an effect.
 
 use clap::Parser;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
@@ -64,7 +64,7 @@ enum Class {
 
 struct Run {
     class: Class,
-    /// The kinds of faults that the system tolerates with these settings, and how many of each found a target.
+    /// The kinds of faults that the system tolerates with these settings, and how many of each had an effect.
     faults: Vec<(ChaosKind, u64)>,
 }
 
@@ -111,7 +111,7 @@ fn main() -> ExitCode {
     } else if count(&all, Class::Inconclusive) * 2 > all.len() {
         "most scenarios were inconclusive".to_owned()
     } else if !missing.is_empty() {
-        format!("these faults never occurred: {}", missing.join(", "))
+        format!("these faults never had an effect: {}", missing.join(", "))
     } else {
         return ExitCode::SUCCESS;
     };
@@ -146,7 +146,7 @@ fn run(args: &Args, registry: &Registry, system: &dyn AnySystem, seed: u64) -> R
     }
     let faults = loaded.prepared.survives().iter().map(|kind| {
         let count = outcome.faults.iter().find(|count| count.kind == kind.field());
-        (*kind, count.map_or(0, |count| count.fired))
+        (*kind, count.map_or(0, |count| count.bit))
     });
     Run { class, faults: faults.collect() }
 }
