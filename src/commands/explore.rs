@@ -119,8 +119,8 @@ fn reason_to_skip(args: &ExploreArgs, scenario: &Scenario) -> Option<&'static st
     let Some(explore) = &scenario.explore else {
         return Some(match scenario.mutant {
             Some(_) => {
-                "it has no `explore` block with the bounds of a search; `audit --explore` has one for each planted \
-                 bug"
+                "it has no `explore` block with the bounds of a search; `audit --explore` has one for some planted \
+                 bugs"
             }
             None => "it has no `explore` block with the bounds of a search",
         });
