@@ -30,6 +30,10 @@ fn required_counts_need_the_faults_of_the_scenario() {
             continue;
         }
         fields.remove("$schema");
+        // Random changes of members are counted like faults.
+        if let Some(count) = scenario.pointer_mut("/workload/members/random") {
+            *count = 0.into();
+        }
         fs::write(folder.path().join(path.file_name().unwrap()), scenario.to_string()).unwrap();
         files += 1;
     }

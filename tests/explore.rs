@@ -210,7 +210,7 @@ fn a_reduction_saves_states_and_does_not_change_the_verdict() {
 }
 
 /// Tries all planted bugs of `paxos`. Without two of the reductions, most searches are too slow for a debug build, so
-/// only bugs with few states are tried. The nightly pipeline tries all of them, and those of the other systems.
+/// only bugs with few states are tried.
 #[test]
 fn planted_bugs_are_found_without_any_one_reduction() {
     let few = ["accept-is-no-promise", "acknowledges-early", "minority-quorum"];
