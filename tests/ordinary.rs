@@ -146,7 +146,9 @@ fn run(args: &Args, registry: &Registry, system: &dyn AnySystem, seed: u64) -> R
     }
     let faults = loaded.prepared.survives().iter().map(|kind| {
         let count = outcome.faults.iter().find(|count| count.kind == kind.field());
-        (*kind, count.map_or(0, |count| count.bit))
+        // No built-in system that tolerates steps reads the wall clock, so they can only begin.
+        let is_step = *kind == ChaosKind::ClockStep;
+        (*kind, count.map_or(0, |count| if is_step { count.fired } else { count.bit }))
     });
     Run { class, faults: faults.collect() }
 }
