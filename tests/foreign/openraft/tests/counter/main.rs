@@ -115,10 +115,14 @@ fn version_010_under_random_faults() {
         .assert_holds(0..40);
 }
 
-/// Further seeds find the defect of `removed-leader.json`.
+/// These seeds find the defect of `repeated-change.json`: on a slow disk, the change is repeated before the new voters show.
+/// Further seeds find that of `removed-leader.json`.
 #[test]
 fn version_09_under_random_faults() {
-    version_09(Mode::DelaysPurge).sometimes("a snapshot is installed").assert_holds(0..40);
+    version_09(Mode::DelaysPurge)
+        .sometimes("a snapshot is installed")
+        .known_failures(cfg!(debug_assertions).then_some("call update_effective_membership()"))
+        .assert_holds(0..40);
 }
 
 #[test]
