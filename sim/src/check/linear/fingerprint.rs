@@ -38,7 +38,7 @@ impl<S: CopyableObject> StableHash for Checker<S> {
         let Self { next_id, operation_keys, histories, verdict, .. } = self;
         next_id.fold(into);
         operation_keys.fold(into);
-        histories.as_slice().fold(into);
+        histories.fold(into);
         verdict.fold(into);
     }
 }

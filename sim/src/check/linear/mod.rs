@@ -50,8 +50,8 @@ pub use violation::{HistoryViolation, ObservedOperation};
 
 use interregnum_core::StableHash;
 use key_history::{JudgeError, KeyHistory};
-use litemap::LiteMap;
 use operation_map::OperationMap;
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 
 /// The behaviour of an object when its operations run one at a time.
@@ -162,7 +162,8 @@ pub struct Checker<S: Sequential> {
     /// The key of every operation that may still return.
     operation_keys: OperationMap<S::Key>,
     /// The state of each key. `None` if the checker has given up on the key.
-    histories: LiteMap<S::Key, Option<KeyHistory<S>>>,
+    /// There may be 100,000 keys in random order. The boxes keep the tree small in the states of a search.
+    histories: BTreeMap<S::Key, Option<Box<KeyHistory<S>>>>,
     verdict: HistoryVerdict,
     max_steps: u64,
     overload: Option<Overload>,
@@ -177,7 +178,7 @@ impl<S: Sequential> Checker<S> {
             budget,
             next_id: 0,
             operation_keys: OperationMap::new(),
-            histories: LiteMap::new_vec(),
+            histories: BTreeMap::new(),
             verdict: HistoryVerdict::Linearizable,
             max_steps: 0,
             overload: None,
@@ -190,7 +191,7 @@ impl<S: Sequential> Checker<S> {
         let id = OperationId(self.next_id);
         self.next_id += 1;
         let key = self.spec.key(&op);
-        let new_history = || Some(KeyHistory::new(key.clone(), self.spec.initial(&key)));
+        let new_history = || Some(Box::new(KeyHistory::new(key.clone(), self.spec.initial(&key))));
         let history = self.histories.entry(key.clone()).or_insert_with(new_history);
         if let Some(history) = history {
             let op = ObservedOperation { by, op, invoked_at_ns: at_ns, returned: None };
@@ -288,7 +289,7 @@ impl<S: Sequential> Checker<S> {
     /// Returns the number of operations and configurations that are kept.
     #[must_use]
     pub fn kept_count(&self) -> usize {
-        self.histories.values().flatten().map(KeyHistory::kept_count).sum()
+        self.histories.values().filter_map(Option::as_deref).map(KeyHistory::kept_count).sum()
     }
 
     fn judge_operation(
@@ -319,7 +320,7 @@ impl<S: Sequential> Checker<S> {
     }
 
     fn on_budget_spent(&mut self, key: &S::Key) {
-        let history = self.histories.get(key).and_then(Option::as_ref);
+        let history = self.histories.get(key).and_then(Option::as_deref);
         self.overload = self.overload.or(history.map(KeyHistory::overload));
         self.give_up(key);
     }
