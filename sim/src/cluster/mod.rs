@@ -57,6 +57,8 @@ use node::Node;
 use process::{KnownTimer, QueuedInput};
 use slab::Slab;
 use std::collections::VecDeque;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use storage::{Storage, SyncPoint};
 
 pub(crate) use arrivals::ArrivedReply;
@@ -166,7 +168,8 @@ pub struct Cluster<M: Machine> {
     pub(crate) network: Network,
     pub(crate) connections: Option<Connections<M>>,
     pub(crate) readiness: Option<Readiness<M>>,
-    pub(crate) operating_system: Option<std::sync::Arc<dyn OperatingSystem<M::Message>>>,
+    /// The wrapper keeps a cluster as unwind-safe as `M`, on which programs may rely.
+    pub(crate) operating_system: Option<AssertUnwindSafe<Arc<dyn OperatingSystem<M::Message>>>>,
     /// The nodes that have not started since a power failure.
     unpowered: NodeSet,
     old_replies: Vec<old_replies::OldReplies<M>>,

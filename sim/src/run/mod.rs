@@ -154,7 +154,7 @@ fn equip<S: System>(
     setup: &Setup<'_, S>,
     seed: u64,
 ) {
-    cluster.operating_system = system.operating_system();
+    cluster.operating_system = system.operating_system().map(AssertUnwindSafe);
     cluster.set_record_kind(S::record_kind);
     cluster.readiness = system.readiness(setup);
     let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));
