@@ -125,6 +125,7 @@ fn a1_a_node_keeps_its_promise_to_itself() {
     let (entry, lane) = (&put(1), EntryArea::Zero);
     for (may_disks_fail, is_late) in [(false, false), (false, true), (true, false), (true, true)] {
         let mut script = Script::new();
+        script.accept(old, 1, entry);
         if !is_late {
             script.durable(&[2], old, 1, entry);
         }
