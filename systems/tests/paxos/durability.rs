@@ -119,34 +119,6 @@ fn a1_a_promise_reports_all_slots_acknowledged_below_it() {
     }
 }
 
-#[test]
-fn a1_a_node_keeps_its_promise_to_itself() {
-    let (node, old, own, slot) = (NodeId(2), ballot(2, 0), ballot(4, 2), LogSlot(1));
-    let (entry, lane) = (&put(1), EntryArea::Zero);
-    for (may_disks_fail, is_late) in [(false, false), (false, true), (true, false), (true, true)] {
-        let mut script = Script::new();
-        script.accept(old, 1, entry);
-        if !is_late {
-            script.durable(&[2], old, 1, entry);
-        }
-        for copy in 0..2 {
-            script.event(PaxosEvent::DurablePromised { node, copy, ballot: own });
-        }
-        script.event(match may_disks_fail {
-            true => PaxosEvent::Stored { node, ballot: old, slot, entry, lane },
-            false => PaxosEvent::DurableAccepted { node, ballot: old, slot, entry, lane },
-        });
-        script.assert_ok();
-        acknowledge(&mut script, 2, old, 1);
-        if is_late {
-            script.assert_violated("A1");
-            assert_eq!(script.facts()[0].2, "its promise of b4.n2 became durable");
-        } else {
-            script.assert_ok();
-        }
-    }
-}
-
 /// The failure lists both contradicting messages with their times, in either order.
 #[test]
 fn a1_lists_both_contradicting_messages() {

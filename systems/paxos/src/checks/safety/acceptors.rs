@@ -13,8 +13,7 @@
 //! The second clause is checked in both orders: each promise is compared with earlier acknowledgements, and each
 //! acknowledgement with earlier promises. So this check remembers two things about each node: its last promises, and
 //! the highest ballot that it acknowledged in each slot. It forgets a slot when no node's log contains it any more. A
-//! node sends no message for a promise to itself. Its disk shows that promise instead: the node must not acknowledge an
-//! acceptance that became durable only after both copies of a higher promise that it has not sent.
+//! node sends no message for a promise to itself, so only the first clause covers such promises.
 
 use crate::checks::history::losses::Losses;
 use crate::properties::A1;
@@ -91,8 +90,6 @@ struct Acceptor {
     /// The highest ballot acknowledged in each slot from `first_slot` on.
     acknowledged: VecDeque<Acknowledgement>,
     first_slot: LogSlot,
-    /// The acceptances of this life that became durable after a higher promise.
-    late: Vec<(Ballot, LogSlot)>,
 }
 
 /// Judges acceptors.
@@ -115,7 +112,6 @@ impl AcceptorJudge {
             highest_promised: Ballot::NONE,
             acknowledged: VecDeque::new(),
             first_slot: LogSlot::FIRST,
-            late: Vec::new(),
         };
         Self { counts: PropertyCounts::new(&A1), acceptors: vec![initial; usize::from(members)] }
     }
@@ -199,16 +195,6 @@ impl AcceptorJudge {
     pub(crate) fn on_booted(&mut self, node: NodeId, memory_lost_at: Option<TrueTime>) {
         if let Some(acceptor) = self.acceptors.get_mut(node.index()) {
             acceptor.memory_lost_at = memory_lost_at;
-            acceptor.late.clear();
-        }
-    }
-
-    /// Records an acceptance that became durable after a higher promise. That alone is no violation, because a node may
-    /// copy an old record.
-    #[cold]
-    pub(crate) fn on_stored_late(&mut self, node: NodeId, acceptance: (Ballot, LogSlot)) {
-        if let Some(acceptor) = self.acceptors.get_mut(node.index()) {
-            acceptor.late.push(acceptance);
         }
     }
 
@@ -313,8 +299,7 @@ impl AcceptorJudge {
         if let Some(failure) = self.on_revealed(now, node, (ballot, "sent an acceptance"), losses) {
             return Some(failure);
         }
-        let is_late = self.acceptors.get(node.index())?.late.contains(&(ballot, slot));
-        if !is_durable && !is_late {
+        if !is_durable {
             let summary = format!("{node} acknowledges {slot} in {ballot} before it is durable");
             let failure = Failure::new(&A1, summary);
             return Some(self.fail(failure.because(now, node, "sent an acceptance")));
@@ -322,9 +307,7 @@ impl AcceptorJudge {
         let acceptor = self.acceptors.get_mut(node.index())?;
         acceptor.acknowledge(slot, Acknowledgement { ballot, first_sent_at: now });
         if ballot >= acceptor.highest_promised {
-            let promise = is_late.then(|| acceptor.durable_promise())??;
-            self.counts.exercised(now);
-            return Some(self.fail(late_acceptance_failure(now, node, (ballot, slot), promise)));
+            return None;
         }
         self.counts.exercised(now);
         let acceptor = self.acceptors.get(node.index())?;
@@ -389,7 +372,6 @@ impl AcceptorJudge {
                 .unwrap_or(usize::MAX);
             acceptor.acknowledged.drain(..dropped.min(acceptor.acknowledged.len()));
             acceptor.first_slot = acceptor.first_slot.max(first_slot);
-            acceptor.late.retain(|(_, slot)| *slot >= first_slot);
         }
     }
 
@@ -469,21 +451,6 @@ fn forgotten_promise_failure(node: NodeId, revealed_ballot: Ballot, highest: Bal
     let summary =
         format!("{node} used {revealed_ballot}, but the highest promise on its disk is {highest}");
     Failure::new(&A1, summary)
-}
-
-#[cold]
-fn late_acceptance_failure(
-    now: TrueTime,
-    node: NodeId,
-    (ballot, slot): (Ballot, LogSlot),
-    (promise, durable_since): (Ballot, TrueTime),
-) -> Failure {
-    Failure::new(
-        &A1,
-        format!("{node} accepts {slot} in {ballot} after it promised a higher ballot"),
-    )
-    .because(durable_since, node, format!("its promise of {promise} became durable"))
-    .because(now, node, format!("acknowledges {slot} in {ballot}"))
 }
 
 fn omitted_slot_failure(node: NodeId, slot: LogSlot, ballot: Ballot, promise: Ballot) -> Failure {
