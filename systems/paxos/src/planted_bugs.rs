@@ -49,7 +49,10 @@ interregnum_sim::planted_bugs! {
         or by [("A1", "the node had already sent the promise that it lost in a restart")];
     "P6" BallotsTie = "ballots-tie", caught by "A1", searched:
         "ballots of the same round compare as equal, although different nodes own them",
-        or by [("A2", "two leaders of one round propose different entries")];
+        or by [
+            ("A2", "two leaders of one round propose different entries"),
+            ("A3", "an acceptance overwrites one from the higher ballot of its round"),
+        ];
     "P7" ValuePickLowest = "value-pick-lowest", caught by "A2":
         "a proposer picks the reported entry with the lowest ballot instead of the highest",
         or by [

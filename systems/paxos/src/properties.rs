@@ -14,7 +14,8 @@ pub const A1: Property = Property {
               its promise is at least b, and stays so. A node sends an acceptance only after the acceptance is \
               durable, and never overwrites it with a lower one. If a node promises ballot p, and sends an acceptance \
               for slot s in a ballot below p, before or after the promise, then the promise reports slot s. It also \
-              reports what the node accepted as a leader, and only entries that were proposed in the reported ballot",
+              reports what the node accepted as a leader, and only entries that were proposed in the reported ballot. \
+              A node sends no acceptance that became durable after both copies of a higher promise, even one to itself",
     kind: PropertyKind::Invariant,
 };
 

@@ -119,6 +119,49 @@ fn a1_a_promise_reports_all_slots_acknowledged_below_it() {
     }
 }
 
+#[test]
+fn a1_a_node_keeps_its_promise_to_itself() {
+    let (node, old, own, slot) = (NodeId(2), ballot(2, 0), ballot(4, 2), LogSlot(1));
+    let (entry, lane) = (&put(1), EntryArea::Zero);
+    for (may_disks_fail, is_late) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut script = Script::new();
+        script.accept(old, 1, entry);
+        if !is_late {
+            script.durable(&[2], old, 1, entry);
+        }
+        for copy in 0..2 {
+            script.event(PaxosEvent::DurablePromised { node, copy, ballot: own });
+        }
+        script.event(match may_disks_fail {
+            true => PaxosEvent::Stored { node, ballot: old, slot, entry, lane },
+            false => PaxosEvent::DurableAccepted { node, ballot: old, slot, entry, lane },
+        });
+        script.assert_ok();
+        acknowledge(&mut script, 2, old, 1);
+        if is_late {
+            script.assert_violated("A1");
+            assert_eq!(script.facts()[0].2, "its promise of b4.n2 became durable");
+        } else {
+            script.assert_ok();
+        }
+    }
+}
+
+#[test]
+fn a1_a_promise_also_binds_slots_that_it_need_not_report() {
+    let (node, old, new) = (NodeId(2), ballot(2, 0), ballot(4, 1));
+    let mut script = Script::new();
+    script.accept(old, 1, &put(1));
+    for copy in 0..2 {
+        script.event(PaxosEvent::DurablePromised { node, copy, ballot: new });
+    }
+    promise(&mut script, 2, new, (2, 1), &[]);
+    script.durable(&[2], old, 1, &put(1));
+    script.assert_ok();
+    acknowledge(&mut script, 2, old, 1);
+    script.assert_violated("A1");
+}
+
 /// The failure lists both contradicting messages with their times, in either order.
 #[test]
 fn a1_lists_both_contradicting_messages() {

@@ -32,7 +32,7 @@ impl<A: App> PropertyJudge<A> {
                 }
             }
             PaxosEvent::Stored { node, ballot, slot, entry, lane: area } => {
-                self.catch_up.on_stored(node, slot);
+                self.before_stored(node, ballot, slot);
                 self.ledger.on_stored(now, node, ballot, (slot, area), entry);
                 if self.ledger.is_contended(slot) {
                     self.judge_acknowledged_is_kept(now, node, (ballot, slot));

@@ -306,12 +306,23 @@ impl<A: App> PropertyJudge<A> {
         area: EntryArea,
         report: &mut Report,
     ) {
-        self.catch_up.on_stored(node, slot);
+        self.before_stored(node, ballot, slot);
         let counted = self.ledger.on_accepted(now, node, ballot, (slot, area), entry);
         if self.ledger.is_contended(slot) {
             self.judge_acknowledged_is_kept(now, node, (ballot, slot));
         }
         self.on_counted(now, node, slot, counted, report);
+    }
+
+    /// Passes on a durable acceptance that the ledger has not recorded yet.
+    #[inline]
+    fn before_stored(&mut self, node: NodeId, ballot: Ballot, slot: LogSlot) {
+        self.catch_up.on_stored(node, slot);
+        if self.acceptors.has_promised_above(node, ballot)
+            && !self.ledger.has_accepted(node, ballot, slot)
+        {
+            self.acceptors.on_stored_late(node, ballot, slot);
+        }
     }
 
     /// Judges the effect of an acceptance that counts from now on.

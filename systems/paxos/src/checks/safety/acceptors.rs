@@ -1,6 +1,6 @@
 //! A1: acceptors keep their promises.
 //!
-//! Two clauses of A1 are judged here, and the others in `property_judge::dangers`:
+//! Three clauses of A1 are judged here, and the others in `property_judge::dangers`:
 //!
 //! - *Durable.* When a node sends a promise, an acceptance or a grant in ballot b, one copy of its promise on its disk
 //!   is at least b. Later writes and damage never leave the highest intact copy below that, as long as the node
@@ -9,11 +9,12 @@
 //! - *Complete.* Let a node promise b', and let it acknowledge a slot in a lower ballot b, before or after the
 //!   promise. The promise then reports that the slot holds an entry from b or above, or that it is chosen or damaged.
 //!   Slots below the node's log, and below the first slot that the proposer asked about, need no report.
+//! - *Binding.* A node does not acknowledge an acceptance that became durable only after both copies of a higher
+//!   promise. This also covers a promise to itself, for which it sends no message.
 //!
 //! The second clause is checked in both orders: each promise is compared with earlier acknowledgements, and each
 //! acknowledgement with earlier promises. So this check remembers two things about each node: its last promises, and
-//! the highest ballot that it acknowledged in each slot. It forgets a slot when no node's log contains it any more. A
-//! node sends no message for a promise to itself, so only the first clause covers such promises.
+//! the highest ballot that it acknowledged in each slot. It forgets a slot when no node's log contains it any more.
 
 use crate::checks::history::losses::Losses;
 use crate::properties::A1;
@@ -66,6 +67,16 @@ struct Acknowledgement {
 const NO_ACKNOWLEDGEMENT: Acknowledgement =
     Acknowledgement { ballot: Ballot::NONE, first_sent_at: TrueTime::ZERO };
 
+/// An acceptance that became durable after a higher promise.
+#[derive(Clone, Copy, Debug, StableHash)]
+struct LateAcceptance {
+    ballot: Ballot,
+    slot: LogSlot,
+    /// That promise, and the time at which it became durable.
+    #[stable_hash(skip)]
+    promise: (Ballot, TrueTime),
+}
+
 /// The promises and acknowledgements of one acceptor.
 #[derive(Clone, Debug, StableHash)]
 struct Acceptor {
@@ -90,6 +101,8 @@ struct Acceptor {
     /// The highest ballot acknowledged in each slot from `first_slot` on.
     acknowledged: VecDeque<Acknowledgement>,
     first_slot: LogSlot,
+    /// The late acceptances since the node's last start.
+    late: Vec<LateAcceptance>,
 }
 
 /// Judges acceptors.
@@ -112,6 +125,7 @@ impl AcceptorJudge {
             highest_promised: Ballot::NONE,
             acknowledged: VecDeque::new(),
             first_slot: LogSlot::FIRST,
+            late: Vec::new(),
         };
         Self { counts: PropertyCounts::new(&A1), acceptors: vec![initial; usize::from(members)] }
     }
@@ -195,6 +209,17 @@ impl AcceptorJudge {
     pub(crate) fn on_booted(&mut self, node: NodeId, memory_lost_at: Option<TrueTime>) {
         if let Some(acceptor) = self.acceptors.get_mut(node.index()) {
             acceptor.memory_lost_at = memory_lost_at;
+            acceptor.late.clear();
+        }
+    }
+
+    /// Records an acceptance that became durable after a higher promise. That alone is no violation, because a node may
+    /// copy an old record.
+    #[cold]
+    pub(crate) fn on_stored_late(&mut self, node: NodeId, ballot: Ballot, slot: LogSlot) {
+        if let Some(acceptor) = self.acceptors.get_mut(node.index()) {
+            let promise = acceptor.durable_promise();
+            acceptor.late.extend(promise.map(|promise| LateAcceptance { ballot, slot, promise }));
         }
     }
 
@@ -299,6 +324,11 @@ impl AcceptorJudge {
         if let Some(failure) = self.on_revealed(now, node, (ballot, "sent an acceptance"), losses) {
             return Some(failure);
         }
+        let mut late = self.acceptors.get(node.index())?.late.iter().copied();
+        if let Some(late) = late.find(|late| (late.ballot, late.slot) == (ballot, slot)) {
+            self.counts.exercised(now);
+            return Some(self.fail(late_acceptance_failure(now, node, late)));
+        }
         if !is_durable {
             let summary = format!("{node} acknowledges {slot} in {ballot} before it is durable");
             let failure = Failure::new(&A1, summary);
@@ -372,6 +402,7 @@ impl AcceptorJudge {
                 .unwrap_or(usize::MAX);
             acceptor.acknowledged.drain(..dropped.min(acceptor.acknowledged.len()));
             acceptor.first_slot = acceptor.first_slot.max(first_slot);
+            acceptor.late.retain(|late| late.slot >= first_slot);
         }
     }
 
@@ -451,6 +482,17 @@ fn forgotten_promise_failure(node: NodeId, revealed_ballot: Ballot, highest: Bal
     let summary =
         format!("{node} used {revealed_ballot}, but the highest promise on its disk is {highest}");
     Failure::new(&A1, summary)
+}
+
+#[cold]
+fn late_acceptance_failure(now: TrueTime, node: NodeId, late: LateAcceptance) -> Failure {
+    let LateAcceptance { ballot, slot, promise: (promise, durable_since) } = late;
+    Failure::new(
+        &A1,
+        format!("{node} accepts {slot} in {ballot} after it promised a higher ballot"),
+    )
+    .because(durable_since, node, format!("its promise of {promise} became durable"))
+    .because(now, node, format!("acknowledges {slot} in {ballot}"))
 }
 
 fn omitted_slot_failure(node: NodeId, slot: LogSlot, ballot: Ballot, promise: Ballot) -> Failure {
