@@ -35,7 +35,8 @@ interregnum_sim::planted_bugs! {
     "E2b" GrantWithoutMargin = "granted-without-margin", caught by "L2", searched:
         "acceptors record a lease only for the time it is held, without a margin for clock drift", or by FALSE_MESSAGE;
     "E3" NoSilence = "no-silence-after-restart", caught by "L3", searched:
-        "a restarted acceptor answers at once, although a lease that it granted may still run";
+        "a restarted acceptor answers at once, although a lease that it granted may still run",
+        or by [("L2", "the restarted node counts its grant to itself, for which it sends no message")];
     "E3b" ShortSilence = "silence-a-tick-short", caught by "L3", searched:
         "a restarted acceptor answers one tick before the last lease that it granted must have ended";
     "E5" ReleaseByOwner = "release-by-owner", caught by "L2", searched:
