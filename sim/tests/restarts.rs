@@ -210,3 +210,13 @@ fn a_fault_that_cannot_have_an_effect_is_reported_before_and_after_the_run() {
         ]
     );
 }
+
+#[test]
+fn duplicates_for_a_client_get_a_warning() {
+    for (target, count) in [(json!({ "client": 0 }), 1), (json!({ "node": 0 }), 0)] {
+        let faults = json!([{ "at": "1s", "duplication": { "ratio": "100%", "target": target } }]);
+        let warnings = prepare(ServerSystem, &scenario(&faults)).warnings();
+        assert_eq!(warnings.len(), count, "{warnings:?}");
+        assert!(warnings.iter().all(|warning| warning.to_string().contains("never duplicated")));
+    }
+}

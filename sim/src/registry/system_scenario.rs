@@ -278,7 +278,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
-        warnings.extend(warnings::ineffective_faults(&self.scenario, || self.reads_wall_clock()));
+        let roles = self.system.target_words();
+        warnings.extend(warnings::ineffective_faults(&self.scenario, roles, || {
+            self.reads_wall_clock()
+        }));
         warnings
     }
 
@@ -318,8 +321,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
                 (search_functions.explore)(&self.system, self.setup(), options)
             }
             None => Err(format!(
-                "the system `{}` cannot be searched: implement `ExplorableSystem` for it, and register it with \
-                 `.searchable()`",
+                "the system `{}` has no search, or none for a scenario like this one; if the system is your \
+                 own, implement `ExplorableSystem` for it, and register it with `.searchable()`",
                 self.system.system_id()
             )),
         }

@@ -40,6 +40,7 @@ pub(super) fn clock_errors<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<M
 /// messages that are never delivered twice. `reads_wall_clock` is only called if its result matters.
 pub(super) fn ineffective_faults(
     scenario: &Scenario,
+    roles: &[&str],
     reads_wall_clock: impl FnOnce() -> bool,
 ) -> Vec<Mistake> {
     let has_clock_steps = scenario.faults.iter().any(|fault| fault.clock_step.is_some());
@@ -48,10 +49,14 @@ pub(super) fn ineffective_faults(
     let ineffective = faults.filter_map(|(index, fault)| {
         let duplicated_links =
             fault.duplication.as_ref().and_then(|share| share.only.as_ref()?.links);
+        let duplicated_client =
+            fault.duplication.as_ref().and_then(|share| share.target.as_ref()?.as_client(roles));
         let (field, why) = if fault.clock_step.is_some() && !clock_steps_matter {
             ("clock_step", "this system reads no wall clock")
         } else if duplicated_links == Some(LinkKind::Clients) {
             ("duplication.only.links", "calls and answers are never duplicated")
+        } else if duplicated_client.is_some() {
+            ("duplication.target", "calls and answers are never duplicated")
         } else {
             return None;
         };

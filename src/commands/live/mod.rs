@@ -53,6 +53,9 @@ fn live_system(loaded: &LoadedScenario) -> Result<&dyn LiveScenario, String> {
 }
 
 fn unsupported_message(scenario: &Scenario) -> String {
+    if !scenario.has_fixed_members() {
+        return "a scenario with `workload.members` runs only in the simulator".to_owned();
+    }
     let with_settings = if scenario.settings.is_empty() { "" } else { " with these settings" };
     format!("the system `{}` runs only in the simulator{with_settings}", scenario.system)
 }
