@@ -121,6 +121,11 @@ impl<'s, 't> Search<'s, 't> {
         sources.extend(
             (HOP..).step_by(2).zip(disturbances).map(|(age, index)| (age + aside(index), index)),
         );
+        // A lost write outlasts any number of restarts, so only later lost writes make it less important.
+        let losses = (0..all.len())
+            .rev()
+            .filter(|index| all[*index].has(Kind::Forgotten) && is_involved(all[*index].actor()));
+        sources.extend((HOP..).step_by(2).zip(losses));
         // The state of another node may be the other half of a contradiction.
         let mut explained = BTreeSet::new();
         for (index, step) in all.iter().enumerate().rev() {

@@ -113,6 +113,21 @@ fn a_lost_write_is_shown_with_its_content() {
 }
 
 #[test]
+fn a_lost_write_is_shown_after_many_later_restarts() {
+    let trace = trace(&format!(
+        "n1<n0 delivered Ask
+         n1 written vol0#1 Term(4)
+         n1 crashed Power
+         n1 forgotten on n1 vol0#1 ^1
+         {}n1 fired Vote",
+        "n1 booted life 2\nn1 crashed Crash\n".repeat(20) + "n1 booted life 2\n"
+    ));
+    let steps = told(&failed(&trace, "wrong", Vec::new()), &trace);
+    let loss = "n1 loses power: loses the unsynced write Term(4)".to_owned();
+    assert!(steps.contains(&loss), "{steps:#?}");
+}
+
+#[test]
 fn an_earlier_step_with_a_rare_name_is_added_and_one_with_a_common_name_is_not() {
     let noise = "n2 fired Beat\nn2<n3 sent Ping { ballot: b1 }\n".repeat(50);
     let trace = trace(&format!(
