@@ -236,7 +236,7 @@ fn wrong_modules_and_options_are_refused_with_the_right_ones() {
     );
     folder.expect("run --workload echo", 2, "--module");
     folder.expect("run --module node.wasm", 2, "`--workload` with one of");
-    folder.expect("scenario new kv.json --system wasi", 0, "");
+    folder.expect("scenario new kv.json --system wasi", 0, "run kv.json --module FILE");
     folder.expect("run kv.json --module node.wasm --durable", 2, "--durable");
     folder.expect("run kv.json", 2, "needs a module");
     folder.expect("live kv.json --module node.wasm", 2, "runs only in the simulator");

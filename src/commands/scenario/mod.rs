@@ -219,11 +219,11 @@ fn create_scenario(
         None => program.registry.iter().next().ok_or("this program has no system")?,
     };
     let schema = schema_line(path);
-    let text = match system.id() {
-        "wasi" => input::module::first_scenario(&schema, "lin-kv", 3, false),
-        _ => first_scenario_text(&program.command, system, &schema),
+    let (text, options) = match system.id() {
+        "wasi" => (input::module::first_scenario(&schema, "lin-kv", 3, false), " --module FILE"),
+        _ => (first_scenario_text(&program.command, system, &schema), ""),
     };
-    let exit = write_scenario(program, path, &text, io)?;
+    let exit = write_scenario(program, path, &text, options, io)?;
     if schema.is_empty() {
         let name = &program.command;
         io.print_note(&format!(
@@ -251,7 +251,7 @@ fn copy_scenario(
     };
     let own_name = Path::new(name.file_name().unwrap_or_default()).with_extension("json");
     let path = path.unwrap_or(&own_name);
-    write_scenario(program, path, &with_schema_line(&text, &schema_line(path)), io)
+    write_scenario(program, path, &with_schema_line(&text, &schema_line(path)), "", io)
 }
 
 /// Returns the text of a formatted scenario with another line for the schema, because that lies elsewhere.
@@ -262,7 +262,13 @@ fn with_schema_line(text: &str, schema_line: &str) -> String {
 }
 
 /// Writes a new scenario file, and says how to run it.
-fn write_scenario(program: &Program, path: &Path, text: &str, io: &mut Io) -> CommandResult {
+fn write_scenario(
+    program: &Program,
+    path: &Path,
+    text: &str,
+    run_options: &str,
+    io: &mut Io,
+) -> CommandResult {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     if let Some(folder) = folder.filter(|folder| !folder.exists()) {
         let file = path.display();
@@ -280,7 +286,7 @@ fn write_scenario(program: &Program, path: &Path, text: &str, io: &mut Io) -> Co
     })?;
     let (name, file) = (&program.command, shell_quoted(path));
     let path = io.stderr_style().printable(&path.display().to_string());
-    io.print_note(&format!("wrote {path}; now try: {name} run {file}\n"));
+    io.print_note(&format!("wrote {path}; now try: {name} run {file}{run_options}\n"));
     Ok(Exit::Passed)
 }
 
