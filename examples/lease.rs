@@ -86,7 +86,10 @@ fn one_holder_at_a_time() {
     Simulation::<Server>::of_kind("server", 1, |_, _| ())
         .kind::<Holder>("holder", 2, |_, kinds| kinds.first("server"))
         .assumes_clocks(Ppm(20_000), WallClocks::MayStep)
-        .invariant("one holder at a time", (), |(), cluster| holders(cluster) <= 1)
+        .invariant("one holder at a time", (), |(), cluster| {
+            let count = holders(cluster);
+            (count > 0).then_some(count == 1)
+        })
         .eventually("the lease is held", Span::secs(2), |cluster| holders(cluster) == 1)
         .planted_bugs(["trusts-wall-clock", "no-margin"])
         .assert_holds(0..1000);

@@ -1,4 +1,4 @@
-//! Complete protocols with their tests. `cargo test -p interregnum-testkit --test examples` runs them.
+//! Complete protocols with their tests. `cargo test --workspace --test examples` runs them.
 
 mod election;
 mod lease;

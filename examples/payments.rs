@@ -65,7 +65,9 @@ fn each_payment_has_one_line() {
         .tokio_kind("bank", 1, bank)
         .local_clients(|turn| turn.id)
         .invariant("no payment is booked twice", (), |(), cluster| {
-            cluster.of::<Tokio<Booked>>().all(|(_, bank)| bank.values().all(|count| *count == 1))
+            let (_, bank) = cluster.of::<Tokio<Booked>>().next()?;
+            let highest_count = bank.values().max()?;
+            Some(*highest_count == 1)
         })
         .reply_invariant("lines differ", BTreeSet::new(), |lines, _, line| lines.insert(*line))
         .serves_within(Span::secs(5))

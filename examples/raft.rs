@@ -307,7 +307,9 @@ fn simulation(servers: u8) -> Simulation<Server> {
         .role("leader", Server::leads)
         .invariant("one leader per term", BTreeMap::new(), |leaders, cluster| {
             let mut leading = cluster.nodes().filter(|(_, server)| server.leads());
-            leading.all(|(node, server)| *leaders.entry(server.term()).or_insert(node) == node)
+            let is_unique =
+                leading.all(|(node, server)| *leaders.entry(server.term()).or_insert(node) == node);
+            (!leaders.is_empty()).then_some(is_unique)
         })
         .clients(
             3,

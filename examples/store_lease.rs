@@ -131,15 +131,18 @@ fn one_holder_with_a_growing_token() {
     Simulation::<Candidate>::of_kind("candidate", 3, |_, kinds| kinds.first("store"))
         .store()
         .invariant("no node waits for its own lock", (), |(), cluster| {
-            let Some(lock) = cluster.objects().get(LOCK) else { return true };
+            let lock = cluster.objects().get(LOCK)?;
             let mut owners = cluster.of::<Candidate>().filter(|(_, it)| it.name == parse(lock).1);
-            owners.all(|(_, it)| it.waits_for.is_none_or(|(etag, _)| etag != lock.etag))
+            Some(owners.all(|(_, it)| it.waits_for.is_none_or(|(etag, _)| etag != lock.etag)))
         })
-        .invariant("one holder at a time", (), |(), cluster| holders(cluster).len() <= 1)
+        .invariant("one holder at a time", (), |(), cluster| {
+            let count = holders(cluster).len();
+            (count > 0).then_some(count == 1)
+        })
         .invariant("each holder has a higher token", (0, NodeId(0)), |last, cluster| {
-            holders(cluster)
-                .into_iter()
-                .all(|it| it == *last || std::mem::replace(last, it).0 < it.0)
+            let successor = holders(cluster).into_iter().find(|holder| holder != last)?;
+            let predecessor = std::mem::replace(last, successor);
+            Some(predecessor.0 < successor.0)
         })
         .eventually("the lease is held", Span::secs(5), |cluster| holders(cluster).len() == 1)
         .planted_bugs(["disowns-own-lock", "deletes-without-condition", "repeats-etag"])

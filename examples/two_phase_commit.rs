@@ -163,10 +163,10 @@ fn all_nodes_decide_alike() {
                 let is_aborted =
                     || ready().any(|(_, it)| it.states.get(id) == Some(&State::Aborted));
                 if let Some(node) = committed.get(id).filter(|_| is_aborted()) {
-                    return Err(format!("{id} is aborted, but {node} has committed it"));
+                    return Some(Err(format!("{id} is aborted, but {node} has committed it")));
                 }
             }
-            Ok(())
+            (!committed.is_empty()).then_some(Ok(()))
         })
         .planted_bugs(["aborts-after-timeout", "commits-with-majority", "announces-early"])
         .assert_holds(0..200);

@@ -4,13 +4,23 @@ use interregnum_core::Span;
 use interregnum_reports::{format_count, format_number};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::PropertyKind;
+use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::run::WALL_CLOCK_READ;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
 use interregnum_sim::scenario::{ChaosKind, Members, Scenario};
 use std::collections::BTreeMap;
 
-pub(crate) struct Coverage {
+/// The sort of closure that an invariant has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Closure {
+    /// It may be true for no reason, so the runs have only *checked* it.
+    Plain,
+    SaysIfItApplies,
+}
+
+pub(crate) struct Coverage<'t> {
+    closures: &'t BTreeMap<String, Closure>,
     /// The seeds that have run.
     pub(crate) seeds: Seeds,
     pub(crate) failed_count: u64,
@@ -22,6 +32,7 @@ pub(crate) struct Coverage {
     /// How often machines have reported each probe. A store reports its faults.
     probes: BTreeMap<String, u64>,
     reads_wall_clock: bool,
+    pub(crate) has_bug_acted: bool,
     inconclusive_count: u64,
     /// The number of those that a limit has cut short, so that they could hide a failure.
     unfinished_count: u64,
@@ -30,9 +41,10 @@ pub(crate) struct Coverage {
     starved_count: u64,
 }
 
-impl Coverage {
-    pub(crate) const fn new(first: u64) -> Self {
+impl<'t> Coverage<'t> {
+    pub(crate) const fn new(first: u64, closures: &'t BTreeMap<String, Closure>) -> Self {
         Self {
+            closures,
             seeds: Seeds { first, count: 0 },
             failed_count: 0,
             event_count: 0,
@@ -40,6 +52,7 @@ impl Coverage {
             effects: BTreeMap::new(),
             probes: BTreeMap::new(),
             reads_wall_clock: false,
+            has_bug_acted: false,
             inconclusive_count: 0,
             unfinished_count: 0,
             first_doubt: None,
@@ -51,6 +64,7 @@ impl Coverage {
         self.seeds.count += 1;
         self.event_count += outcome.events;
         self.reads_wall_clock |= outcome.counts.contains_key(WALL_CLOCK_READ);
+        self.has_bug_acted |= outcome.counts.contains_key(DEVIATIONS);
         for (name, count) in &outcome.counts {
             let Some(probe) = name.strip_prefix("probe:") else { continue };
             *self.probes.entry(probe.to_owned()).or_default() += count;
@@ -69,9 +83,15 @@ impl Coverage {
         self.starved_count += u64::from(outcome.counts.contains_key(CLIENTS_NEVER_SERVED));
         let mut judgement = judge(scenario, outcome);
         // A test may be about liveness alone.
-        if !outcome.properties.is_empty()
-            && outcome.properties.iter().all(|property| property.kind == PropertyKind::Liveness)
-        {
+        let is_about_liveness = !outcome.properties.is_empty()
+            && outcome.properties.iter().all(|property| property.kind == PropertyKind::Liveness);
+        // An invariant about a rare case has to apply in only one of the runs.
+        let has_not_applied = outcome.properties.iter().any(|property| {
+            property.kind == PropertyKind::Invariant
+                && property.checked > 0
+                && self.closures.get(&property.id) == Some(&Closure::SaysIfItApplies)
+        });
+        if is_about_liveness || has_not_applied {
             judgement.reasons.retain(|reason| reason != NO_INVARIANT);
         }
         if let Some(reason) =
@@ -98,7 +118,10 @@ impl Coverage {
         add("first inconclusive", self.first_doubt.iter().cloned().collect());
         let runs =
             |(id, count): (&String, &u64)| format!("`{id}` in {}", format_count(*count, "run"));
-        add("exercised", self.exercised.iter().map(runs).collect());
+        let (checked, exercised): (Vec<_>, Vec<_>) =
+            self.exercised.iter().partition(|(id, _)| self.is_only_checked(id));
+        add("exercised", exercised.into_iter().map(runs).collect());
+        add("checked", checked.into_iter().map(runs).collect());
         let effects = |kind: &ChaosKind| self.effects.get(kind.field()).copied();
         let counted = |kind| {
             effects(kind)
@@ -130,6 +153,21 @@ impl Coverage {
         text
     }
 
+    fn is_only_checked(&self, id: &str) -> bool {
+        self.closures.get(id) == Some(&Closure::Plain)
+    }
+
+    /// Explains that no run has put a property to the test.
+    fn describe_gap(&self, id: &str) -> String {
+        let verb = if self.is_only_checked(id) { "checked" } else { "exercised" };
+        let mut text =
+            format!("none of {} {verb} `{id}`, so the test shows nothing about that", self.seeds);
+        if self.closures.get(id) == Some(&Closure::SaysIfItApplies) {
+            text += ". Its closure never returned `Some`";
+        }
+        text
+    }
+
     pub(crate) fn require_finished(&self) -> Result<(), String> {
         let doubt = self.first_doubt.as_ref().filter(|_| self.unfinished_count > 0);
         doubt.map_or(Ok(()), |doubt| Err(format!("the run of the file is inconclusive: {doubt}")))
@@ -137,13 +175,14 @@ impl Coverage {
 
     pub(crate) fn require_enough(&self, is_required: impl Fn(&str) -> bool) -> Result<(), String> {
         let seeds = self.seeds;
-        let idle = self.exercised.iter().filter(|(id, count)| **count == 0 && is_required(id));
-        let idle: Vec<_> = idle.map(|(id, _)| format!("`{id}`")).collect();
-        if !idle.is_empty() {
-            return Err(format!(
-                "none of {seeds} exercised {}, so the test shows nothing about that",
-                idle.join(", ")
-            ));
+        let mut gaps = Vec::new();
+        for (id, count) in &self.exercised {
+            if *count == 0 && is_required(id) {
+                gaps.push(self.describe_gap(id));
+            }
+        }
+        if !gaps.is_empty() {
+            return Err(gaps.join("\n"));
         }
         let are_many =
             self.inconclusive_count > seeds.count / 4 || self.unfinished_count > seeds.count / 20;

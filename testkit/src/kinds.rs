@@ -3,9 +3,7 @@
 use crate::simulation::{NodeKinds, Simulation, name_of};
 use crate::state_checks::Cluster;
 use interregnum_core::mixed::MixedConfig;
-use interregnum_core::store::faults;
 use interregnum_core::{Contains, Machine, Mixed, NodeId, NodeSet};
-use interregnum_sim::scenario::suggest_name;
 use interregnum_sim::system::NodeKind;
 
 impl<M: Machine> Simulation<M> {
@@ -52,36 +50,24 @@ impl<M: Machine> Simulation<Mixed<M>> {
         self.with_kind::<K>(kind, config)
     }
 
-    /// Names the faults that services ask for with `Context::has_fault`, in place of those named before. They are drawn at
-    /// random, unless the kind `Loss` is left out.
+    /// Names the faults that services ask for with `Context::has_fault`, in place of all faults of a store. They are
+    /// drawn at random, unless the kind `Loss` is left out.
     ///
     /// # Panics
-    /// If the only service is a store, and that has no such fault.
+    /// If the only service so far is a store, and a store has no such fault.
+    #[track_caller]
     pub fn service_faults(self, classes: impl IntoIterator<Item = &'static str>) -> Self {
-        let classes = Vec::from_iter(std::iter::once(self.classes[0]).chain(classes));
-        let services = self.node_kinds.0.iter().filter(|kind| kind.is_service);
-        let has_only_store = self.seam_finder.is_some() && services.count() == 1;
-        for class in classes[1..].iter().filter(|_| has_only_store) {
-            let help = suggest_name(class, "its faults", faults::ALL).unwrap_or_default();
-            assert!(faults::ALL.contains(class), "a store has no fault `{class}`; {help}");
+        let named = Self { named_service_faults: Some(Vec::from_iter(classes)), ..self };
+        if let Err(message) = named.check_service_faults() {
+            panic!("{message}");
         }
-        Self { classes: classes.leak(), ..self }
+        named
     }
 
-    /// Heals at least this many nodes of a kind after the faults, instead of a majority.
-    ///
-    /// # Panics
-    /// If the kind has not been added, or if the count is 0 or above its number of nodes.
-    #[track_caller]
+    /// Heals at least this many nodes of a kind after the faults, instead of a majority. The test fails if it has no such
+    /// kind, or if the count is 0 or above the number of nodes.
     pub fn needs(mut self, name: &str, count: u8) -> Self {
-        let index = self.node_kinds.index_of(name);
-        let kind = &mut self.node_kinds.0[index];
-        kind.needed = count.into();
-        let size = kind.nodes.len();
-        assert!(
-            (1..=size).contains(&kind.needed),
-            "`needs` got {count} for `{name}`, expected 1 to {size}"
-        );
+        self.needed_nodes.insert(name.to_owned(), count);
         self
     }
 
@@ -93,7 +79,9 @@ impl<M: Machine> Simulation<Mixed<M>> {
     where
         M::Message: Contains<K::Message>,
     {
-        let (name, kinds) = (kind.name, &mut self.node_kinds.0);
+        let name = kind.name;
+        self.assert_unused_target_word(name);
+        let kinds = &mut self.node_kinds.0;
         assert!(!kind.nodes.is_empty(), "the kind `{name}` needs at least one node");
         kinds.push(kind);
         kinds.sort_by_key(|kind| kind.is_service);
@@ -102,8 +90,7 @@ impl<M: Machine> Simulation<Mixed<M>> {
             let next = |_| NodeId(numbers.next().expect("a cluster has at most 128 nodes"));
             kind.nodes = kind.nodes.iter().map(next).collect();
         }
-        (self.scenario.cluster.nodes, self.required_nodes) = (numbers.start, Some(numbers.start));
-        self.add_target_word(name);
+        self.founder_count = numbers.start;
         let others = self.config;
         self.config = Box::new(move |node, all, kinds| match kinds.nodes(name).contains(node) {
             true => MixedConfig::new::<K>(config(node, kinds)),

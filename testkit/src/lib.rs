@@ -5,8 +5,9 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `simulation`, `kinds`, `faults` | the methods that describe a test |
+//! | `requests`, `resolution` | combine those calls, whatever their order |
 //! | `system`, `clients` | that description as a system of the simulator |
-//! | `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | [`store`] | an object store as a service |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
 //! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
@@ -15,26 +16,31 @@
 #![forbid(unsafe_code)]
 
 mod clients;
+mod condition;
 mod coverage;
 mod explanation;
 mod failures;
 mod faults;
 mod kinds;
 mod reply_checks;
+mod requests;
+mod resolution;
 mod simulation;
 mod state_checks;
 pub mod store;
 mod system;
 mod verdict;
 
+pub use condition::Condition;
 pub use faults::WallClocks;
 pub use simulation::{NodeKinds, Simulation, Turn};
-pub use state_checks::{Cluster, Condition};
+pub use state_checks::Cluster;
 
 /// All names that a protocol and its test need, in one `use`.
 pub mod prelude {
     pub use crate::{Cluster, NodeKinds, Simulation, Turn, WallClocks};
-    pub use interregnum_core::*;
+    // The macros of the core need the name of its crate.
+    pub use interregnum_core::{self, *};
     pub use interregnum_sim::cluster::ConnectionNews;
     pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
     pub use interregnum_sim::prelude::{Failure, Judge, Property, View};

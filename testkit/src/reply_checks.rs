@@ -1,6 +1,7 @@
 //! The checks of replies: invariants, and linearizability.
 
-use crate::state_checks::{Condition, shortened, violation, with_memory};
+use crate::condition::{Condition, Evaluation, evaluate};
+use crate::state_checks::{shortened, with_memory};
 use interregnum_core::{Machine, MachineData};
 use interregnum_sim::check::EventName;
 use interregnum_sim::check::RecentCalls;
@@ -39,8 +40,10 @@ where
             Event::Asked { id, call, .. } => self.calls.insert(id, call.clone()),
             Event::Replied { process, id, reply } => {
                 let Some(call) = self.calls.remove(id) else { return };
-                self.counts.exercised(view.now());
-                if let Some(reason) = violation(|| (self.holds)(&mut self.memory, &call, reply)) {
+                let Evaluation { applies, violation } =
+                    evaluate(|| (self.holds)(&mut self.memory, &call, reply));
+                self.counts.exercised_if(applies, view.now());
+                if let Some(reason) = violation {
                     let fact = format!("answers {} with {}", shortened(&call), shortened(reply));
                     let failure =
                         self.counts.violation(format!("for a reply of {process}, {reason}"));

@@ -1,28 +1,29 @@
 //! The description of a test: nodes, properties, clients and faults.
 
+use crate::condition::Condition;
+use crate::coverage::Closure;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
-use crate::state_checks::{Cluster, Committed, Condition, Eventually, StateInvariant};
+use crate::requests::Requests;
+use crate::resolution::Resolved;
+use crate::state_checks::{Cluster, Committed, Eventually, StateInvariant};
 use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
 use interregnum_sim::cluster::OperatingSystem;
-use interregnum_sim::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, MemberChange, MessageFilter, Scenario,
-    suggest_name,
-};
+use interregnum_sim::scenario::{MemberChange, suggest_name};
 use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-pub(crate) const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
-
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
-type NewCheck<M> = Box<dyn Fn(&Simulation<M>) -> Box<dyn Check<M>> + Send + Sync>;
+/// Makes a check for a run with this number of clients.
+type NewCheck<M> = Box<dyn Fn(&Simulation<M>, u32) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
 type Role<M> = (&'static str, fn(&M) -> bool);
 
@@ -44,7 +45,10 @@ impl NodeKinds {
     #[must_use]
     #[track_caller]
     pub fn nodes(&self, kind: &str) -> NodeSet {
-        self.0[self.index_of(kind)].nodes
+        match self.find(kind) {
+            Ok(kind) => kind.nodes,
+            Err(message) => panic!("{message}"),
+        }
     }
 
     /// Returns the address of a service, or of the first node of a kind. It panics like [`Self::nodes`].
@@ -59,13 +63,11 @@ impl NodeKinds {
         self.0.iter().map(|kind| (kind.name, kind.nodes))
     }
 
-    #[track_caller]
-    pub(crate) fn index_of(&self, name: &str) -> usize {
-        let Some(index) = self.0.iter().position(|kind| kind.name == name) else {
+    pub(crate) fn find(&self, name: &str) -> Result<&NodeKind, String> {
+        self.0.iter().find(|kind| kind.name == name).ok_or_else(|| {
             let help = suggest_name(name, "the kinds", self.iter().map(|kind| kind.0));
-            panic!("no kind of nodes has the name `{name}`; {}", help.unwrap_or_default())
-        };
-        index
+            format!("no kind of nodes has the name `{name}`; {}", help.unwrap_or_default())
+        })
     }
 }
 
@@ -87,6 +89,10 @@ pub struct Turn {
 ///
 /// By default, nodes crash, pause, slow down and lose power for five seconds, and the network partitions, loses, duplicates
 /// and delays messages. Then a random majority is healed.
+///
+/// The methods can be called in any order. If two different methods contradict each other, the test fails and names both.
+/// A second call of the same method replaces its value, or adds to its list. Kinds of nodes are numbered in the order of
+/// their calls.
 ///
 /// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
 ///
@@ -123,34 +129,35 @@ pub struct Simulation<M: Machine> {
     pub(crate) node_kinds: NodeKinds,
     pub(crate) is_ready: Option<fn(&M) -> bool>,
     pub(crate) kept_ready: u8,
-    /// The number of nodes without the spares. `None` if scenarios may have any number.
-    pub(crate) required_nodes: Option<u8>,
+    /// The number of nodes without the spares.
+    pub(crate) founder_count: u8,
+    pub(crate) allows_any_size: bool,
     /// `None` if the members are fixed.
     pub(crate) membership: Option<MemberFunctions<M>>,
-    pub(crate) scenario: Scenario,
+    pub(crate) requests: Requests,
     pub(crate) scenario_file: Option<PathBuf>,
-    /// `None` for the default kinds.
-    pub(crate) kinds: Option<Vec<ChaosKind>>,
-    pub(crate) further_kinds: Vec<ChaosKind>,
-    pub(crate) clock_kinds: Vec<ChaosKind>,
-    pub(crate) all_kinds: OnceLock<&'static [ChaosKind]>,
+    /// The counts of [`Self::needs`], by the names of their kinds.
+    pub(crate) needed_nodes: BTreeMap<String, u8>,
+    pub(crate) resolved: OnceLock<Resolved>,
     pub(crate) connection_news: Option<NewsMessage<M>>,
     /// `None` if the first failure ends the test.
     pub(crate) known_failures: Option<Vec<&'static str>>,
     pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
-    /// The classes that faults can name: `old-replies`, and then those of services.
-    pub(crate) classes: &'static [&'static str],
+    /// `None` unless `service_faults` was called.
+    pub(crate) named_service_faults: Option<Vec<&'static str>>,
+    pub(crate) has_store: bool,
     pub(crate) seam_finder: Option<SeamFinder<M>>,
-    pub(crate) has_local_clients: bool,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
     pub(crate) properties: Vec<&'static Property>,
+    /// The closures of invariants, by the ids of their properties.
+    pub(crate) closures: BTreeMap<String, Closure>,
     pub(crate) checks: Vec<NewCheck<M>>,
     /// The longest bound of a liveness property.
     pub(crate) calm_bound: Span,
     pub(crate) roles: Vec<Role<M>>,
-    pub(crate) role_names: &'static [&'static str],
     pub(crate) clients: Option<(u32, NewCall<M>)>,
+    pub(crate) local_clients: Option<NewCall<M>>,
     pub(crate) custom_workload: Option<NewWorkload<M>>,
     pub(crate) client_pause: Span,
     /// `None` if it follows from the delays of the scenario.
@@ -179,11 +186,6 @@ pub(crate) fn name_of<M>() -> &'static str {
     name.leak()
 }
 
-pub(crate) const fn chaos(time: Span) -> Chaos {
-    let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Fixed);
-    Chaos { lasts: Duration(time), limits, settings, kinds: None }
-}
-
 /// # Nodes
 impl<M: Machine> Simulation<M> {
     /// Begins a test with this number of nodes. `config` gets a node and the set of all nodes but spares.
@@ -191,37 +193,34 @@ impl<M: Machine> Simulation<M> {
         nodes: u8,
         config: impl Fn(NodeId, NodeSet) -> M::Config + Send + Sync + 'static,
     ) -> Self {
-        let name = name_of::<M>();
-        let mut scenario = Scenario::new(name);
-        (scenario.cluster.nodes, scenario.chaos) = (nodes, Some(chaos(DEFAULT_CHAOS_TIME)));
         Self {
-            name,
+            name: name_of::<M>(),
             config: Box::new(move |node, founders, _| config(node, founders)),
             node_kinds: NodeKinds(Vec::new()),
             is_ready: None,
             kept_ready: 0,
-            required_nodes: Some(nodes),
+            founder_count: nodes,
+            allows_any_size: false,
             membership: None,
-            scenario,
+            requests: Requests::default(),
             scenario_file: None,
-            kinds: None,
-            further_kinds: Vec::new(),
-            clock_kinds: Vec::new(),
-            all_kinds: OnceLock::new(),
+            needed_nodes: BTreeMap::new(),
+            resolved: OnceLock::new(),
             connection_news: None,
             known_failures: None,
             operating_system: None,
-            classes: &[MessageFilter::OLD_REPLIES],
+            named_service_faults: None,
+            has_store: false,
             seam_finder: None,
-            has_local_clients: false,
             has_ordered_links: false,
             needs_all_nodes: false,
             properties: Vec::new(),
+            closures: BTreeMap::new(),
             checks: Vec::new(),
             calm_bound: Span::ZERO,
             roles: Vec::new(),
-            role_names: &[],
             clients: None,
+            local_clients: None,
             custom_workload: None,
             client_pause: Span::millis(50),
             client_timeout: None,
@@ -234,14 +233,13 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Sets the name for the field `system` of scenario files. The default is that of the machine's type, in kebab-case.
-    pub fn named(mut self, name: &'static str) -> Self {
-        (self.name, self.scenario.system, self.scenario.title) = (name, name.into(), name.into());
-        self
+    pub fn named(self, name: &'static str) -> Self {
+        Self { name, ..self }
     }
 
     /// Lets scenario files and the reduction of failures choose another number of nodes.
     pub fn any_size(self) -> Self {
-        Self { required_nodes: None, ..self }
+        Self { allows_any_size: true, ..self }
     }
 
     /// Heals all nodes after the faults, for protocols that make no progress with only a majority.
@@ -268,16 +266,16 @@ impl<M: Machine> Simulation<M> {
 
     /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
     pub fn role(mut self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
+        let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
+        assert!(!is_kind, "two kinds or roles have the name `{name}`");
         self.roles.push((name, has_role));
-        self.add_target_word(name);
         self.check(move || RoleTimeline::new(name, has_role))
     }
 
-    pub(crate) fn add_target_word(&mut self, name: &'static str) {
-        let is_taken =
-            self.role_names.contains(&name) && self.node_kinds.iter().any(|kind| kind.0 == name);
+    #[track_caller]
+    pub(crate) fn assert_unused_target_word(&self, name: &str) {
+        let is_taken = self.all_target_words().any(|word| word == name);
         assert!(!is_taken, "two kinds or roles have the name `{name}`");
-        self.role_names = [self.role_names, &[name]].concat().leak();
     }
 
     /// Names the bugs that the machine has behind `Context::has_bug`. The test requires that each one is caught.
@@ -289,10 +287,12 @@ impl<M: Machine> Simulation<M> {
 
 /// # Properties
 ///
-/// A closure for a property returns a [`Condition`]: a `bool`, a `Result` with an explanation, or nothing if it uses `assert!`.
+/// A closure for a property returns a [`Condition`]. Prefer `Option<bool>`, with `None` if the property does not apply: the
+/// test then fails unless the property applies in at least one run.
 /// A *memory* starts anew in each run. Properties must have different names.
 impl<M: Machine> Simulation<M> {
     /// Requires that `holds` is true after each step of a node. It sees the nodes that run, and a memory for earlier states.
+    /// It also sees the state after a step in which the node has crashed; [`Cluster::crashed`] has the rule.
     pub fn invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
         self,
         name: &str,
@@ -300,9 +300,21 @@ impl<M: Machine> Simulation<M> {
         holds: impl Fn(&mut T, Cluster<'_, M>) -> C + Send + Sync + 'static,
     ) -> Self {
         let holds = Arc::new(holds);
-        self.with_property(Invariant, name, "must hold after every step", move |property, _| {
-            Box::new(StateInvariant::new(property, memory.clone(), Arc::clone(&holds)))
-        })
+        let demand = "must hold after every step";
+        self.with_condition::<C>(name).with_property(
+            Invariant,
+            name,
+            demand,
+            move |property, own, _| {
+                let can_lose_power = own.resolved().can_lose_power();
+                Box::new(StateInvariant::new(
+                    property,
+                    memory.clone(),
+                    Arc::clone(&holds),
+                    can_lose_power,
+                ))
+            },
+        )
     }
 
     /// Requires that `holds` is true for each reply that a node sends. It gets a memory, the call and the reply.
@@ -313,9 +325,15 @@ impl<M: Machine> Simulation<M> {
         holds: impl Fn(&mut T, &M::Call, &M::Reply) -> C + Send + Sync + 'static,
     ) -> Self {
         let holds = Arc::new(holds);
-        self.with_property(Invariant, name, "must hold for every reply", move |property, _| {
-            Box::new(ReplyInvariant::new(property, memory.clone(), Arc::clone(&holds)))
-        })
+        let demand = "must hold for every reply";
+        self.with_condition::<C>(name).with_property(
+            Invariant,
+            name,
+            demand,
+            move |property, _, _| {
+                Box::new(ReplyInvariant::new(property, memory.clone(), Arc::clone(&holds)))
+            },
+        )
     }
 
     /// Requires that the replies are those of a single copy, which begins with `initial` and handles one call at a time with
@@ -333,7 +351,7 @@ impl<M: Machine> Simulation<M> {
             Invariant,
             "linearizable",
             "means that one order of the calls explains all replies",
-            move |property, own| {
+            move |property, own, _| {
                 let model = Model { initial: initial.clone(), apply, is_read: own.is_read };
                 Box::new(ModelCheck::new(property, model, own.is_refusal, own.is_uncertain))
             },
@@ -351,7 +369,7 @@ impl<M: Machine> Simulation<M> {
         let holds = Arc::new(holds);
         self.calm_bound = self.calm_bound.max(within);
         let demand = "must become true after the faults";
-        self.with_property(Liveness, name, demand, move |property, own| {
+        self.with_property(Liveness, name, demand, move |property, own, _| {
             let committed = own.membership.as_ref().map(|functions| functions.committed);
             Box::new(Eventually::new(property, within, Arc::clone(&holds), committed))
         })
@@ -364,7 +382,7 @@ impl<M: Machine> Simulation<M> {
             Liveness,
             "clients are served",
             "after the faults",
-            move |property, _| Box::new(ClientsServed::new(property, within)),
+            move |property, _, _| Box::new(ClientsServed::new(property, within)),
         )
     }
 
@@ -372,10 +390,8 @@ impl<M: Machine> Simulation<M> {
     pub fn serves_all_within(mut self, within: Span) -> Self {
         self.calm_bound = self.calm_bound.max(within);
         let name = "all clients are served";
-        self.with_property(Liveness, name, "after the faults", move |property, own| {
-            let custom = own.custom_workload.as_ref().map(|new| new().clients());
-            let count = custom.or(own.clients.as_ref().map(|(count, _)| *count));
-            Box::new(ClientsServed::new(property, within).each_of(count.unwrap_or(0)))
+        self.with_property(Liveness, name, "after the faults", move |property, _, client_count| {
+            Box::new(ClientsServed::new(property, within).each_of(client_count))
         })
     }
 
@@ -417,7 +433,14 @@ impl<M: Machine> Simulation<M> {
             self.calm_bound = self.calm_bound.max(counts.bound.unwrap_or_default());
             self = self.declare(counts.property);
         }
-        self.checks.push(Box::new(move |_| new_check()));
+        self.checks.push(Box::new(move |_, _| new_check()));
+        self
+    }
+
+    fn with_condition<C: Condition>(mut self, name: &str) -> Self {
+        let closure =
+            if C::says_if_it_applies() { Closure::SaysIfItApplies } else { Closure::Plain };
+        self.closures.insert(name.to_owned(), closure);
         self
     }
 
@@ -433,10 +456,10 @@ impl<M: Machine> Simulation<M> {
         kind: PropertyKind,
         name: &str,
         demand: &'static str,
-        new_check: impl Fn(&'static Property, &Self) -> Box<dyn Check<M>> + Send + Sync + 'static,
+        new_check: impl Fn(&'static Property, &Self, u32) -> Box<dyn Check<M>> + Send + Sync + 'static,
     ) -> Self {
         let property = Property::interned(kind, name, demand, demand);
-        self.checks.push(Box::new(move |own| new_check(property, own)));
+        self.checks.push(Box::new(move |own, client_count| new_check(property, own, client_count)));
         self.declare(property)
     }
 }
@@ -452,15 +475,11 @@ impl<M: Machine> Simulation<M> {
         Self { clients: Some((count, Arc::new(call))), ..self }
     }
 
-    /// Gives each node of the first kind one client that sits at that node, such as the user of a client library. Its calls are
-    /// never lost, delayed or repeated. Without a reply, it makes its next call after a second; see [`Self::client_times`].
+    /// Gives each node of the first kind one client that sits at that node, such as the user of a client library. Spares have
+    /// one, too. Its calls are never lost, delayed or repeated. Without a reply, it makes its next call after a second;
+    /// see [`Self::client_times`].
     pub fn local_clients(self, call: impl Fn(Turn) -> M::Call + Send + Sync + 'static) -> Self {
-        let count = self
-            .node_kinds
-            .0
-            .first()
-            .map_or(self.scenario.cluster.nodes.into(), |kind| kind.nodes.len());
-        Self { has_local_clients: true, ..self.clients(count, call) }
+        Self { local_clients: Some(Arc::new(call)), ..self }
     }
 
     /// Names the calls that change nothing. The check of linearizability then forgets those without a reply, and gives up less
@@ -510,20 +529,20 @@ impl<M: Machine> Simulation<M> {
         committed: fn(&M) -> (u64, NodeSet),
         change_call: fn(ChangeRequest) -> Option<M::Call>,
     ) -> Self {
-        self.scenario.cluster.nodes = self.scenario.cluster.nodes.saturating_add(spares);
-        self.scenario.edit_members(|members| (members.spares, members.random) = (spares, 4));
+        self.requests.spares = Some(spares);
         Self { membership: Some(MemberFunctions { committed, change_call }), ..self }
     }
 
-    /// Sets the number of random changes, after [`Self::members`].
+    /// Sets the number of random changes. It needs [`Self::members`].
     pub fn random_changes(mut self, count: u8) -> Self {
-        self.scenario.edit_members(|members| members.random = count);
+        self.requests.random_changes = Some(count);
         self
     }
 
-    /// Lists changes in place of the random ones, after [`Self::members`].
+    /// Lists changes. It needs [`Self::members`]. There are no random changes besides, unless [`Self::random_changes`]
+    /// asks for them.
     pub fn changes(mut self, changes: impl IntoIterator<Item = MemberChange>) -> Self {
-        self.scenario.edit_members(|members| members.changes.extend(changes));
-        self.random_changes(0)
+        self.requests.changes.get_or_insert_default().extend(changes);
+        self
     }
 }

@@ -1,12 +1,12 @@
 //! The checks of the nodes' states: invariants, and conditions that must become true after the faults.
 
+use crate::condition::{Condition, Evaluation, describe, evaluate};
 use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
+use interregnum_sim::cluster::CrashedStep;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::run::panics::{panic_message, take_panic_place};
-use std::any::Any;
-use std::fmt::{Debug, Display};
+use std::fmt::Debug;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
@@ -15,6 +15,7 @@ use std::sync::Arc;
 pub struct Cluster<'a, M: Machine> {
     view: View<'a, M>,
     visible: NodeSet,
+    crashed: Option<NodeId>,
 }
 
 impl<M: Machine> Clone for Cluster<'_, M> {
@@ -35,6 +36,17 @@ impl<'a, M: Machine> Cluster<'a, M> {
     /// Returns each node with its state.
     pub fn nodes(self) -> impl Iterator<Item = (NodeId, &'a M)> {
         self.visible.iter().filter_map(move |node| Some((node, self.get(node)?)))
+    }
+
+    /// Returns the node that has crashed in the step that an invariant is judging, with its state at the end of that step.
+    ///
+    /// A crash can fall between two effects of a step. If the node has sent or written something by then, invariants are
+    /// called once more, and the node is still among [`Self::nodes`]. There is one exception: if the crash has dropped a
+    /// write, and the test has no power failures, only this method returns the node.
+    #[must_use]
+    pub fn crashed(self) -> Option<(NodeId, &'a M)> {
+        let node = self.crashed?;
+        Some((node, self.view.machine(ProcessId::main(node))?))
     }
 
     /// Returns true if `test` is true for a node.
@@ -73,42 +85,6 @@ pub(crate) fn shortened(value: &dyn Debug) -> String {
     interregnum_reports::failure::outline(&format!("{value:?}"))
 }
 
-/// The place follows a semicolon, so that it is no part of the failure's signature.
-fn describe(panic: &(dyn Any + Send)) -> String {
-    let place = take_panic_place().map(|place| format!("; at {place}"));
-    panic_message(panic).replace('\n', ";") + &place.unwrap_or_default()
-}
-
-/// The result of a property's closure.
-pub trait Condition: 'static {
-    /// Returns the reason if the property is false.
-    fn violation(self) -> Option<String>;
-}
-
-impl Condition for bool {
-    fn violation(self) -> Option<String> {
-        (!self).then(|| "it is false".to_owned())
-    }
-}
-
-impl Condition for () {
-    fn violation(self) -> Option<String> {
-        None
-    }
-}
-
-impl<E: Display + 'static> Condition for Result<(), E> {
-    fn violation(self) -> Option<String> {
-        self.err().map(|error| error.to_string())
-    }
-}
-
-/// Returns the reason if a property is false. A panic counts, so that closures can use `assert!`.
-pub(crate) fn violation<C: Condition>(holds: impl FnOnce() -> C) -> Option<String> {
-    let result = catch_unwind(AssertUnwindSafe(holds));
-    result.map_or_else(|panic| Some(describe(&*panic)), C::violation)
-}
-
 /// Adds the memory of a property to the evidence, if it has one.
 pub(crate) fn with_memory<T: Debug>(mut failure: Failure, memory: &T, now: TrueTime) -> Failure {
     let what = format!("the property remembers {}", shortened(memory));
@@ -124,19 +100,49 @@ pub(crate) struct StateInvariant<T, F> {
     counts: PropertyCounts,
     memory: T,
     holds: Arc<F>,
+    can_lose_power: bool,
     /// True in a start, and in a step for the disk.
     is_passive: bool,
     is_calm: bool,
 }
 
-impl<T, F> StateInvariant<T, F> {
-    pub(crate) const fn new(property: &'static Property, memory: T, holds: Arc<F>) -> Self {
+impl<T: Debug, F> StateInvariant<T, F> {
+    pub(crate) const fn new(
+        property: &'static Property,
+        memory: T,
+        holds: Arc<F>,
+        can_lose_power: bool,
+    ) -> Self {
         Self {
             counts: PropertyCounts::new(property),
             memory,
             holds,
+            can_lose_power,
             is_passive: false,
             is_calm: false,
+        }
+    }
+
+    fn judge<M: Machine, C: Condition>(
+        &mut self,
+        process: ProcessId,
+        cluster: Cluster<'_, M>,
+        report: &mut Report,
+    ) where
+        F: Fn(&mut T, Cluster<'_, M>) -> C,
+    {
+        let now = cluster.view.now();
+        let Evaluation { applies, violation } =
+            evaluate(|| (self.holds)(&mut self.memory, cluster));
+        // Nodes that only start, and are idle or down until the faults are over, have not put an invariant to the test. A
+        // closure that says when it applies knows better.
+        let is_idle = std::mem::take(&mut self.is_passive) || self.is_calm;
+        let could_fail = if C::says_if_it_applies() { applies } else { !is_idle };
+        self.counts.exercised_if(could_fail, now);
+        if let Some(reason) = violation {
+            let failure =
+                cluster.failure(&mut self.counts, format!("after a step of {process}, {reason}"));
+            report.fail(with_memory(failure, &self.memory, now));
         }
     }
 }
@@ -161,15 +167,18 @@ where
     }
 
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
-        // Nodes that only start, and are idle or down until the faults are over, have not put the invariant to the test.
-        let is_idle = std::mem::take(&mut self.is_passive) || self.is_calm;
-        self.counts.exercised_if(!is_idle, view.now());
-        let cluster = Cluster { view, visible: view.nodes() };
-        if let Some(reason) = violation(|| (self.holds)(&mut self.memory, cluster)) {
-            let failure =
-                cluster.failure(&mut self.counts, format!("after a step of {process}, {reason}"));
-            report.fail(with_memory(failure, &self.memory, view.now()));
+        self.judge(process, Cluster { view, visible: view.nodes(), crashed: None }, report);
+    }
+
+    fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, M>, report: &mut Report) {
+        let mut visible = view.nodes();
+        // To a later life, a dropped write looks like one that a power failure has lost. If the test has no power
+        // failures, an invariant may assume that each write in a state that it sees will last.
+        if step.has_dropped_write && !self.can_lose_power {
+            visible.remove(step.process.node);
         }
+        let cluster = Cluster { view, visible, crashed: Some(step.process.node) };
+        self.judge(step.process, cluster, report);
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
@@ -214,7 +223,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
         };
         let members = self.members.map(|(_, members)| members.intersection(healed));
         let visible = members.filter(|members| !members.is_empty()).unwrap_or(healed);
-        let (cluster, took) = (Cluster { view, visible }, view.now().since(since));
+        let (cluster, took) = (Cluster { view, visible, crashed: None }, view.now().since(since));
         let bound = self.counts.bound.unwrap_or_default();
         let (is_over, are_up) =
             (took > bound || is_last, visible.iter().all(|node| cluster.get(node).is_some()));

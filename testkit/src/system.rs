@@ -29,11 +29,11 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn listed_classes(&self) -> &'static [&'static str] {
-        if self.has_ordered_links { self.service_faults() } else { self.classes }
+        if self.has_ordered_links { self.service_faults() } else { self.resolved().classes }
     }
 
     fn service_faults(&self) -> &'static [&'static str] {
-        &self.classes[1..]
+        &self.resolved().classes[1..]
     }
 
     fn seam_finder(&self) -> SeamFinder<M> {
@@ -41,7 +41,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn has_local_calls(&self) -> bool {
-        self.has_local_clients
+        self.local_clients.is_some()
     }
 
     fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
@@ -53,11 +53,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn node_kinds(&self) -> Vec<NodeKind> {
-        let mut kinds = self.node_kinds.0.clone();
-        for kind in kinds.iter_mut().filter(|_| self.needs_all_nodes) {
-            kind.needed = kind.nodes.len();
-        }
-        kinds
+        self.resolved().node_kinds.clone()
     }
 
     fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
@@ -70,7 +66,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn needs_clients(&self) -> bool {
-        self.clients.is_some() || self.custom_workload.is_some()
+        self.clients.is_some() || self.local_clients.is_some() || self.custom_workload.is_some()
     }
 
     fn has_ordered_links(&self) -> bool {
@@ -82,10 +78,12 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
-        let (count, founders) = (setup.scenario.cluster.nodes, setup.scenario.founders());
-        if !self.node_kinds.0.is_empty()
-            && (self.membership.is_some() || self.required_nodes.is_none())
-        {
+        if let Err(contradictions) = &self.resolved().scenario {
+            return Err(vec![Mistake::new("system", contradictions.clone())]);
+        }
+        let count = setup.scenario.cluster.nodes;
+        let founders = setup.scenario.founders();
+        if !self.node_kinds.0.is_empty() && (self.membership.is_some() || self.allows_any_size) {
             let message = "a test with kinds of nodes can have neither `members` nor `any_size`";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
@@ -95,9 +93,8 @@ impl<M: Machine> System for Simulation<M> {
             let message = "`keeps_ready` needs fixed members, and a count below their number; with kinds, only the first counts";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
-        let required =
-            self.required_nodes.map(|nodes| nodes.saturating_add(setup.scenario.members().spares));
-        if let Some(required) = required.filter(|required| *required != count) {
+        let required = self.founder_count.saturating_add(setup.scenario.members().spares);
+        if !self.allows_any_size && count != required {
             let mistake =
                 Mistake::new("cluster.nodes", format!("found `{count}`, expected {required}"));
             return Err(vec![mistake.with_help("`Simulation::any_size` allows other numbers")]);
@@ -112,28 +109,31 @@ impl<M: Machine> System for Simulation<M> {
         let Scenario { network, disks, .. } = setup.scenario;
         let answer = network.delay.longest().times(2) + disks.sync.longest();
         let settings = ClientSettings {
-            clients: self.clients.as_ref().map_or(0, |(count, _)| *count),
+            clients: self.client_count(setup),
             staying: 0,
             nodes: self.first_kind(setup).len().try_into().unwrap_or(u8::MAX),
             pause: self.client_pause,
             answer,
-            timeout: self.client_timeout.unwrap_or(if self.has_local_clients {
+            timeout: self.client_timeout.unwrap_or(if self.local_clients.is_some() {
                 Span::secs(1)
             } else {
                 answer.times(4)
             }),
         };
-        let new_call = self.clients.as_ref().map(|(_, new_call)| new_call.clone());
+        let remote_call = self.clients.as_ref().map(|(_, new_call)| new_call);
+        let new_call = self.local_clients.as_ref().or(remote_call).cloned();
         let requests =
             Turns::<M> { new_call, count: 0, retried: [self.is_refusal, self.is_uncertain] };
-        if self.has_local_clients {
+        if self.local_clients.is_some() {
             return Ok(Box::new(LocalClients::new(settings, requests)));
         }
         Ok(Box::new(RetryingClients::new(settings, requests)))
     }
 
-    fn checks(&self, _: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
-        let mut checks: Vec<_> = self.checks.iter().map(|new_check| new_check(self)).collect();
+    fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
+        let client_count = self.client_count(setup);
+        let mut checks: Vec<_> =
+            self.checks.iter().map(|new_check| new_check(self, client_count)).collect();
         checks.push(Box::new(Declared {
             properties: self.properties.clone(),
             calm_time: self.min_calm_time(),
@@ -144,7 +144,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        let mut tolerance = Tolerance::of(self.fault_kinds());
+        let mut tolerance = Tolerance::of(self.resolved().fault_kinds);
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority of each kind may lose other data.
         use ChaosKind::*;
         let kinds = self.node_kinds.0.iter().filter(|kind| !kind.is_service);
@@ -175,7 +175,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn target_words(&self) -> &'static [&'static str] {
-        self.role_names
+        self.resolved().target_words
     }
 
     fn resolve(&self, role: &str, _: Option<&Value>, view: View<'_, M>) -> Vec<ProcessId> {
@@ -219,6 +219,16 @@ impl<M: Machine> Simulation<M> {
         Span::millis(if System::service_faults(self).is_empty() { 500 } else { 2100 })
     }
 
+    fn client_count(&self, setup: &Setup<'_, Self>) -> u32 {
+        if let Some(new_workload) = &self.custom_workload {
+            new_workload().clients()
+        } else if self.local_clients.is_some() {
+            self.first_kind(setup).len()
+        } else {
+            self.clients.as_ref().map_or(0, |(count, _)| *count)
+        }
+    }
+
     fn first_kind(&self, setup: &Setup<'_, Self>) -> NodeSet {
         self.node_kinds
             .0
@@ -229,7 +239,9 @@ impl<M: Machine> Simulation<M> {
     /// Describes a bug for `audit`, with the test's own scenario.
     fn planted_bug(&self, name: &'static str) -> PlantedBug {
         let id = format!("{}/{name}", self.name);
-        let mut scenario = Scenario { mutant: Some(id.clone()), ..self.scenario.clone() };
+        // With a contradiction, `deploy` refuses every scenario and gives the reason.
+        let own = self.resolved().scenario.clone().unwrap_or_else(|_| Scenario::new(self.name));
+        let mut scenario = Scenario { mutant: Some(id.clone()), ..own };
         scenario.expect.observed = ExpectedResult::Violated;
         PlantedBug {
             id: id.leak(),

@@ -1,9 +1,10 @@
 //! Runs the seeds of a test, and decides if it has passed.
 
 use crate::Simulation;
-use crate::coverage::Coverage;
+use crate::coverage::{Closure, Coverage};
 use crate::explanation::explain;
 use crate::failures::{Failures, known_as};
+use crate::requests::Requests;
 use interregnum_core::Machine;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, parse_seed};
 use interregnum_sim::check::common::REPEATABLE;
@@ -17,6 +18,7 @@ use interregnum_sim::scenario::{
     ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
 };
 use rayon::{ThreadPool, ThreadPoolBuilder};
+use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::num::NonZeroU32;
 use std::ops::{ControlFlow, Range};
@@ -32,6 +34,9 @@ const MIN_SEEDS: u64 = 20;
 const MAX_EXPLAINED: usize = 3;
 /// Up to this number of seeds, each run is made twice and compared. Of more, only some are.
 const MAX_FULLY_REPEATED: u64 = 16;
+
+/// The value of `INTERREGNUM_BUG` for the sound version alone.
+const NO_BUG: &str = "none";
 
 /// The seeds of a test, and the time after which it needs no more of them.
 #[derive(Clone, Copy)]
@@ -61,10 +66,12 @@ impl<M: Machine> Simulation<M> {
     /// | --- | --- |
     /// | `INTERREGNUM_SEED` | runs only this seed |
     /// | `INTERREGNUM_SCENARIO` | runs this file with its seed, if it is for this system |
-    /// | `INTERREGNUM_BUG` | plants this bug, so that its failure is explained; a test with only other bugs fails |
+    /// | `INTERREGNUM_BUG` | plants only this bug, so that its failure is explained; a test with only other bugs fails |
+    /// | `INTERREGNUM_BUG=none` | runs only the sound version |
     /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
     ///
     /// # Panics
+    /// - If two calls of the test contradict each other.
     /// - If a run fails. The message explains the failure, and names a page about it in cargo's `target` folder.
     /// - If no run has exercised a property, or more than a quarter of the runs are inconclusive, or a twentieth end at a
     ///   limit of the simulator.
@@ -85,13 +92,22 @@ impl<M: Machine> Simulation<M> {
 
     #[track_caller]
     fn assert_within(self, budget: Budget) {
-        let (scenario, file) = (self.scenario.clone(), self.scenario_file.clone());
-        let known = self.known_failures.clone();
-        let registry = Registry::new().with(register(self));
-        let test = Test::new(&registry, file, known);
-        if let Err(explanation) = test.and_then(|test| test.run(scenario, budget.scaled()?)) {
+        if let Err(explanation) = self.run_test(budget) {
             panic!("\n{explanation}");
         }
+    }
+
+    fn run_test(mut self, budget: Budget) -> Result<(), String> {
+        let scenario = self.resolved().scenario.clone()?;
+        let requests = std::mem::take(&mut self.requests);
+        let file = self.scenario_file.take();
+        let known = self.known_failures.take();
+        let closures = std::mem::take(&mut self.closures);
+        let registry = Registry::new().with(register(self));
+        let system = registry.iter().next().ok_or("the test has no system")?;
+        let pool = start_threads()?;
+        let test = Test { registry: &registry, system, pool, requests, file, known, closures };
+        test.run(scenario, budget.scaled()?)
     }
 }
 
@@ -100,19 +116,31 @@ fn variable(name: &str) -> Option<String> {
     Some(env::var_os(name)?.to_string_lossy().into_owned()).filter(|text| !text.is_empty())
 }
 
-/// Returns the id of the bug in `INTERREGNUM_BUG`. A test without any bugs cannot be meant.
-fn requested_bug(system: &dyn AnySystem) -> Result<Option<String>, String> {
-    let Some(name) = variable("INTERREGNUM_BUG") else { return Ok(None) };
+/// The wish in `INTERREGNUM_BUG`.
+#[derive(Clone, Copy)]
+enum BugChoice {
+    /// The variable is not set, so the sound version runs, and then each bug.
+    All,
+    Sound,
+    /// The id of a bug.
+    Only(&'static str),
+}
+
+fn requested_bug(system: &dyn AnySystem) -> Result<BugChoice, String> {
+    let Some(name) = variable("INTERREGNUM_BUG") else { return Ok(BugChoice::All) };
     let known =
         Vec::from_iter(system.mutants().iter().map(|bug| format!("`{}`", bug.bug))).join(", ");
     match system.mutants().iter().find(|bug| bug.bug == name || bug.id == name) {
-        Some(bug) => Ok(Some(bug.id.to_owned())),
+        Some(bug) => Ok(BugChoice::Only(bug.id)),
+        None if name == NO_BUG => Ok(BugChoice::Sound),
+        // A test without any bugs cannot be meant.
         None if known.is_empty() => {
             warn("has no planted bugs, and ignores INTERREGNUM_BUG");
-            Ok(None)
+            Ok(BugChoice::All)
         }
         None => Err(format!(
-            "INTERREGNUM_BUG={name}: this test has no such bug, only {known}. For a bug of another test, name that test: `cargo test NAME`."
+            "INTERREGNUM_BUG={name}: this test has no such bug, only {known}. `{NO_BUG}` runs the test without them. \
+             For a bug of another test, name that test: `cargo test NAME`."
         )),
     }
 }
@@ -139,62 +167,105 @@ struct Test<'t> {
     registry: &'t Registry,
     system: &'t dyn AnySystem,
     pool: ThreadPool,
+    requests: Requests,
     file: Option<PathBuf>,
     /// `None` if the first failure ends the test.
     known: Option<Vec<&'static str>>,
+    closures: BTreeMap<String, Closure>,
 }
 
-impl<'t> Test<'t> {
-    fn new(
-        registry: &'t Registry,
-        file: Option<PathBuf>,
-        known: Option<Vec<&'static str>>,
-    ) -> Result<Self, String> {
-        let system = registry.iter().next().ok_or("the test has no system")?;
-        Ok(Self { registry, system, pool: start_threads()?, file, known })
-    }
-
+impl Test<'_> {
     fn run(mut self, own: Scenario, budget: Budget) -> Result<(), String> {
-        let (requested_file, requested_seed) =
-            (self.requested_file(), variable("INTERREGNUM_SEED"));
-        let mut scenario = match requested_file.as_ref().or(self.file.as_ref()) {
-            Some(path) => self.read(path)?,
-            None => own,
+        let requested_file = self.requested_file();
+        let requested_seed = requested_seed()?;
+        let choice = requested_bug(self.system)?;
+        let mut scenario = match (&requested_file, &self.file) {
+            (Some(path), _) => self.read(path)?,
+            (None, Some(path)) => self.read_own_file(path)?,
+            (None, None) => own,
         };
-        (scenario.expect.observed, scenario.expect.invariant) = (ExpectedResult::Held, None);
-        scenario.mutant = requested_bug(self.system)?.or(scenario.mutant);
+        scenario.expect.observed = ExpectedResult::Held;
+        scenario.expect.invariant = None;
+        match choice {
+            BugChoice::All => {}
+            BugChoice::Sound => scenario.mutant = None,
+            BugChoice::Only(bug) => scenario.mutant = Some(bug.to_owned()),
+        }
         let loaded = self.load(&scenario)?;
-        // Whoever asks for one run wants to see its failure.
-        self.known.take_if(|_| requested_file.is_some() || requested_seed.is_some());
-        if let Some(text) = requested_seed {
-            let seed = parse_seed(&text)
-                .map_err(|expected| format!("INTERREGNUM_SEED={text}: {expected}"))?;
-            return self.require_no_failure(&loaded, Budget::of_seed(seed)).map(drop);
+        // A user who asks for one run wants to see its failure.
+        if requested_file.is_some() || requested_seed.is_some() {
+            self.known = None;
+        }
+        if let Some(seed) = requested_seed {
+            let (coverage, _) = self.require_no_failure(&loaded, Budget::of_seed(seed))?;
+            warn_if_missed(choice, &coverage);
+            return Ok(());
         }
         if let Some(seed) = scenario.seed {
             let (coverage, failures) = self.require_no_failure(&loaded, Budget::of_seed(seed.0))?;
             // After a fix, the faults of a regression may miss. But a limit must not end its run before the bug.
             coverage.require_finished()?;
             if requested_file.is_some() || budget.seeds.count == 0 {
+                warn_if_missed(choice, &coverage);
                 return require_known(&failures, coverage.seeds);
             }
         }
+        self.run_seeds(&loaded, budget, choice)
+    }
+
+    fn run_seeds(
+        &self,
+        loaded: &LoadedScenario,
+        budget: Budget,
+        choice: BugChoice,
+    ) -> Result<(), String> {
         if budget.seeds.count == 0 {
             return Err("the range of seeds is empty".to_owned());
         }
-        let (coverage, failures) = self.require_no_failure(&loaded, budget)?;
-        print!("{}{}", coverage.summary(&scenario), failures.lines());
-        self.require_enough(&scenario, &coverage, &failures)?;
+        let scenario = &loaded.scenario;
+        let (coverage, failures) = self.require_no_failure(loaded, budget)?;
+        // The faults of a file need not catch each bug.
+        let must_catch_bugs = self.file.is_none();
+        if let BugChoice::Only(bug) = choice
+            && must_catch_bugs
+        {
+            let miss = describe_miss(bug, coverage.seeds, coverage.has_bug_acted);
+            return Err(format!("{miss}\n{}{}", coverage.summary(scenario), failures.lines()));
+        }
+        warn_if_missed(choice, &coverage);
+        print!("{}{}", coverage.summary(scenario), failures.lines());
+        self.require_enough(scenario, &coverage, &failures)?;
+        if !must_catch_bugs || !matches!(choice, BugChoice::All) {
+            return Ok(());
+        }
         let mut seeds = coverage.seeds;
         seeds.count = seeds.count.max(budget.time.map_or(0, |_| SEEDS_FOR_RARE_CASES));
-        for bug in self.system.mutants().iter().filter(|_| self.file.is_none()) {
-            let seed = self.require_catch(&scenario, bug.id, seeds)?;
+        for bug in self.system.mutants() {
+            let seed = self.require_catch(scenario, bug.id, seeds)?;
             // With a budget of time, that seed may not have run without the bug yet.
             if budget.time.is_some() {
-                self.require_no_failure(&loaded, Budget::of_seed(seed))?;
+                self.require_no_failure(loaded, Budget::of_seed(seed))?;
             }
         }
         Ok(())
+    }
+
+    /// Reads the file of `scenario_file`, and combines it with the other calls of the test.
+    fn read_own_file(&self, path: &Path) -> Result<Scenario, String> {
+        let file = self.read(path)?;
+        if file.seed.is_none() {
+            let combined = self.requests.draft_on_file(&file).finish();
+            return combined.map_err(|text| format!("{}: {text}", path.display()));
+        }
+        let ignored = Vec::from_iter(self.requests.methods_against(&file));
+        if !ignored.is_empty() {
+            warn(&format!(
+                "ignores `{}`, because `scenario_file` names a file with a seed, which is repeated unchanged: {}",
+                ignored.join("` and `"),
+                path.display()
+            ));
+        }
+        Ok(file)
     }
 
     fn requested_file(&self) -> Option<PathBuf> {
@@ -213,7 +284,7 @@ impl<'t> Test<'t> {
     fn require_enough(
         &self,
         scenario: &Scenario,
-        coverage: &Coverage,
+        coverage: &Coverage<'_>,
         failures: &Failures<'_>,
     ) -> Result<(), String> {
         // A few chosen faults need not reach each rare case.
@@ -272,14 +343,14 @@ impl<'t> Test<'t> {
         &self,
         loaded: &LoadedScenario,
         budget: Budget,
-    ) -> Result<(Coverage, Failures<'_>), String> {
+    ) -> Result<(Coverage<'_>, Failures<'_>), String> {
         let (Budget { seeds, time }, scenario, start) = (budget, &loaded.scenario, Instant::now());
         let verify = if seeds.count <= MAX_FULLY_REPEATED {
             RepeatedRuns::All
         } else {
             RepeatedRuns::Share(0)
         };
-        let mut coverage = Coverage::new(seeds.first);
+        let mut coverage = Coverage::new(seeds.first, &self.closures);
         let mut failures = Failures::new(self.known.as_deref().unwrap_or_default());
         self.find(loaded, (seeds, verify), |outcome| {
             if coverage.add(scenario, outcome) == Verdict::Failed {
@@ -290,9 +361,12 @@ impl<'t> Test<'t> {
             if !failures.new.is_empty() {
                 return is_late || self.known.is_none();
             }
-            is_late
-                && (coverage.seeds.count >= SEEDS_FOR_RARE_CASES
-                    || self.require_enough(scenario, &coverage, &failures).is_ok())
+            // A planted bug is a rare case, too.
+            let has_seen_all = || {
+                scenario.mutant.is_none()
+                    && self.require_enough(scenario, &coverage, &failures).is_ok()
+            };
+            is_late && (coverage.seeds.count >= SEEDS_FOR_RARE_CASES || has_seen_all())
         })?;
         if failures.new.is_empty() {
             return Ok((coverage, failures));
@@ -333,13 +407,33 @@ impl<'t> Test<'t> {
             None if dropped > 0 => Err(format!(
                 "with the planted bug `{bug}`, {dropped} of {seeds} failed but could not be repeated, so they do not count; INTERREGNUM_BUG={bug} shows why"
             )),
-            None if has_acted => Err(format!(
-                "no property caught the planted bug `{bug}` in {seeds}; add a property, more seeds or other faults"
-            )),
-            None => Err(format!(
-                "the planted bug `{bug}` never acted in {seeds}: no run reached `has_bug` with its name"
-            )),
+            None => Err(describe_miss(bug, seeds, has_acted)),
         }
+    }
+}
+
+fn requested_seed() -> Result<Option<u64>, String> {
+    let Some(text) = variable("INTERREGNUM_SEED") else { return Ok(None) };
+    parse_seed(&text).map(Some).map_err(|expected| format!("INTERREGNUM_SEED={text}: {expected}"))
+}
+
+fn describe_miss(bug: &str, seeds: Seeds, has_acted: bool) -> String {
+    if has_acted {
+        format!(
+            "no property caught the planted bug `{bug}` in {seeds}; add a property, more seeds or other faults"
+        )
+    } else {
+        format!(
+            "the planted bug `{bug}` never acted in {seeds}: no run reached `has_bug` with its name"
+        )
+    }
+}
+
+/// Says that the bug in `INTERREGNUM_BUG` was not caught, in runs that do not have to catch it.
+fn warn_if_missed(choice: BugChoice, coverage: &Coverage<'_>) {
+    if let BugChoice::Only(bug) = choice {
+        let miss = describe_miss(bug, coverage.seeds, coverage.has_bug_acted);
+        warn(&format!("has found no new failure: {miss}"));
     }
 }
 

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 12] = [
+const LAYERS: [(&str, &[&str]); 13] = [
     (
         "interregnum",
         &[
@@ -23,15 +23,22 @@ const LAYERS: [(&str, &[&str]); 12] = [
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
     ("interregnum-wasi", &["interregnum-sim", "interregnum-core"]),
-    ("interregnum-tokio", &["interregnum-testkit", "interregnum-sim", "interregnum-core"]),
-    ("interregnum-testkit", &["interregnum-reports", "interregnum-sim", "interregnum-core"]),
+    (
+        "interregnum-tokio",
+        &["interregnum-testkit", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
+    ),
+    (
+        "interregnum-testkit",
+        &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
+    ),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
-    ("interregnum-sim", &["interregnum-scenario", "interregnum-core"]),
+    ("interregnum-sim", &["interregnum-scenario", "interregnum-core", "interregnum-assertions"]),
     ("interregnum-scenario", &["interregnum-core"]),
     ("interregnum-regent", &["interregnum-host", "interregnum-core"]),
     ("interregnum-host", &["interregnum-core"]),
     ("interregnum-core", &["interregnum-derive"]),
     ("interregnum-derive", &[]),
+    ("interregnum-assertions", &[]),
 ];
 
 /// The crate with the table of built-in systems. It may depend on all of them.
@@ -71,7 +78,7 @@ fn dependencies_follow_the_layers() {
     let mut problems = Vec::new();
     for package in &packages {
         for dependency in &package.dependencies {
-            let is_member = members.contains(&&*dependency.name) && dependency.name != package.name;
+            let is_member = members.contains(&&*dependency.name);
             if is_member && !may_depend(&package.name, dependency) {
                 problems.push(format!("{} depends on {}", package.name, dependency.name));
             }

@@ -28,9 +28,10 @@ mod threads;
 mod world;
 
 pub use disk::Disk;
+pub use interregnum_assertions::{always, has_bug, sometimes};
 pub use machine::{Program, Shown, Tokio};
 pub use net::packet::Packet;
-pub use node::{Mailbox, Node, Responder, always, has_bug, sometimes};
+pub use node::{Mailbox, Node, Responder};
 pub use simulation::{AsyncMain, TokioKinds};
 
 /// All names that a test of a program needs, in one `use`.
@@ -39,4 +40,5 @@ pub mod prelude {
         Disk, Mailbox, Node, Responder, Tokio, TokioKinds, always, has_bug, sometimes,
     };
     pub use interregnum_testkit::prelude::*;
+    pub use {tokio, tracing};
 }

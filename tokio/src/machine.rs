@@ -3,8 +3,10 @@
 use crate::net::hosts::Hosts;
 use crate::net::packet::{Content, Id, Packet};
 use crate::net::{Network, earlier};
+use crate::node::NodeAssertions;
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
 use crate::{isolation, threads};
+use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
@@ -89,6 +91,7 @@ impl Process {
 
     fn inside(&mut self, work: impl FnOnce(&mut Option<LocalRuntime>)) {
         let _watched = isolation::begin_step(self.world().net.hosts.own);
+        let _assertions = Connection::to(&NodeAssertions);
         world::replace(self.world.take());
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
         self.world = world::replace(None);

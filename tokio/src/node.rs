@@ -3,6 +3,7 @@
 use crate::machine::Shown;
 use crate::net::packet::{Content, Id};
 use crate::world::{self, Origin, Output};
+use interregnum_assertions::Simulator;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, Life, MachineData, NodeId, NodeSet};
 use std::any::Any;
@@ -147,21 +148,23 @@ pub(crate) async fn call<R: MachineData>(to: NodeId, id: Id, request: Content) -
     typed(&response.await.expect("the world outlives its tasks"))
 }
 
-/// Returns true if the run plants the bug with this name. Outside of a simulation, none is planted.
-#[must_use]
-pub fn has_bug(name: &'static str) -> bool {
-    let acts = |world: &mut world::World| {
-        (world.preview.planted_bug == Some(name)).then(|| world.push(Output::Bug(name)))
-    };
-    world::try_with(acts).flatten().is_some()
-}
+/// Passes the calls of `interregnum-assertions` to the node, in order with its other outputs.
+pub(crate) struct NodeAssertions;
 
-/// Fails the run if `condition` is false. Outside of a simulation it does nothing.
-pub fn always(condition: bool, name: &'static str) {
-    world::try_with(|world| world.push(Output::Assert(Assertion::Always, name, condition)));
-}
+impl Simulator for NodeAssertions {
+    fn always(&self, condition: bool, name: &'static str) {
+        world::try_with(|world| world.push(Output::Assert(Assertion::Always, name, condition)));
+    }
 
-/// Requires that `condition` is true at least once in all runs of a test.
-pub fn sometimes(condition: bool, name: &'static str) {
-    world::try_with(|world| world.push(Output::Assert(Assertion::Sometimes, name, condition)));
+    fn sometimes(&self, condition: bool, name: &'static str) {
+        world::try_with(|world| world.push(Output::Assert(Assertion::Sometimes, name, condition)));
+    }
+
+    fn has_bug(&self, name: &'static str) -> bool {
+        let is_planted = world::try_with(|world| world.preview.planted_bug) == Some(Some(name));
+        if is_planted {
+            world::with(|world| world.push(Output::Bug(name)));
+        }
+        is_planted
+    }
 }

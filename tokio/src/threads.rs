@@ -1,7 +1,9 @@
 //! The threads of a program, such as those of `spawn_blocking`. Each runs alone, from its start to its end, at a moment when
 //! the runtime looks for events or waits for it.
 
+use crate::node::NodeAssertions;
 use crate::world::{self, WaitingThread, World};
+use interregnum_assertions::Connection;
 use std::cell::RefCell;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
@@ -50,6 +52,7 @@ impl Baton {
     /// Waits for this thread's turn, and runs it.
     pub(crate) fn run<T>(self: Arc<Self>, routine: impl FnOnce() -> T) -> T {
         OWN.set(Some(Arc::clone(&self)));
+        let _assertions = Connection::to(&NodeAssertions);
         world::replace(Some(self.there.take()));
         let result = tracing::dispatcher::with_default(crate::logs::dispatch(), routine);
         self.back.put(world::replace(None));

@@ -4,6 +4,9 @@
 //! depend on layout, alignment or pointer width. A named field marked `#[stable_hash(skip)]` is left out. This is for
 //! counters and similar values that do not affect later behaviour. A type parameter that occurs only in such fields need
 //! not implement the trait.
+//!
+//! The generated paths begin with `interregnum_core`, without a leading `::`. So they also find the crate through the
+//! testkit's prelude, and a test needs no dependency on the core.
 
 use proc_macro::TokenStream;
 use proc_macro2::{Delimiter, Group, Ident, TokenStream as Tokens, TokenTree};
@@ -30,8 +33,8 @@ pub fn machine(_: TokenStream, input: TokenStream) -> TokenStream {
         quote! {
             fn boot(
                 _: &Self::Config,
-                _: &::interregnum_core::DiskImage<Self::Record>,
-                _: &mut ::interregnum_core::Context<'_, Self>,
+                _: &interregnum_core::DiskImage<Self::Record>,
+                _: &mut interregnum_core::Context<'_, Self>,
             ) -> Self {
                 ::core::default::Default::default()
             }
@@ -92,14 +95,14 @@ fn implementation(input: TokenStream) -> TokenStream {
         type_params.filter(|param| mentions(hashed_types.clone(), param)).collect();
     let where_clause = input.generics.make_where_clause();
     for param in type_params {
-        where_clause.predicates.push(parse_quote! { #param: ::interregnum_core::StableHash });
+        where_clause.predicates.push(parse_quote! { #param: interregnum_core::StableHash });
     }
     let (impl_generics, type_generics, where_clause) = input.generics.split_for_impl();
     quote! {
         #[automatically_derived]
-        impl #impl_generics ::interregnum_core::StableHash for #name #type_generics #where_clause {
+        impl #impl_generics interregnum_core::StableHash for #name #type_generics #where_clause {
             #[inline]
-            fn fold(&self, into: &mut ::interregnum_core::FingerprintHasher) { #body }
+            fn fold(&self, into: &mut interregnum_core::FingerprintHasher) { #body }
         }
     }
     .into()
@@ -138,7 +141,7 @@ fn hash_fields(fields: &Fields) -> (Tokens, Tokens) {
             let skipped = (names.len() < named.named.len()).then(|| quote! { .. });
             (
                 quote! { { #(#names,)* #skipped } },
-                quote! { #(::interregnum_core::StableHash::fold(#names, into);)* },
+                quote! { #(interregnum_core::StableHash::fold(#names, into);)* },
             )
         }
         Fields::Unnamed(unnamed) => {
@@ -146,7 +149,7 @@ fn hash_fields(fields: &Fields) -> (Tokens, Tokens) {
                 (0..unnamed.unnamed.len()).map(|i| format_ident!("field{i}")).collect();
             (
                 quote! { ( #(#names),* ) },
-                quote! { #(::interregnum_core::StableHash::fold(#names, into);)* },
+                quote! { #(interregnum_core::StableHash::fold(#names, into);)* },
             )
         }
         Fields::Unit => (quote! {}, quote! {}),

@@ -11,6 +11,7 @@ use crate::check::{
     Check, CopyableCheck, Curve, Failure, HighlightKind, PropertyCounts, Report, ReportTable,
     RoleLane, View,
 };
+use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::networked::{DiskRequest, Message, Networked, RecordStored, SharesDisks};
@@ -131,6 +132,12 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
     fn after_step(&mut self, process: ProcessId, view: View<'_, U>, report: &mut Report) {
         if process.part == U::PART {
             view.with_layer(|view| self.check.after_step(process, view, report));
+        }
+    }
+
+    fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, U>, report: &mut Report) {
+        if step.process.part == U::PART {
+            view.with_layer(|view| self.check.after_crashed_step(step, view, report));
         }
     }
 

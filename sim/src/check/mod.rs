@@ -52,6 +52,7 @@ pub use strict_linearizability::StrictLinearizability;
 pub use sufficient_sets::SufficientSets;
 pub use view::View;
 
+use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKinds};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
@@ -71,10 +72,16 @@ pub trait Check<M: Machine>: Send {
         false
     }
 
-    /// Called after each step and each start of a process, when its state can be seen again. A process that a fault has
-    /// ended in the step has no state. Searches do not call this, and refuse a check that needs it.
+    /// Called after each step and each start of a process, if the process still runs. Searches do not call this, and
+    /// refuse a check that needs it.
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
         let _ = (process, view, report);
+    }
+
+    /// Called in place of [`Check::after_step`] if the process has crashed in the step, after it had sent or written
+    /// something. During this call, [`View::machine`] still returns its state.
+    fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, M>, report: &mut Report) {
+        let _ = (step, view, report);
     }
 
     /// Called once when the run has ended without a failure. Judges events that had to happen by a deadline.

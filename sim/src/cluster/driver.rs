@@ -6,6 +6,17 @@ use crate::cluster::event::{DropCause, Event};
 use interregnum_core::{Assertion, DiskError, Machine, NodeId, ProcessId, Span, Window};
 use std::num::NonZeroU32;
 
+/// A step in which a process has crashed, after it had sent or written something. The machine's code has still run to the
+/// end of the step, but its later effects were dropped.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct CrashedStep {
+    /// The process.
+    pub process: ProcessId,
+    /// True if a write was among the dropped effects. The state may then contain data that the disk never got.
+    pub has_dropped_write: bool,
+}
+
 /// Makes all decisions: when messages arrive, when timers fire, and which random numbers are used. A random run uses a
 /// timeline as its driver. An exhaustive search uses another one.
 ///
@@ -24,6 +35,8 @@ pub(crate) trait Driver<M: Machine> {
     fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
         let _ = (cluster, process);
     }
+    /// Called when a process has crashed in a step of which a part has taken effect. The cluster still has its state.
+    fn after_crashed_step(&mut self, _: &Cluster<M>, _: CrashedStep) {}
     fn judge_assertion(&mut self, reached: ReachedAssertion);
     /// Returns the mark of the latest event. A write, notice or answer carries it on its way.
     fn latest_mark(&self) -> TraceMark;

@@ -5,6 +5,7 @@
 //! each process has a list of these faults, and runs again when the list is empty.
 
 use super::disk_content::{ChangeKind, StoredRecord};
+use super::library_assertions::LibraryAssertions;
 use super::process::{EffectHandling, PlannedInterruption};
 use super::step_host::StepHost;
 use super::{Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, remove_first};
@@ -90,13 +91,17 @@ impl<M: Machine> Cluster<M> {
         let config = Arc::clone(&process.config);
         self.interrupt_at_start(process_index, SeamSide::Before, driver);
         self.begin_step(process_index);
+        let assertions = LibraryAssertions::begin(self.planted_bug);
         let mut host = StepHost { cluster: self, process: id, process_index, driver };
         let machine = M::boot(&config, &image, &mut Context::new(id, &mut host));
+        assertions.pass_to(&mut host);
         let process = &mut self.processes[process_index];
         if process.is_up {
             process.machine = Some(Box::new(machine));
             self.note_start(process_index);
             driver.after_step(self, id);
+        } else {
+            self.show_crashed_step(process_index, Box::new(machine), driver);
         }
         self.end_step(process_index, driver);
         self.interrupt_at_start(process_index, SeamSide::After, driver);

@@ -26,6 +26,7 @@ mod disks;
 mod driver;
 pub mod event;
 mod host_bug;
+mod library_assertions;
 mod lifecycle;
 mod load;
 mod messages;
@@ -50,6 +51,7 @@ pub(crate) mod storage;
 
 use crate::cluster::clock::Clock;
 use crate::cluster::event::{Client, Event, MessageId};
+pub use driver::CrashedStep;
 use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
 use network::Network;
@@ -200,6 +202,8 @@ pub struct Cluster<M: Machine> {
     planted_bug: Option<(&'static str, u64)>,
     /// The assertions of the present step that count only if its process outlives the step.
     held_assertions: Vec<ReachedAssertion>,
+    /// The fate of the effects of the present step, if a fault may interrupt it.
+    step_progress: seams::StepProgress,
     /// True while an effect is being carried out in the middle of a machine's step. Then a panic is not the machine's.
     is_performing: bool,
 }
@@ -292,6 +296,7 @@ impl<M: Machine> Cluster<M> {
             host_bug: None,
             planted_bug: None,
             held_assertions: Vec::new(),
+            step_progress: seams::StepProgress::default(),
             is_performing: false,
         }
     }

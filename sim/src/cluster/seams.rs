@@ -5,7 +5,7 @@
 //! The system is asked for seams only while a fault is waiting for one.
 
 use super::process::{EffectHandling, Interruption, PlannedInterruption};
-use super::{Cluster, Driver, Miss, remove_first};
+use super::{Cluster, CrashedStep, Driver, Miss, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
 use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
 use interregnum_core::{Effect, Machine};
@@ -38,6 +38,36 @@ pub(crate) struct ReachedSeam {
     pub(crate) process_index: usize,
     /// True if the process has already been interrupted.
     pub(crate) is_interrupted: bool,
+}
+
+/// The fate of the effects of a step that a fault may interrupt.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct StepProgress {
+    /// True if another node, a client or the disk can tell that the step has happened, and the process has not halted.
+    is_noticeable: bool,
+    has_dropped_write: bool,
+}
+
+impl StepProgress {
+    fn note_performed<M: Machine>(&mut self, effect: &Effect<M>) {
+        match effect {
+            Effect::Send { .. }
+            | Effect::Reply { .. }
+            | Effect::Notify { .. }
+            | Effect::Write { .. }
+            | Effect::Erase { .. } => self.is_noticeable = true,
+            Effect::Halt(_) => self.is_noticeable = false,
+            _ => {}
+        }
+    }
+
+    fn note_discarded<M: Machine>(&mut self, effect: &Effect<M>) {
+        match effect {
+            Effect::Write { .. } | Effect::Erase { .. } => self.has_dropped_write = true,
+            Effect::Halt(_) => self.is_noticeable = false,
+            _ => {}
+        }
+    }
 }
 
 impl<M: Machine> Cluster<M> {
@@ -137,6 +167,7 @@ impl<M: Machine> Cluster<M> {
             EffectHandling::Interruptible(effect_count) => {
                 self.processes[process_index].effect_handling =
                     EffectHandling::Interruptible(effect_count + 1);
+                self.step_progress.note_performed(&effect);
                 self.perform(process_index, effect, driver);
                 let is_up = self.processes[process_index].is_up;
                 let after_seam = || self.reach_seam(process_index, SeamSide::After, &seams);
@@ -147,13 +178,32 @@ impl<M: Machine> Cluster<M> {
             EffectHandling::Defer => {
                 self.processes[process_index].remaining_effects.push_back(effect)
             }
-            EffectHandling::Discard => {}
+            EffectHandling::Discard => self.step_progress.note_discarded(&effect),
+        }
+    }
+
+    /// Shows checks the last state of a process that has crashed in the middle of its step, if a part of that step has
+    /// taken effect.
+    #[cold]
+    pub(super) fn show_crashed_step(
+        &mut self,
+        process_index: usize,
+        machine: Box<M>,
+        driver: &mut impl Driver<M>,
+    ) {
+        let StepProgress { is_noticeable, has_dropped_write } = self.step_progress;
+        if is_noticeable {
+            let process = self.processes[process_index].id;
+            self.processes[process_index].machine = Some(machine);
+            driver.after_crashed_step(self, CrashedStep { process, has_dropped_write });
+            self.processes[process_index].machine = None;
         }
     }
 
     /// Ends a step. Applies an interruption that does not depend on the number of effects.
     #[cold]
     pub(super) fn end_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+        self.step_progress = StepProgress::default();
         let process = &mut self.processes[process_index];
         if matches!(process.effect_handling, EffectHandling::Interruptible(_))
             && let Some(interruption) =

@@ -1,7 +1,9 @@
 //! The steps of processes. The effects of a step are carried out in order, as soon as the machine emits them.
 
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
+use super::library_assertions::LibraryAssertions;
 use super::process::EffectHandling;
+use super::seams::StepProgress;
 use super::shared_disks::RequestKind;
 use super::slab::fill;
 use super::step_host::StepHost;
@@ -32,14 +34,18 @@ impl<M: Machine> Cluster<M> {
         let Some(mut machine) = process.machine.take() else { return };
         let config = process.spare_config.take().unwrap_or_else(|| Arc::clone(&process.config));
         let id = process.id;
+        let assertions = LibraryAssertions::begin(self.planted_bug);
         let mut host = StepHost { cluster: self, process: id, process_index, driver };
         machine.step(&config, input, &mut Context::new(id, &mut host));
+        assertions.pass_to(&mut host);
         let process = &mut self.processes[process_index];
         let is_undisturbed = process.effect_handling == EffectHandling::Perform;
         if process.is_up {
             fill(&mut process.machine, machine);
             fill(&mut process.spare_config, config);
             driver.after_step(self, id);
+        } else {
+            self.show_crashed_step(process_index, machine, driver);
         }
         if !is_undisturbed {
             self.end_step(process_index, driver);
@@ -61,6 +67,7 @@ impl<M: Machine> Cluster<M> {
         let rest = std::mem::take(&mut self.processes[process_index].remaining_effects);
         self.begin_step(process_index);
         rest.into_iter().for_each(|effect| self.emit_interruptible(process_index, effect, driver));
+        self.step_progress = StepProgress::default();
     }
 
     /// Carries out an effect.

@@ -4,6 +4,7 @@
 use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, Report, View};
 use crate::check::{Highlight, HighlightKind};
+use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
@@ -205,13 +206,34 @@ impl<'r, M: Machine> Observers<'r, M> {
         if let Some(tracer) = &mut self.tracer {
             tracer.end_step(View::new(cluster, now), (cluster, process), due_at);
         }
+        self.show_to_step_watchers(cluster, now, |check, view, report| {
+            check.after_step(process, view, report)
+        });
+    }
+
+    pub(crate) fn after_crashed_step(
+        &mut self,
+        cluster: &Cluster<M>,
+        now: TrueTime,
+        step: CrashedStep,
+    ) {
+        self.show_to_step_watchers(cluster, now, |check, view, report| {
+            check.after_crashed_step(step, view, report)
+        });
+    }
+
+    fn show_to_step_watchers(
+        &mut self,
+        cluster: &Cluster<M>,
+        now: TrueTime,
+        show: impl Fn(&mut dyn Check<M>, View<'_, M>, &mut Report),
+    ) {
         if !self.is_judging() {
             return;
         }
         for check_index in &self.step_watchers {
             self.running_check = Some(*check_index);
-            let view = View::new(cluster, now);
-            self.checks[*check_index].after_step(process, view, &mut self.report);
+            show(&mut *self.checks[*check_index], View::new(cluster, now), &mut self.report);
         }
         self.running_check = None;
         if self.report.has_findings {

@@ -179,7 +179,8 @@ pub fn store_fault(class: &str, callers: Target, percent: u32) -> Fault {
 }
 
 impl<M: Machine<Message: Contains<StoreMessage>>> Simulation<Mixed<M>> {
-    /// Adds an object store as the service `store`, and its faults to the random ones.
+    /// Adds an object store as the service `store`, and its faults to the random ones. [`Self::service_faults`] chooses
+    /// among them.
     pub fn store(mut self) -> Self {
         self.seam_finder = Some(|event| match event {
             Event::Sent { message, .. } if matches!((*message).as_lower(), Some(StoreMessage::Request(_, it)) if it.is_write()) => {
@@ -187,8 +188,8 @@ impl<M: Machine<Message: Contains<StoreMessage>>> Simulation<Mixed<M>> {
             }
             _ => Self::seam(event),
         });
-        let classes = System::service_faults(&self).iter().copied().chain(faults::ALL);
-        self.service::<Store>(KIND, |_, _| ()).service_faults(classes)
+        self.has_store = true;
+        self.service::<Store>(KIND, |_, _| ())
     }
 }
 

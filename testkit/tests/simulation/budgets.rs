@@ -3,10 +3,14 @@
 use super::*;
 use std::time::Duration;
 
-/// Runs `a_clock_is_read` in a process of its own.
 fn output_with(name: &str, value: &str) -> (bool, String) {
+    output_of("a_clock_is_read", name, value)
+}
+
+/// Runs a test in a process of its own, with an environment variable.
+fn output_of(test_name: &str, name: &str, value: &str) -> (bool, String) {
     let mut test = std::process::Command::new(std::env::current_exe().unwrap());
-    let output = test.args(["a_clock_is_read", "--nocapture"]).env(name, value).output().unwrap();
+    let output = test.args([test_name, "--nocapture"]).env(name, value).output().unwrap();
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
@@ -21,7 +25,7 @@ fn clock_reader() -> Simulation<Node> {
 
 #[test]
 fn a_clock_is_read() {
-    clock_reader().assert_holds(0..10);
+    clock_reader().invariant("plain", (), |(), _| true).assert_holds(0..10);
 }
 
 #[test]
@@ -29,7 +33,8 @@ fn a_summary_names_what_was_not_tried() {
     let (has_passed, text) = output_with("INTERREGNUM_SCALE", "3");
     let parts = [
         "node: 30 seeds",
-        "`always: time goes on` in ",
+        "exercised: `always: time goes on` in ",
+        "checked: `plain` in ",
         "effect: Crash ",
         "ClockRate (drift), ClockStep",
         "The wall clock was read",
@@ -51,6 +56,45 @@ fn a_mistyped_variable_is_an_error() {
         let (has_passed, text) = output_with(name, "rewnds");
         assert!(!has_passed && text.contains(expected), "{text}");
     }
+}
+
+/// The test fails by itself, because its second bug is harmless. Other tests run it with variables.
+#[test]
+#[should_panic = "no property caught the planted bug `node/harmless`"]
+fn a_harmless_bug_is_planted() {
+    let script: Script = |node, _, cx| {
+        node.number += u64::from(cx.has_bug("harmless"));
+        let is_sound = !cx.has_bug("harmful");
+        cx.always(is_sound, "sound");
+    };
+    simulation(1, script).planted_bugs(["harmful", "harmless"]).assert_holds(0..5);
+}
+
+#[test]
+fn a_variable_chooses_one_bug_or_none() {
+    let (_, text) = output_of("a_harmless_bug_is_planted", "INTERREGNUM_BUG", "harmless");
+    let miss = text.find("no property caught the planted bug").expect(&text);
+    assert!(miss < text.find("node: 5 seeds").unwrap() && !text.contains("harmful"), "{text}");
+    let (_, text) = output_of("a_harmless_bug_is_planted", "INTERREGNUM_BUG", "none");
+    assert!(text.contains("did not panic") && !text.contains("caught after"), "{text}");
+}
+
+#[test]
+fn a_regression_is_repeated() {
+    let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/with-a-seed-");
+    let path = format!("{path}{}.json", std::process::id());
+    let text = r#"{ "version": 1, "title": "t", "system": "node", "seed": "0x1",
+                    "cluster": { "nodes": 1 }, "duration": "1s" }"#;
+    fs::write(&path, text).unwrap();
+    let young = idle(1).invariant("young", (), |(), cluster| cluster.all(|it| it.number < 100));
+    young.lasting(Span::secs(9)).scenario_file(&path).assert_holds(0..0);
+    fs::remove_file(path).unwrap();
+}
+
+#[test]
+fn a_regression_names_the_calls_that_it_ignores() {
+    let (has_passed, text) = output_of("a_regression_is_repeated", "INTERREGNUM_SCALE", "1");
+    assert!(has_passed && text.contains("ignores `lasting`, because `scenario_file`"), "{text}");
 }
 
 #[test]

@@ -20,7 +20,7 @@ impl Machine for Database {
     }
 }
 
-fn with_database(is_service: bool) -> Simulation<Mixed<Node>> {
+pub(super) fn with_database(is_service: bool) -> Simulation<Mixed<Node>> {
     let script: Script = |_, input, cx| match input {
         Input::Call { id, .. } => cx.reply(id, 0),
         _ => cx.send(ProcessId::main(NodeId(3)), 0),

@@ -1,7 +1,9 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
 mod budgets;
+mod calls;
 mod kinds;
+mod properties;
 mod recovery;
 
 use interregnum_sim::check::CallsAnswered;
@@ -152,7 +154,7 @@ fn an_excused_failure_does_not_hide_one_that_is_held_back_after_it() {
 #[test]
 fn a_test_fails_if_it_has_tested_nothing() {
     let all_down = idle(3).faults([Fault::crash(Target::All)]).invariant("true", (), |(), _| true);
-    failure(all_down, 0..5, &["exercised `true`"]);
+    failure(all_down, 0..5, &["checked `true`"]);
     let rare = || simulation(1, |node, _, cx| cx.sometimes(node.number == 3, "three"));
     let true_one = |simulation: Simulation<Node>| simulation.invariant("true", (), |(), _| true);
     true_one(rare().sometimes("three")).assert_holds(0..20);

@@ -5,7 +5,6 @@ mod faults;
 mod refusals;
 mod repeatable;
 mod sockets;
-mod store;
 
 use interregnum_tokio::AsyncMain;
 use interregnum_tokio::prelude::*;

@@ -16,6 +16,7 @@ mod rerun;
 pub(crate) use ordered_links::OrderedLinks;
 
 use crate::check::View;
+use crate::cluster::CrashedStep;
 use crate::cluster::ReachedAssertion;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{Client, DropCause, Event};
@@ -242,6 +243,10 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
             };
             self.observers.after_step(cluster, self.now, process, &due_at);
         }
+    }
+
+    fn after_crashed_step(&mut self, cluster: &Cluster<M>, step: CrashedStep) {
+        self.observers.after_crashed_step(cluster, self.now, step);
     }
 
     fn judge_assertion(&mut self, reached: ReachedAssertion) {

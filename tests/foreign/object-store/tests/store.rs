@@ -1,11 +1,36 @@
 //! The store agrees with the crate `object_store`, and each of its faults does what it says.
+#![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
-use super::*;
 use futures_util::TryStreamExt;
 use interregnum_testkit::store::{faults, store_fault};
+use interregnum_tokio::AsyncMain;
+use interregnum_tokio::prelude::*;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::*;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+/// The nodes show what they have seen.
+type Seen = Vec<String>;
+
+fn see(node: Node<Seen>, value: impl std::fmt::Debug) {
+    node.show(|seen| seen.push(format!("{value:?}")));
+}
+
+async fn sleep(millis: u64) {
+    tokio::time::sleep(Duration::from_millis(millis)).await;
+}
+
+/// Requires that the test fails with a message that contains all these parts.
+#[track_caller]
+fn failure<M: Machine>(test: Simulation<M>, parts: &[&str]) {
+    let panic = catch_unwind(AssertUnwindSafe(|| test.assert_holds(0..200))).unwrap_err();
+    let message = *panic.downcast::<String>().unwrap();
+    for part in parts {
+        assert!(message.contains(part), "no `{part}` in: {message}");
+    }
+}
 
 fn with_store(
     main: impl AsyncMain<Seen, (), ()>,

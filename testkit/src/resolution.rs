@@ -1,0 +1,150 @@
+//! Combines the calls that describe a test. Its methods only store their arguments, so that their order does not matter.
+
+use crate::requests::Draft;
+use crate::simulation::Simulation;
+use crate::store;
+use interregnum_core::Machine;
+use interregnum_sim::scenario::{ChaosKind, MessageFilter, Scenario, suggest_name};
+use interregnum_sim::system::NodeKind;
+use std::collections::BTreeSet;
+
+/// The default kinds of random faults. None of them damages a synced record or a clock.
+const DEFAULT_KINDS: &[ChaosKind] = {
+    use ChaosKind::*;
+    &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Clog, Slow, SlowDisk, Duplication]
+};
+
+/// The values that depend on several calls. The simulator needs the lists for the life of the process.
+pub(crate) struct Resolved {
+    /// The scenario of the test without its file, or the contradictions between its calls.
+    pub(crate) scenario: Result<Scenario, String>,
+    pub(crate) node_kinds: Vec<NodeKind>,
+    pub(crate) fault_kinds: &'static [ChaosKind],
+    /// The classes that faults can name: `old-replies`, and then those of services.
+    pub(crate) classes: &'static [&'static str],
+    /// The names of the kinds, and then those of the roles.
+    pub(crate) target_words: &'static [&'static str],
+}
+
+impl Resolved {
+    /// Returns true if the test's own faults can lose a write that was not synced.
+    pub(crate) fn can_lose_power(&self) -> bool {
+        let Ok(scenario) = &self.scenario else { return false };
+        let is_listed = scenario.faults.iter().any(|fault| fault.power_loss.is_some());
+        let is_random = scenario.chaos.as_ref().is_some_and(|chaos| {
+            chaos.kinds.as_deref().unwrap_or(self.fault_kinds).contains(&ChaosKind::PowerLoss)
+        });
+        is_listed || is_random
+    }
+}
+
+impl<M: Machine> Simulation<M> {
+    pub(crate) fn resolved(&self) -> &Resolved {
+        self.resolved.get_or_init(|| Resolved {
+            scenario: self.check_calls().and_then(|()| self.draft().finish()),
+            node_kinds: self.kinds_with_needs(),
+            fault_kinds: self.fault_kinds().leak(),
+            classes: [&[MessageFilter::OLD_REPLIES], self.service_classes()].concat().leak(),
+            target_words: Vec::leak(self.all_target_words().collect()),
+        })
+    }
+
+    pub(crate) fn draft(&self) -> Draft {
+        self.requests.draft(self.name, self.founder_count)
+    }
+
+    pub(crate) fn all_target_words(&self) -> impl Iterator<Item = &'static str> {
+        let kinds = self.node_kinds.iter().map(|(name, _)| name);
+        kinds.chain(self.roles.iter().map(|(name, _)| *name))
+    }
+
+    fn fault_kinds(&self) -> Vec<ChaosKind> {
+        let mut kinds = BTreeSet::new();
+        if let Some(chosen) = &self.requests.random_faults {
+            kinds.extend(chosen);
+        } else {
+            kinds.extend(DEFAULT_KINDS);
+            if self.has_ordered_links {
+                kinds.remove(&ChaosKind::Duplication);
+            }
+        }
+        kinds.extend(self.requests.further_faults.iter().flatten());
+        if let Some(clocks) = self.requests.clocks {
+            if clocks.rate_ppm > 0 {
+                kinds.insert(ChaosKind::ClockRate);
+            }
+            if clocks.wall_offset.is_none() {
+                kinds.insert(ChaosKind::ClockStep);
+            }
+        }
+        kinds.into_iter().collect()
+    }
+
+    fn service_classes(&self) -> &[&'static str] {
+        match &self.named_service_faults {
+            Some(classes) => classes,
+            None if self.has_store => &store::faults::ALL,
+            None => &[],
+        }
+    }
+
+    fn kinds_with_needs(&self) -> Vec<NodeKind> {
+        let mut kinds = self.node_kinds.0.clone();
+        for kind in &mut kinds {
+            if let Some(count) = self.needed_nodes.get(kind.name) {
+                kind.needed = (*count).into();
+            } else if self.needs_all_nodes {
+                kind.needed = kind.nodes.len();
+            }
+        }
+        kinds
+    }
+
+    /// Checks the calls that do not concern fields of the scenario.
+    fn check_calls(&self) -> Result<(), String> {
+        if self.clients.is_some() && self.local_clients.is_some() {
+            return Err("`clients` and `local_clients` contradict each other, because a test has \
+                        only one sort of clients. Remove one of the two calls."
+                .to_owned());
+        }
+        if self.membership.is_none() {
+            if self.requests.changes.as_ref().is_some_and(|changes| !changes.is_empty()) {
+                return Err("`changes` needs a call of `members`.".to_owned());
+            }
+            if self.requests.random_changes.is_some_and(|count| count > 0) {
+                return Err("`random_changes` needs a call of `members`.".to_owned());
+            }
+        }
+        for (name, count) in &self.needed_nodes {
+            let size = self.node_kinds.find(name)?.nodes.len();
+            if !(1..=size).contains(&u32::from(*count)) {
+                return Err(format!("`needs` got {count} for `{name}`, expected 1 to {size}"));
+            }
+            if self.needs_all_nodes && u32::from(*count) < size {
+                return Err(format!(
+                    "`needs` and `needs_all_nodes` contradict each other, because `needs` asks \
+                     for only {count} of the {size} nodes of `{name}`. Remove one of the two calls."
+                ));
+            }
+        }
+        self.check_service_faults()
+    }
+
+    /// Fails if the only service is a store, and `service_faults` names a fault that a store does not have.
+    pub(crate) fn check_service_faults(&self) -> Result<(), String> {
+        let service_count = self.node_kinds.0.iter().filter(|kind| kind.is_service).count();
+        if !self.has_store || service_count > 1 {
+            return Ok(());
+        }
+        for class in self.service_classes() {
+            if !store::faults::ALL.contains(class) {
+                let help = suggest_name(class, "its faults", store::faults::ALL);
+                return Err(format!(
+                    "a store has no fault `{class}`; {}",
+                    help.unwrap_or_default()
+                ));
+            }
+        }
+        Ok(())
+    }
+}
