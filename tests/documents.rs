@@ -1,8 +1,8 @@
 //! Runs the commands in the documents, and compares their output with the output shown there. Also checks that all
 //! files named in the documents exist.
 //!
-//! `INTERREGNUM_BLESS=1 cargo test --test command documents -- --include-ignored` replaces the output in the documents
-//! with the present one.
+//! `INTERREGNUM_BLESS=1 cargo test --workspace --test command documents -- --include-ignored` replaces the output in
+//! the documents with the present one.
 
 use crate::support::MemoryStream;
 use interregnum::{Exit, Io, Program, builtin, run_program_with_args};
@@ -83,16 +83,20 @@ fn the_comparisons_are_current() {
     check_output(COMPARISONS);
 }
 
+/// `.ci/run` runs all files in `scenarios`, so it is enough that the named scenarios are among them.
 #[test]
-fn scenarios_show_the_elements_of_the_patents() {
+fn each_element_of_the_patents_has_a_scenario() {
     let text = read(PATENTS);
     let rows = text.lines().filter(|line| line.starts_with("| ") && line.contains('`'));
     let scenarios = rows.map(|row| row.split('`').nth(3).expect(row)).map(str::to_owned);
     let scenarios: Vec<_> = scenarios.collect();
     assert!(scenarios.len() >= 23, "{scenarios:?}");
-    let run = ["interregnum", "run", "--quiet"].map(str::to_owned);
-    let (exit, output) = interregnum(&[run.as_slice(), &scenarios].concat());
-    assert_eq!(exit, Exit::Passed, "{output}");
+    let list = ["interregnum", "scenario", "list", "scenarios", "--format", "json"];
+    let (exit, listed) = interregnum(&list.map(str::to_owned));
+    assert_eq!(exit, Exit::Passed, "{listed}");
+    for scenario in scenarios {
+        assert!(listed.contains(&format!("\"{scenario}\"")), "{scenario} is not a scenario");
+    }
 }
 
 #[test]
@@ -247,6 +251,7 @@ fn essential_words(line: &str) -> Vec<String> {
 fn files_named_in_the_documents_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folders = [
+        "assertions/",
         "core/",
         "sim/",
         "systems/",

@@ -1,7 +1,7 @@
 //! Runs the commands in the examples for long campaigns on one or many machines, for two seconds each.
 #![cfg(unix)]
 
-use crate::fixtures::{Folder, failing};
+use crate::fixtures::{FAILS_EARLY, Folder, failing};
 use crate::process::{self, Ended};
 use std::collections::BTreeSet;
 use std::fs;
@@ -36,8 +36,7 @@ fi
 
 /// Creates a folder with the command, a scenario with a planted bug, and the replacements for other commands.
 fn example_folder() -> Folder {
-    let planted = include_str!("../scenarios/audit/paxos-lease/own-lease-is-open.json");
-    let folder = Folder::with("scenarios/planted.json", failing(planted));
+    let folder = Folder::with("scenarios/planted.json", failing(FAILS_EARLY));
     let bin = folder.join("bin");
     fs::create_dir(&bin).unwrap();
     symlink(env!("CARGO_BIN_EXE_interregnum"), bin.join("interregnum")).unwrap();
@@ -113,7 +112,7 @@ fn script_of(page: &str, name: &str) -> String {
 #[ignore = "needs jq"]
 fn the_example_workflow_opens_one_issue_for_each_bug() {
     let folder = example_folder();
-    let second = include_str!("../scenarios/audit/paxos-lease/amnesiac-asks.json");
+    let second = include_str!("../scenarios/audit/paxos-lease/minority-quorum.json");
     folder.write("scenarios/second.json", failing(second));
     let workflow = include_str!("../docs/examples/fuzz.yml");
     let run_step = |name: &str, run: &str| {

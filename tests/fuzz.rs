@@ -1,7 +1,7 @@
 //! Tests of campaigns: they continue after a crash, store findings at once, and never change other files.
 #![cfg(unix)]
 
-use crate::fixtures::{ENDLESS, Folder, PLANTED, SHORT, failing, json_of, read_files};
+use crate::fixtures::{ENDLESS, FAILS_EARLY, Folder, SHORT, failing, json_of, read_files};
 use crate::process::{self, Ended, wait_for};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, ScenarioProgress, Shard};
@@ -14,11 +14,12 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Returns a folder with two scenarios that do not expect their planted bugs.
+/// Returns a folder with two scenarios that do not expect their planted bugs. Both fail after few events, because a
+/// campaign spends most of its time on reductions. The one of Paxos fails in more than one way.
 fn failing_scenarios() -> Folder {
-    let lease = include_str!("../scenarios/audit/paxos-lease/own-lease-is-open.json");
-    let folder = Folder::with("found/paxos.json", failing(PLANTED));
-    folder.write("found/lease.json", failing(lease));
+    let paxos = include_str!("../scenarios/audit/paxos/leads-one-promise-short.json");
+    let folder = Folder::with("found/paxos.json", failing(paxos));
+    folder.write("found/lease.json", failing(FAILS_EARLY));
     folder
 }
 
@@ -44,14 +45,17 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
     files
 }
 
-/// Runs a campaign repeatedly, and ends each process with a signal. Returns the number of interrupted processes.
-fn run_with_signals(folder: &Folder, args: &str, kills: u64) -> u64 {
+/// Runs a campaign repeatedly, and ends each process with a signal. `whole_time` is the time that the campaign takes
+/// with one thread. Returns the number of interrupted processes.
+fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duration) -> u64 {
+    // On average, all processes together get a quarter of that time, so the campaign outlasts them on any computer.
+    let longest_life = whole_time / u32::try_from(2 * kills).unwrap();
     let (mut random, mut killed) = (kills, 0);
     while killed < kills {
         let mut child = folder.command(args).stdout(Stdio::null()).spawn().unwrap();
         random =
             random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        std::thread::sleep(Duration::from_millis(random >> 55));
+        std::thread::sleep(longest_life * u32::try_from(random >> 55).unwrap() / 512);
         if child.try_wait().unwrap().is_some() {
             break;
         }
@@ -70,14 +74,16 @@ fn a_campaign_survives_being_killed() {
     let folder = failing_scenarios();
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(8, |kills| kills.parse().unwrap());
     let args = format!("fuzz found --seeds {} --quiet --format json", kills * 10);
+    let began = Instant::now();
     let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));
+    let whole_time = began.elapsed();
     assert_eq!(exit, Some(1), "{error}");
     let document = json_of(&text);
     assert_eq!(document["seeds"], kills * 20);
     assert!(document["findings"].as_array().unwrap().len() >= 2, "{text}");
 
     let resumed = format!("{args} --out killed --resume --jobs 2");
-    let killed = run_with_signals(&folder, &resumed, kills);
+    let killed = run_with_signals(&folder, &resumed, kills, whole_time);
     assert!(killed > kills / 2, "the campaign was complete after {killed} signals");
     let (exit, _, error) = folder.run(&resumed);
     assert_eq!(exit, Some(1), "{error}");
@@ -497,9 +503,9 @@ fn the_page_of_a_campaign_links_to_its_findings() {
             let link = format!("findings/{}/index.html", finding["id"].as_str().unwrap());
             // One link in the table, and one for each scenario with this finding.
             assert!(page.matches(&link).count() > night + 1, "{link}");
-            let smallest = link.replace("index.html", "smallest.json: ");
-            let pasted = text.lines().find(|line| line.contains(&smallest)).unwrap();
-            let path = pasted.trim().split(':').next().unwrap();
+            let smallest = link.replace("index.html", "smallest.json");
+            let mut line_starts = text.lines().filter_map(|line| line.trim().split_once(": "));
+            let (path, _) = line_starts.find(|(start, _)| start.ends_with(&smallest)).unwrap();
             assert!(folder.join(path).is_file(), "{path}");
         }
         assert!(

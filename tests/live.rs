@@ -240,7 +240,7 @@ fn wrong_clocks_and_paused_leaders_do_not_give_two_leaders() {
     assert_eq!(event_count(&results, "paused"), paused_count, "{results:#}");
 }
 
-/// Planted bugs, and the property that catches each on real computers. Normal runs try only the first three.
+/// Planted bugs, and the property that catches each on real computers. Normal runs try only the first of each system.
 const PLANTED: [(&str, &str); 11] = [
     ("paxos/promise-not-durable", "A1"),
     ("paxos-lease/minority-quorum", "L2"),
@@ -256,10 +256,28 @@ const PLANTED: [(&str, &str); 11] = [
 ];
 
 #[test]
-fn planted_bugs_are_caught_by_their_properties() {
-    let bugs = if crash_count() > 5 { &PLANTED[..] } else { &PLANTED[..3] };
+fn planted_bugs_of_paxos_are_caught_by_their_properties() {
+    assert_planted_bugs_are_caught("paxos");
+}
+
+#[test]
+fn planted_bugs_of_the_lease_are_caught_by_their_properties() {
+    assert_planted_bugs_are_caught("paxos-lease");
+}
+
+#[test]
+fn planted_bugs_of_the_register_are_caught_by_their_properties() {
+    assert_planted_bugs_are_caught("register");
+}
+
+fn assert_planted_bugs_are_caught(system: &str) {
+    let mut bugs = PLANTED.to_vec();
+    bugs.retain(|(bug, _)| bug.split('/').next() == Some(system));
+    assert!(!bugs.is_empty(), "{system}");
+    if crash_count() <= 5 {
+        bugs.truncate(1);
+    }
     for (bug, property) in bugs {
-        let system = bug.split('/').next().unwrap();
         let settings =
             if system == "paxos-lease" { r#""settings": { "grant": "1s" },"# } else { "" };
         let expect = format!(
@@ -273,7 +291,7 @@ fn planted_bugs_are_caught_by_their_properties() {
         let mut runs = std::iter::repeat_with(run).take(5);
         let (exit, results) = runs.find(|(_, results)| !is_overtaken(results)).expect(bug);
         assert_eq!(exit, Some(0), "{bug}: {:#}", results["runs"][0]["reasons"]);
-        assert_eq!(results["runs"][0]["violation"]["invariant"], *property, "{bug}");
+        assert_eq!(results["runs"][0]["violation"]["invariant"], property, "{bug}");
     }
 }
 

@@ -57,8 +57,7 @@ fn the_search_for_a_seed_ends() {
 
 #[test]
 fn an_outdated_history_is_searched_again() {
-    let mut fields =
-        json_of(include_str!("../scenarios/audit/explore/election/held-from-answer.json"));
+    let mut fields = json_of(include_str!("../scenarios/audit/explore/election/no-fencing.json"));
     fields["choices"] = json!([{ "what": { "deliver": 60_000 } }]);
     assert_ends(&folder_with(fields), "run a.json", 0, "a new search");
 }

@@ -40,15 +40,24 @@ fn search_within(processors: u8, bounds: Value, reductions: Reductions) -> Searc
 
 #[test]
 fn reductions_do_not_change_decisions() {
-    let [none, single @ ..] = Reductions::FOR_COMPARISON;
-    for (processors, crashes, fewer_reductions) in [(1, 1, &[none][..]), (2, 0, &single[..])] {
-        let reduced = search(processors, crashes, Reductions::ALL);
-        assert!(reduced.complete && reduced.decided.len() > 2);
-        for reductions in fewer_reductions {
-            let larger = search(processors, crashes, *reductions);
-            assert!(larger.complete && larger.states >= reduced.states, "{reductions:?}");
-            assert_eq!(larger.decided, reduced.decided, "{reductions:?}");
-        }
+    assert_same_decisions(1, 1, &Reductions::FOR_COMPARISON);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn reductions_do_not_change_the_decisions_of_two_processors() {
+    let [_, single @ ..] = Reductions::FOR_COMPARISON;
+    assert_same_decisions(2, 0, &single);
+}
+
+/// Requires that searches with these fewer reductions reach the same decisions as a search with all reductions.
+fn assert_same_decisions(processors: u8, crashes: u8, fewer_reductions: &[Reductions]) {
+    let reduced = search(processors, crashes, Reductions::ALL);
+    assert!(reduced.complete && reduced.decided.len() > 2);
+    for reductions in fewer_reductions {
+        let larger = search(processors, crashes, *reductions);
+        assert!(larger.complete && larger.states >= reduced.states, "{reductions:?}");
+        assert_eq!(larger.decided, reduced.decided, "{reductions:?}");
     }
 }
 

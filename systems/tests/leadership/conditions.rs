@@ -34,10 +34,21 @@ fn renewals_leave_room_for_requests_in_a_window_of_one() {
 
 #[test]
 fn requests_leave_room_for_renewals_in_a_window_of_one() {
+    assert_no_session_expires_behind_requests(6, 4);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn the_requests_of_many_users_leave_room_for_renewals_in_a_window_of_one() {
+    assert_no_session_expires_behind_requests(30, 20);
+}
+
+/// Runs users that ask for more changes than the slow log can order.
+fn assert_no_session_expires_behind_requests(roles: u32, users: u32) {
     let fields = json!({
         "cluster": { "nodes": 3 },
         "settings": { "log": { "window": 1 } },
-        "workload": { "roles": 30, "users": 20, "pause": "5s", "leaves": "50%" },
+        "workload": { "roles": roles, "users": users, "pause": "5s", "leaves": "50%" },
         "disks": { "sync": constant("1s") },
         "network": { "delay": constant("100ms") },
         "duration": "100s",

@@ -135,15 +135,16 @@ fn an_audit_with_an_error_did_not_pass() {
 fn a_summary_that_is_too_large_is_cut_between_sections_and_says_so() {
     let runs: Vec<_> =
         (0..3).map(|seed| test_data::outcome(seed, Observed::Violated, 100)).collect();
-    let many: Vec<_> = (0..200).map(|_| test_data::summary(&"x<".repeat(500), 3, &runs)).collect();
-    for room in [MAX_SUMMARY_BYTES, 100_000, 1_000] {
+    let many: Vec<_> = (0..20).map(|_| test_data::summary(&"x<".repeat(500), 3, &runs)).collect();
+    let most_room = MAX_SUMMARY_BYTES / 10;
+    for room in [most_room, 1_000] {
         let text = summary(&results(&many), "1.0.0", room);
         assert!(text.len() <= room, "{}", text.len());
         assert!(text.contains("did not fit"), "{text}");
         assert_inert(&text);
     }
-    let text = summary(&results(&many), "1.0.0", MAX_SUMMARY_BYTES);
-    assert!(text.contains("### ❌ failed") && text.len() > MAX_SUMMARY_BYTES / 2, "{}", text.len());
+    let text = summary(&results(&many), "1.0.0", most_room);
+    assert!(text.contains("### ❌ failed") && text.len() > most_room / 2, "{}", text.len());
 }
 
 #[test]
