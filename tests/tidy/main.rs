@@ -12,6 +12,7 @@ mod lints;
 mod probes;
 mod protocol_names;
 mod scenarios;
+mod shared_build;
 mod source;
 mod tree;
 
