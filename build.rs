@@ -15,6 +15,7 @@ fn main() -> io::Result<()> {
         "Cargo.toml",
         "Cargo.lock",
         "src",
+        "assertions",
         "core",
         "sim",
         "systems",
