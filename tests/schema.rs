@@ -3,14 +3,14 @@
 
 use interregnum_sim::registry::scenario_schema;
 
-/// To update the file, run `SNAPSHOTS=overwrite cargo test --test command schema`.
+/// To update the file, run `SNAPSHOTS=overwrite cargo test --workspace --test command schema`.
 #[test]
 fn the_committed_schema_is_current() {
     let printed = format!("{:#}\n", scenario_schema(&interregnum::builtin()));
     snapbox::assert_data_eq!(printed, snapbox::file!["../scenarios/scenario.schema.json"].raw());
 }
 
-/// To update the files, run `SNAPSHOTS=overwrite cargo test --test command schema`.
+/// To update the files, run `SNAPSHOTS=overwrite cargo test --workspace --test command schema`.
 #[test]
 fn the_committed_schemas_of_results_are_current() {
     let printed = |schema: schemars::Schema| format!("{:#}\n", schema.as_value());

@@ -1,5 +1,6 @@
-//! Compares the output of the command with recorded transcripts. To update them, run `cargo build --example toy &&
-//! TRYCMD=overwrite cargo test --test command transcripts`, and review the changes.
+//! Compares the output of the command with recorded transcripts. To update them, run
+//! `cargo build --workspace --example toy && TRYCMD=overwrite cargo test --workspace --test command transcripts`, and
+//! review the changes.
 
 #[test]
 fn the_output_matches_the_transcripts() {

@@ -1,7 +1,7 @@
 //! Scripted interactions. Each file contains blocks of commands. The effects of a block follow below a line of
 //! dashes, in order.
 //!
-//! `INTERREGNUM_BLESS=1 cargo test -p interregnum-core-tests` rewrites the effects. Review the changes as a
+//! `INTERREGNUM_BLESS=1 cargo test --workspace --test machines` rewrites the effects. Review the changes as a
 //! diff.
 
 use super::{Cluster, cluster};
