@@ -1,5 +1,5 @@
-//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the release with fixed members, and `REGENT_WITH_MEMBERS` that of
-//! the first one that could change them.
+//! A rolling upgrade. `REGENT_PREVIOUS` names the command of the release with fixed members, `REGENT_WITH_MEMBERS` that of
+//! the first one that could change them, and `REGENT_WITH_COUNTS` that of the first one whose files have counts.
 
 use crate::replacements::replace_under_kills;
 use crate::support::{Cluster, REGENT, ROLE, is_running, number_in};
@@ -84,6 +84,13 @@ fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded()
         cluster.serve(0, &[]);
         cluster.next_epoch(0);
     }
+}
+
+#[test]
+#[ignore = "needs REGENT_PREVIOUS"]
+fn files_with_counts_stay_valid_while_all_services_are_upgraded() {
+    let previous = env::var("REGENT_WITH_COUNTS").expect("REGENT_WITH_COUNTS is not set");
+    replace_all_services(Path::new(&previous), true);
 }
 
 #[test]
