@@ -60,11 +60,9 @@ impl Machine for Voter {
 fn one_leader_per_term() {
     Simulation::<Voter>::new(3, |_, nodes| nodes)
         .invariant("one leader per term", BTreeMap::new(), |leaders, cluster| {
-            let mut leading = cluster.nodes().filter(|(_, voter)| voter.leads);
-            let is_unique = leading
-                .all(|(node, voter)| *leaders.entry(*voter.term.value()).or_insert(node) == node);
-            // Until a node has led, the property does not apply.
-            (!leaders.is_empty()).then_some(is_unique)
+            let mut leading = cluster.nodes().filter(|(_, voter)| voter.leads).peekable();
+            leading.peek()?;
+            Some(leading.all(|(node, it)| *leaders.entry(*it.term.value()).or_insert(node) == node))
         })
         .eventually("a leader exists", Span::secs(5), |cluster| cluster.any(|voter| voter.leads))
         .planted_bugs(["votes-early", "counts-old-votes"])

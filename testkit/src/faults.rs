@@ -74,7 +74,8 @@ impl<M: Machine> Simulation<M> {
     /// faults of clocks.
     ///
     /// `change` is called at once, with the scenario of the calls so far. The fields that it changes keep their values,
-    /// whatever is called later. If another method sets one of them to a different value, the test fails.
+    /// whatever is called later. If another method sets one of them to a different value, the test fails. To assign the
+    /// value that a field has at that moment changes nothing, so a later call can still change that field.
     pub fn scenario(mut self, change: impl FnOnce(&mut Scenario)) -> Self {
         let present = self.draft();
         self.requests.edit(&present, change);

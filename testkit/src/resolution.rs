@@ -26,18 +26,6 @@ pub(crate) struct Resolved {
     pub(crate) target_words: &'static [&'static str],
 }
 
-impl Resolved {
-    /// Returns true if the test's own faults can lose a write that was not synced.
-    pub(crate) fn can_lose_power(&self) -> bool {
-        let Ok(scenario) = &self.scenario else { return false };
-        let is_listed = scenario.faults.iter().any(|fault| fault.power_loss.is_some());
-        let is_random = scenario.chaos.as_ref().is_some_and(|chaos| {
-            chaos.kinds.as_deref().unwrap_or(self.fault_kinds).contains(&ChaosKind::PowerLoss)
-        });
-        is_listed || is_random
-    }
-}
-
 impl<M: Machine> Simulation<M> {
     pub(crate) fn resolved(&self) -> &Resolved {
         self.resolved.get_or_init(|| Resolved {
@@ -47,6 +35,16 @@ impl<M: Machine> Simulation<M> {
             classes: [&[MessageFilter::OLD_REPLIES], self.service_classes()].concat().leak(),
             target_words: Vec::leak(self.all_target_words().collect()),
         })
+    }
+
+    /// Returns true if a run of `scenario` belongs to a test with random power failures. A reduced scenario lists its faults
+    /// and has a seed, and must be judged like the run from which it was made.
+    pub(crate) fn can_lose_power(&self, scenario: &Scenario) -> bool {
+        let resolved = self.resolved();
+        let stands_alone = self.scenario_file.is_some() && scenario.seed.is_none();
+        let source = if stands_alone { Some(scenario) } else { resolved.scenario.as_ref().ok() };
+        let Some(chaos) = source.and_then(|source| source.chaos.as_ref()) else { return false };
+        chaos.kinds.as_deref().unwrap_or(resolved.fault_kinds).contains(&ChaosKind::PowerLoss)
     }
 
     pub(crate) fn draft(&self) -> Draft {

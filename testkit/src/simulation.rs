@@ -13,7 +13,7 @@ use interregnum_sim::check::{
 };
 use interregnum_sim::cluster::OperatingSystem;
 use interregnum_sim::scenario::{MemberChange, suggest_name};
-use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
+use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Setup, Workload};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::path::PathBuf;
@@ -22,8 +22,8 @@ use std::sync::{Arc, OnceLock};
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
-/// Makes a check for a run with this number of clients.
-type NewCheck<M> = Box<dyn Fn(&Simulation<M>, u32) -> Box<dyn Check<M>> + Send + Sync>;
+type NewCheck<M> =
+    Box<dyn Fn(&Simulation<M>, &Setup<'_, Simulation<M>>) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
 type Role<M> = (&'static str, fn(&M) -> bool);
 
@@ -92,7 +92,7 @@ pub struct Turn {
 ///
 /// The methods can be called in any order. If two different methods contradict each other, the test fails and names both.
 /// A second call of the same method replaces its value, or adds to its list. Kinds of nodes are numbered in the order of
-/// their calls.
+/// their calls, and the closure of [`Self::scenario`] sees only the calls before it.
 ///
 /// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
 ///
@@ -305,8 +305,8 @@ impl<M: Machine> Simulation<M> {
             Invariant,
             name,
             demand,
-            move |property, own, _| {
-                let can_lose_power = own.resolved().can_lose_power();
+            move |property, own, setup| {
+                let can_lose_power = own.can_lose_power(setup.scenario);
                 Box::new(StateInvariant::new(
                     property,
                     memory.clone(),
@@ -390,8 +390,8 @@ impl<M: Machine> Simulation<M> {
     pub fn serves_all_within(mut self, within: Span) -> Self {
         self.calm_bound = self.calm_bound.max(within);
         let name = "all clients are served";
-        self.with_property(Liveness, name, "after the faults", move |property, _, client_count| {
-            Box::new(ClientsServed::new(property, within).each_of(client_count))
+        self.with_property(Liveness, name, "after the faults", move |property, own, setup| {
+            Box::new(ClientsServed::new(property, within).each_of(own.client_count(setup)))
         })
     }
 
@@ -456,10 +456,13 @@ impl<M: Machine> Simulation<M> {
         kind: PropertyKind,
         name: &str,
         demand: &'static str,
-        new_check: impl Fn(&'static Property, &Self, u32) -> Box<dyn Check<M>> + Send + Sync + 'static,
+        new_check: impl Fn(&'static Property, &Self, &Setup<'_, Self>) -> Box<dyn Check<M>>
+        + Send
+        + Sync
+        + 'static,
     ) -> Self {
         let property = Property::interned(kind, name, demand, demand);
-        self.checks.push(Box::new(move |own, client_count| new_check(property, own, client_count)));
+        self.checks.push(Box::new(move |own, setup| new_check(property, own, setup)));
         self.declare(property)
     }
 }

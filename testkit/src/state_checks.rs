@@ -42,7 +42,7 @@ impl<'a, M: Machine> Cluster<'a, M> {
     ///
     /// A crash can fall between two effects of a step. If the node has sent or written something by then, invariants are
     /// called once more, and the node is still among [`Self::nodes`]. There is one exception: if the crash has dropped a
-    /// write, and the test has no power failures, only this method returns the node.
+    /// write, and the test has no random power failures, only this method returns the node.
     #[must_use]
     pub fn crashed(self) -> Option<(NodeId, &'a M)> {
         let node = self.crashed?;
@@ -172,7 +172,7 @@ where
 
     fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, M>, report: &mut Report) {
         let mut visible = view.nodes();
-        // To a later life, a dropped write looks like one that a power failure has lost. If the test has no power
+        // To a later life, a dropped write looks like one that a power failure has lost. Without random power
         // failures, an invariant may assume that each write in a state that it sees will last.
         if step.has_dropped_write && !self.can_lose_power {
             visible.remove(step.process.node);

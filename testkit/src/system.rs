@@ -131,9 +131,8 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
-        let client_count = self.client_count(setup);
         let mut checks: Vec<_> =
-            self.checks.iter().map(|new_check| new_check(self, client_count)).collect();
+            self.checks.iter().map(|new_check| new_check(self, setup)).collect();
         checks.push(Box::new(Declared {
             properties: self.properties.clone(),
             calm_time: self.min_calm_time(),
@@ -219,7 +218,7 @@ impl<M: Machine> Simulation<M> {
         Span::millis(if System::service_faults(self).is_empty() { 500 } else { 2100 })
     }
 
-    fn client_count(&self, setup: &Setup<'_, Self>) -> u32 {
+    pub(crate) fn client_count(&self, setup: &Setup<'_, Self>) -> u32 {
         if let Some(new_workload) = &self.custom_workload {
             new_workload().clients()
         } else if self.local_clients.is_some() {

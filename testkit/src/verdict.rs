@@ -100,7 +100,7 @@ impl<M: Machine> Simulation<M> {
     fn run_test(mut self, budget: Budget) -> Result<(), String> {
         let scenario = self.resolved().scenario.clone()?;
         let requests = std::mem::take(&mut self.requests);
-        let file = self.scenario_file.take();
+        let file = self.scenario_file.clone();
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);
         let registry = Registry::new().with(register(self));

@@ -1,5 +1,5 @@
 //! The calls of `interregnum-assertions` from code inside a machine. Such code has no `Context`, so its calls wait in the
-//! thread until the step ends.
+//! thread until the machine's next effect, or the end of its step.
 
 use interregnum_assertions::{Connection, Simulator};
 use interregnum_core::{Assertion, Host, Machine};
@@ -7,6 +7,8 @@ use std::cell::{Cell, RefCell};
 
 thread_local! {
     static PLANTED_BUG: Cell<Option<&'static str>> = const { Cell::new(None) };
+    /// True while the machine's effect is carried out. Checks run meanwhile, and their calls are not the machine's.
+    static IS_SUSPENDED: Cell<bool> = const { Cell::new(false) };
     /// Most steps make no call. This flag is cheaper to read than `CALLS`, which has a destructor.
     static HAS_CALLS: Cell<bool> = const { Cell::new(false) };
     static CALLS: RefCell<Vec<Call>> = const { RefCell::new(Vec::new()) };
@@ -29,7 +31,7 @@ impl Simulator for Recorder {
     }
 
     fn has_bug(&self, name: &'static str) -> bool {
-        let is_planted = PLANTED_BUG.get() == Some(name);
+        let is_planted = !IS_SUSPENDED.get() && PLANTED_BUG.get() == Some(name);
         if is_planted {
             record(Call::Bug(name));
         }
@@ -38,6 +40,9 @@ impl Simulator for Recorder {
 }
 
 fn record(call: Call) {
+    if IS_SUSPENDED.get() {
+        return;
+    }
     let is_first = !HAS_CALLS.replace(true);
     CALLS.with_borrow_mut(|calls| {
         if is_first {
@@ -58,6 +63,7 @@ impl LibraryAssertions {
     pub(super) fn begin(planted_bug: Option<(&'static str, u64)>) -> Self {
         PLANTED_BUG.set(planted_bug.map(|(name, _)| name));
         HAS_CALLS.set(false);
+        IS_SUSPENDED.set(false);
         Self { _connection: Connection::to(&Recorder) }
     }
 
@@ -69,8 +75,23 @@ impl LibraryAssertions {
     }
 }
 
+/// Passes on the calls so far, because the machine emits an effect. Further calls are ignored until [`resume`].
+#[inline(always)]
+pub(super) fn suspend<M: Machine>(host: &mut impl Host<M>) {
+    if HAS_CALLS.get() {
+        pass_calls(host);
+    }
+    IS_SUSPENDED.set(true);
+}
+
+#[inline(always)]
+pub(super) fn resume() {
+    IS_SUSPENDED.set(false);
+}
+
 #[cold]
 fn pass_calls<M: Machine>(host: &mut impl Host<M>) {
+    HAS_CALLS.set(false);
     for call in CALLS.take() {
         match call {
             Call::Assert(kind, name, is_true) => host.assert(kind, name, is_true),

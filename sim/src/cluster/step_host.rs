@@ -2,7 +2,7 @@
 
 use super::process::EffectHandling;
 use super::slab::fill;
-use super::{Cluster, Driver, MessageInFlight, ReachedAssertion};
+use super::{Cluster, Driver, MessageInFlight, ReachedAssertion, library_assertions};
 use interregnum_core::{
     Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, Preview, ProcessId,
     RecordRange, Span, Volume, WallTime,
@@ -90,7 +90,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         } else {
             self.cluster.emit_interruptible(self.process_index, effect, self.driver);
         }
-        self.cluster.is_performing = false;
+        self.end_effect();
     }
 
     /// Avoids building an [`Effect`], which saves 2 % of the instructions of steady `paxos`.
@@ -105,7 +105,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             fill(place, MessageInFlight { envelope, message });
             self.driver.schedule_message(key, after);
         }
-        self.cluster.is_performing = false;
+        self.end_effect();
     }
 
     /// Together with `emit_sync`, saves another 2 %.
@@ -115,7 +115,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             return self.emit(Effect::Write { at, records: RecordRange::One(record) });
         }
         self.cluster.write(self.process_index, at, record, self.driver);
-        self.cluster.is_performing = false;
+        self.end_effect();
     }
 
     fn emit_sync(&mut self, volume: Volume, ticket: M::Ticket) {
@@ -123,15 +123,21 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             return self.emit(Effect::Sync { volume, ticket });
         }
         self.cluster.begin_sync(self.process_index, volume, ticket, self.driver);
-        self.cluster.is_performing = false;
+        self.end_effect();
     }
 }
 
-impl<M: Machine, D> StepHost<'_, M, D> {
+impl<M: Machine, D: Driver<M>> StepHost<'_, M, D> {
     /// Begins an effect, so that a panic is not attributed to the machine. Returns true if no fault may interrupt the
     /// step.
     fn begin_effect(&mut self) -> bool {
+        library_assertions::suspend(self);
         self.cluster.is_performing = true;
         self.cluster.processes[self.process_index].effect_handling == EffectHandling::Perform
+    }
+
+    fn end_effect(&mut self) {
+        self.cluster.is_performing = false;
+        library_assertions::resume();
     }
 }

@@ -76,11 +76,10 @@ fn a_state_with_a_dropped_write_is_shown_only_if_power_can_fail() {
         storage.is_ready().then(|| std::mem::replace(highest, *storage.value()) <= *highest)
     };
     granting(script).needs_all_nodes().invariant("stays", 0, value_stays).assert_holds(0..5);
-    let later_power_failure = Fault::power_loss(0.into()).at(Span::millis(1900));
     granting(script)
-        .faults([later_power_failure])
+        .random_faults([ChaosKind::PowerLoss])
         .invariant("only grants arrive", false, was_granted)
-        .assert_holds(0..5);
+        .assert_holds(0..20);
 }
 
 #[test]
@@ -92,6 +91,22 @@ fn code_without_a_context_can_assert_and_have_planted_bugs() {
     let test = || simulation(1, script).sometimes("three").always("counts right");
     test().planted_bugs(["miscounts"]).assert_holds(0..10);
     failure(simulation(1, |_, _, _| always(false, "no")), 0..1, &["`always: no` violated"]);
+    let asserts_and_crashes = granting(|node, input, cx| {
+        always(cx.me().node.0 == 1 || cx.life() > Life(1) || node.number != 3, "may grant");
+        grant(node, &input, cx);
+    });
+    failure(asserts_and_crashes, 0..1, &["`always: may grant` violated"]);
+    // A property is no node, so it gets the right answer from code that it shares with one.
+    let answers: Script = |_, input, cx| {
+        if let Input::Call { id, .. } = input {
+            cx.reply(id, has_bug("lies").into());
+        }
+    };
+    simulation(1, answers)
+        .clients(1, |_| ())
+        .reply_invariant("right", (), |(), (), reply| *reply == u64::from(has_bug("lies")))
+        .planted_bugs(["lies"])
+        .assert_holds(0..10);
     // The test's own thread is no node.
     always(false, "outside");
     assert!(!has_bug("miscounts"));
