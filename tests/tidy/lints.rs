@@ -23,7 +23,8 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let inherited = Value::Table(toml::toml! { workspace = true });
     let mut with_unsafe = shared.clone();
     with_unsafe["rust"]["unsafe_code"] = "deny".into();
-    let others = rust_files_under("tokio").filter(|file| file.path != "tokio/src/c_library.rs");
+    let may_be_unsafe = ["tokio/src/c_library/mod.rs", "tokio/tests/programs/escapes.rs"];
+    let others = rust_files_under("tokio").filter(|file| !may_be_unsafe.contains(&&*file.path));
     let mut problems = search(others, |line| has_word(line, "unsafe_code"));
     for File { path, .. } in files().iter().filter(|file| file.path.ends_with("Cargo.toml")) {
         let manifest = table(path);

@@ -1,13 +1,14 @@
 //! Gives each run a new thread, because `HashMap` and `rand` keep their seeds in the thread. The old one watches it.
 
+use crate::c_library::processes::end_with;
+use crate::c_library::signals::watch_fatal_signals;
+use crate::c_library::threads::lend_to_new_thread;
 use crate::net::packet::{Content, Packet};
-use crate::world::{self, Failure};
-use interregnum_core::{Life, NodeId};
+use crate::run::{self, Cleanup, Run};
+use crate::{cleanup, logs, panics, world};
+use interregnum_core::Life;
 use interregnum_sim::cluster::OperatingSystem;
-use interregnum_sim::run::panics::with_silent_panics;
-use std::io::Write as _;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::Duration;
 use std::{env, panic, thread};
@@ -16,76 +17,81 @@ use std::{env, panic, thread};
 const STACK_BYTES: usize = 8 << 20;
 const DEFAULT_STEP_SECONDS: u64 = 30;
 
-thread_local! {
-    /// The number of steps times 256. During a step, the lowest byte is the number of its node plus 1.
-    static PROGRESS: Arc<AtomicU64> = Arc::default();
-}
-
-/// Ends a step when it is dropped.
-pub(crate) struct WatchedStep;
-
-pub(crate) fn begin_step(node: NodeId) -> WatchedStep {
-    PROGRESS.with(|count| count.store(count.load(Relaxed) + 1 + u64::from(node.0), Relaxed));
-    WatchedStep
-}
-
-impl Drop for WatchedStep {
-    fn drop(&mut self) {
-        PROGRESS.with(|count| count.store((count.load(Relaxed) | 255) + 1, Relaxed));
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Linux {
     test: String,
     rehearsal: Once,
+    /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
+    runs_destructors: AtomicBool,
 }
 
 impl Linux {
     pub(crate) fn new() -> Self {
-        Self { test: thread::current().name().unwrap_or("main").to_owned(), rehearsal: Once::new() }
+        Self {
+            test: thread::current().name().unwrap_or("main").to_owned(),
+            rehearsal: Once::new(),
+            runs_destructors: AtomicBool::new(true),
+        }
     }
 
-    fn in_new_thread(&self, seed: u64, run: impl FnOnce() + Send) {
-        let (sender, receiver) = channel();
+    fn in_new_thread(&self, seed: u64, work: impl FnOnce() + Send) {
+        let run = Run::new(self.replay_lines(seed));
+        let own_run = Arc::clone(&run);
         let work = move || {
-            sender.send(PROGRESS.with(Arc::clone)).expect("the old thread waits");
+            run::replace(Some(own_run));
             world::RUN_SEED.set(Some(seed));
-            tracing::dispatcher::with_default(crate::logs::dispatch(), run);
+            logs::subscribe_thread();
+            work();
         };
-        thread::scope(|scope| {
-            let new = thread::Builder::new()
-                .stack_size(STACK_BYTES)
-                .spawn_scoped(scope, work)
-                .expect("a thread starts");
-            let (progress, mut last, mut seconds) = (receiver.recv().unwrap_or_default(), 0, 0);
-            while matches!(
-                receiver.recv_timeout(Duration::from_secs(1)),
-                Err(RecvTimeoutError::Timeout)
-            ) {
-                let is_stuck =
-                    std::mem::replace(&mut last, progress.load(Relaxed)) == last && last % 256 > 0;
-                seconds = if is_stuck { seconds + 1 } else { 0 };
-                let limit =
-                    env::var("INTERREGNUM_STEP_SECONDS").ok().and_then(|text| text.parse().ok());
-                if is_stuck && seconds >= limit.unwrap_or(DEFAULT_STEP_SECONDS) {
-                    self.give_up(seed, last % 256 - 1, seconds);
-                }
-            }
-            new.join().unwrap_or_else(|panic| panic::resume_unwind(panic));
-        });
+        let runs_destructors = self.runs_destructors.load(Ordering::Relaxed);
+        let clean_up = move || cleanup::end_run(runs_destructors);
+        let builder = thread::Builder::new().stack_size(STACK_BYTES);
+        let result = lend_to_new_thread(builder, work, clean_up, watch_steps(&run));
+        if run.wait_for_cleanup(Duration::from_secs(step_seconds())) != Some(Cleanup::Complete) {
+            self.runs_destructors.store(false, Ordering::Relaxed);
+        }
+        if let Err(panic) = result {
+            panic::resume_unwind(panic);
+        }
     }
 
-    /// Nothing but the end of the process stops a thread.
-    fn give_up(&self, seed: u64, node: u64, seconds: u64) -> ! {
-        let text = format!(
-            "error: a task of n{node} has not yielded for {seconds} s of real time. It loops without `.await`, or blocks on a \
-             lock or a channel of `std` that only another task can release. INTERREGNUM_STEP_SECONDS sets this limit. To repeat it:\n\
-             INTERREGNUM_SEED={seed:#x} cargo test {}\n",
-            self.test
-        );
-        let _ = std::io::stderr().write_all(text.as_bytes());
-        std::process::exit(101)
+    fn replay_lines(&self, seed: u64) -> String {
+        let mut variables = format!("INTERREGNUM_SEED={seed:#x}");
+        for name in ["INTERREGNUM_BUG", "INTERREGNUM_SCENARIO"] {
+            if let Ok(value) = env::var(name) {
+                variables += &format!(" {name}='{}'", value.replace('\'', r"'\''"));
+            }
+        }
+        let test = &self.test;
+        format!(
+            "The test `{test}` was running seed {seed:#x}. To repeat it:\n{variables} cargo test {test}\n"
+        )
+    }
+}
+
+fn step_seconds() -> u64 {
+    let chosen = env::var("INTERREGNUM_STEP_SECONDS").ok().and_then(|text| text.parse().ok());
+    chosen.unwrap_or(DEFAULT_STEP_SECONDS)
+}
+
+/// Returns a function to call once a second. It ends the process if a step takes too long, because nothing else stops a thread.
+fn watch_steps(run: &Run) -> impl FnMut() {
+    let mut last = run.progress();
+    let mut seconds = 0;
+    move || {
+        let progress = run.progress();
+        seconds = if progress == last { seconds + 1 } else { 0 };
+        last = progress;
+        if let Some(node) = progress.node()
+            && seconds >= step_seconds()
+        {
+            let error = format!(
+                "a task of {node} has not yielded for {seconds} s of real time. It loops without `.await`, or it waits \
+                 for a lock that another task holds, or for a lock or condition in a `static`, which all nodes and runs \
+                 share. INTERREGNUM_STEP_SECONDS sets this limit."
+            );
+            end_with(&error, &run.replay);
+        }
     }
 }
 
@@ -99,8 +105,11 @@ impl OperatingSystem<Packet> for Linux {
     }
 
     fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {
-        static HOOK: Once = Once::new();
-        HOOK.call_once(watch_panics);
+        static HANDLERS: Once = Once::new();
+        HANDLERS.call_once(|| {
+            panics::install_hook();
+            watch_fatal_signals();
+        });
         // A `static` that builds a `HashMap` at its first use changes the order of all later ones in that run.
         // Its own order must not depend on the seed that happens to come first.
         let rehearse = || {
@@ -110,26 +119,4 @@ impl OperatingSystem<Packet> for Linux {
         self.rehearsal.call_once_force(|_| self.in_new_thread(seed, rehearse));
         self.in_new_thread(seed, run);
     }
-}
-
-/// Notes panics in the world, because tokio catches those of tasks. Its own `unhandled_panic` aborts the process if the
-/// destructors of the other tasks wake tasks.
-fn watch_panics() {
-    // The simulator's hook must not come in front of this one.
-    with_silent_panics(|| ());
-    let (previous, wants_backtrace) =
-        (panic::take_hook(), env::var("RUST_BACKTRACE").is_ok_and(|it| it != "0"));
-    panic::set_hook(Box::new(move |info| {
-        let in_node = world::try_with(|world| {
-            if world.failure.is_none() && !world.is_over {
-                let place =
-                    info.location().map(|place| format!(", at {place}")).unwrap_or_default();
-                world.fail(Failure::Panic(
-                    info.payload_as_str().unwrap_or("no message").to_owned() + &place,
-                ));
-                wants_backtrace.then(|| previous(info));
-            }
-        });
-        in_node.unwrap_or_else(|| previous(info));
-    }));
 }

@@ -8,19 +8,24 @@
 //! | --- | --- |
 //! | `simulation`, `node`, `disk`, `store` | what tests and programs call |
 //! | `machine` | the steps of a runtime |
-//! | `isolation`, `threads`, `logs` | the thread of a run, those of its programs, and their `tracing` events |
+//! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
+//! | `threads`, `panics`, `logs` | the threads of programs, their panics, and their `tracing` events |
 //! | `c_library` | the replaced functions, and all unsafe code |
 //! | `world`, `net` | what those functions reach |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
 mod c_library;
+mod cleanup;
 mod disk;
 mod isolation;
+mod lasting;
 mod logs;
 mod machine;
 mod net;
 mod node;
+mod panics;
+mod run;
 mod simulation;
 #[cfg(feature = "object_store")]
 mod store;

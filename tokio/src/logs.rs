@@ -1,10 +1,14 @@
-//! Shows the `tracing` events of a program in the steps of a failure.
+//! Shows the `tracing` events of a program in the steps of a failure, and follows the spans of tokio's tasks.
 //!
 //! The same events are enabled in every run, so the program computes the same arguments. They are formatted only for a reader.
 
 use crate::world::{self, Output};
+use crate::{panics, threads};
+use std::cell::Cell;
 use std::fmt::{Debug, Write as _};
+use std::num::NonZeroU64;
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tracing::field::Field;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Dispatch, Event, Level, Metadata, Subscriber};
@@ -25,11 +29,31 @@ pub(crate) fn dispatch() -> &'static Dispatch {
     &BOTH[0]
 }
 
+/// Makes our subscriber that of the present thread, until the thread ends.
+pub(crate) fn subscribe_thread() {
+    // The thread-local of `tracing` drops its own reference.
+    std::mem::forget(tracing::dispatcher::set_default(dispatch()));
+}
+
+/// The targets of the spans in which tokio runs tasks and blocking jobs. All other spans are disabled.
+const TASK: &str = "tokio::task";
+const JOB: &str = "tokio::task::blocking";
+const TASK_SPAN: Id = Id::from_non_zero_u64(NonZeroU64::MIN);
+
+thread_local! {
+    /// The span of the latest job of this thread. Tokio enters it a second time to drop the job.
+    static LATEST_JOB: Cell<u64> = const { Cell::new(0) };
+}
+
 struct Steps;
 
 impl Subscriber for Steps {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        !metadata.is_span() && *metadata.level() <= Level::DEBUG
+        if metadata.is_span() {
+            matches!(metadata.target(), TASK | JOB)
+        } else {
+            *metadata.level() <= Level::DEBUG
+        }
     }
 
     fn event(&self, event: &Event<'_>) {
@@ -63,15 +87,26 @@ impl Subscriber for Steps {
         });
     }
 
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
-        Id::from_u64(1)
+    fn new_span(&self, span: &Attributes<'_>) -> Id {
+        static NEXT_JOB: AtomicU64 = AtomicU64::new(2);
+        if span.metadata().target() == JOB {
+            Id::from_u64(NEXT_JOB.fetch_add(1, Ordering::Relaxed))
+        } else {
+            TASK_SPAN
+        }
     }
 
     fn record(&self, _: &Id, _: &Record<'_>) {}
 
     fn record_follows_from(&self, _: &Id, _: &Id) {}
 
-    fn enter(&self, _: &Id) {}
+    fn enter(&self, span: &Id) {
+        if *span != TASK_SPAN && LATEST_JOB.replace(span.into_u64()) != span.into_u64() {
+            threads::delay_job();
+        }
+    }
 
-    fn exit(&self, _: &Id) {}
+    fn exit(&self, _: &Id) {
+        world::try_with(panics::leave_task);
+    }
 }

@@ -5,7 +5,7 @@ use crate::net::packet::{Content, Id, Packet};
 use crate::net::{Network, earlier};
 use crate::node::NodeAssertions;
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{isolation, threads};
+use crate::{c_library, cleanup, panics, run, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
@@ -23,6 +23,10 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::sync::oneshot;
+
+/// The times by which the runtime wakes after its timeout. Linux allows itself 50 µs by default.
+const MIN_LATENESS: Span = Span::micros(1);
+const MAX_LATENESS: Span = Span::micros(50);
 
 /// The traits of the state that a program shows. Each life begins with its default.
 pub trait Shown: Debug + Default + Send + 'static {}
@@ -59,7 +63,7 @@ struct Process {
     runtime: Option<LocalRuntime>,
     /// `None` while it is in the thread.
     world: Option<Box<World>>,
-    /// The next timer of the runtime.
+    /// The next timer of the runtime, or the end of a blocking job.
     wakes_at: Option<LocalTime>,
 }
 
@@ -68,6 +72,9 @@ impl Process {
         let mut process = Self { runtime: None, world: Some(Box::new(world)), wakes_at: None };
         let mut builder = Builder::new_current_thread();
         builder.enable_all().thread_keep_alive(Duration::ZERO);
+        // This catches the panics of tasks that have no span, because the program has a subscriber of its own.
+        #[cfg(tokio_unstable)]
+        builder.on_after_task_poll(|_| _ = world::try_with(panics::fail_if_any));
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
             &process.world().rng.word().to_le_bytes(),
@@ -90,13 +97,16 @@ impl Process {
     }
 
     fn inside(&mut self, work: impl FnOnce(&mut Option<LocalRuntime>)) {
-        let _watched = isolation::begin_step(self.world().net.hosts.own);
+        let node = self.world().net.hosts.own;
+        self.world().run.begin_step(node);
         let _assertions = Connection::to(&NodeAssertions);
         world::replace(self.world.take());
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
         self.world = world::replace(None);
+        self.world().run.end_step();
+        panics::fail_if_any(self.world());
         if let Err(panic) = result {
-            self.world().fail(Failure::Panic(panic_message(&*panic).to_owned()));
+            self.world().fail(panics::failure_with(panic_message(&*panic).to_owned()));
         }
     }
 
@@ -115,8 +125,13 @@ impl Process {
             wake();
             runtime.as_ref().map(|runtime| runtime.block_on(until_idle)).unwrap_or_default();
         });
-        let idle_for = self.world().step.idle_for.take().filter(|time| *time != Span::MAX);
-        self.wakes_at = idle_for.map(|time| self.world().net.wire.now.after(time));
+        let world = self.world();
+        let mut timers_at = None;
+        if let Some(time) = world.step.idle_for.take().filter(|time| *time != Span::MAX) {
+            let lateness = world.rng.between(MIN_LATENESS, MAX_LATENESS);
+            timers_at = Some(world.net.wire.now.after(time + lateness));
+        }
+        self.wakes_at = earlier(timers_at, world.threads.next_due());
     }
 
     fn enqueue(&mut self, name: Option<&'static str>, origin: Origin, value: Erased) {
@@ -161,30 +176,18 @@ impl Process {
             Some(Failure::Panic(message)) => {
                 // The message has the place of the first panic, and this is that of the last.
                 drop(take_panic_place());
-                let message = message.clone();
-                self.stop();
-                resume_unwind(Box::new(message))
+                resume_unwind(Box::new(message.clone()))
             }
         }
-    }
-
-    /// Runs the destructors in the node. What they do is discarded, as a crash would not run them.
-    fn stop(&mut self) {
-        if self.world.as_ref().is_none_or(|world| world.is_refused()) {
-            // A thread that stays may hold any lock.
-            return std::mem::forget(self.runtime.take());
-        }
-        self.world().is_over = true;
-        self.inside(|runtime| {
-            runtime.take().into_iter().for_each(LocalRuntime::shutdown_background);
-            threads::run_waiting();
-        });
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        self.stop();
+        match self.world.take() {
+            Some(world) => cleanup::keep_until_end_of_run(self.runtime.take(), world),
+            None => std::mem::forget(self.runtime.take()),
+        }
     }
 }
 
@@ -205,14 +208,19 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             preview,
             rng: SeededRng::new(seed, RandomSource::Workload),
             splits_writes: seed.is_multiple_of(8),
+            has_slow_jobs: (seed >> 3).is_multiple_of(8),
+            run: run::current().expect("tokio nodes run in the thread that `Linux` starts"),
+            started_at: cx.now(),
+            epoll: c_library::epoll::new_descriptor(),
             has_runtime: false,
             has_disk: false,
             is_over: false,
             shown: Some(Box::<S>::default()),
             queues: BTreeMap::new(),
             requests: BTreeMap::new(),
-            threads: VecDeque::new(),
+            threads: threads::Threads::default(),
             outputs: Vec::new(),
+            panic: None,
             failure: None,
             step: Step::default(),
         };

@@ -3,7 +3,7 @@
 use crate::isolation::Linux;
 use crate::machine::{Main, Program, Shown, Tokio};
 use crate::node::Node;
-use crate::world::{self, Failure};
+use crate::{panics, world};
 use interregnum_core::{MachineData, Mixed, NodeId};
 use interregnum_testkit::{Condition, NodeKinds, Simulation};
 use std::marker::PhantomData;
@@ -38,7 +38,7 @@ fn erased<S, C, R>(main: impl AsyncMain<S, C, R>) -> Main {
         let running = main(Node(PhantomData));
         Box::pin(async {
             let Some(error) = running.await.violation() else { return };
-            let failure = Failure::Panic(format!("the program ended with an error: {error}"));
+            let failure = panics::failure_with(format!("the program ended with an error: {error}"));
             world::with(|world| world.fail(failure));
         })
     })

@@ -1,22 +1,50 @@
-//! The threads of a program, such as those of `spawn_blocking`. Each runs alone, from its start to its end, at a moment when
-//! the runtime looks for events or waits for it.
+//! The threads of a program, such as those of `spawn_blocking`. Each runs alone and to its end, at a moment when the runtime
+//! looks for events or waits for it. A job of `spawn_blocking` first lets some simulated time pass.
 
+use crate::c_library::processes::end_with;
+use crate::c_library::threads::at_thread_end;
+use crate::lasting::Lasting;
 use crate::node::NodeAssertions;
-use crate::world::{self, WaitingThread, World};
+use crate::run::{self, Cleanup, Run};
+use crate::world::{self, Failure, World};
+use crate::{logs, panics};
 use interregnum_assertions::Connection;
-use std::cell::RefCell;
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use interregnum_core::{LocalTime, Span};
+use std::collections::VecDeque;
+use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError};
 
-pub(crate) const STAYS: &str =
+const HELPER_WAITS: &str =
     "has a thread that waits. Threads run one at a time, each to its end: use a task instead";
+const RUNTIME_WAITS: &str = "blocks its runtime while it waits for a task, or for a thread that the node \
+    has not started, such as one of a global pool. Use `.await`, or `spawn_blocking`";
 
 thread_local! {
-    static OWN: RefCell<Option<Arc<Baton>>> = const { RefCell::new(None) };
+    static OWN: Lasting<Arc<Baton>> = const { Lasting::new() };
+}
+
+/// The threads that wait for their turn, in the order of their times.
+#[derive(Default)]
+pub(crate) struct Threads(VecDeque<(LocalTime, Arc<Baton>)>);
+
+impl Threads {
+    pub(crate) fn add(&mut self, baton: Arc<Baton>, due: LocalTime) {
+        let place = self.0.partition_point(|(other, _)| *other <= due);
+        self.0.insert(place, (due, baton));
+    }
+
+    pub(crate) fn contains(&self, thread: libc::pthread_t) -> bool {
+        self.0.iter().any(|(_, baton)| baton.thread.get() == Some(&thread))
+    }
+
+    pub(crate) fn next_due(&self) -> Option<LocalTime> {
+        self.0.front().map(|(due, _)| *due)
+    }
 }
 
 /// Passes the world to a thread and back. A channel would set up the thread's handle before `std` does.
-#[derive(Default)]
 pub(crate) struct Baton {
+    thread: OnceLock<libc::pthread_t>,
+    run: Option<Arc<Run>>,
     there: Slot,
     back: Slot,
 }
@@ -25,62 +53,142 @@ pub(crate) struct Baton {
 struct Slot(Mutex<Option<Box<World>>>, Condvar);
 
 impl Slot {
-    fn put(&self, world: Option<Box<World>>) {
+    /// Moves the world of the present thread into the slot.
+    fn give_world(&self) {
+        let world = world::replace(None);
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = world;
         self.1.notify_one();
     }
 
-    fn take(&self) -> Box<World> {
+    /// Waits for a world, and puts it into the present thread.
+    fn take_world(&self) {
         let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        loop {
-            match slot.take() {
-                Some(world) => return world,
-                None => slot = self.1.wait(slot).unwrap_or_else(PoisonError::into_inner),
-            }
+        while slot.is_none() {
+            slot = self.1.wait(slot).unwrap_or_else(PoisonError::into_inner);
         }
+        let world = slot.take();
+        drop(slot);
+        world::replace(world);
     }
 }
 
 impl Baton {
-    pub(crate) fn starter(self: Arc<Self>) -> WaitingThread {
-        Box::new(move |world| {
-            self.there.put(Some(world));
-            self.back.take()
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            thread: OnceLock::new(),
+            run: run::current(),
+            there: Slot::default(),
+            back: Slot::default(),
         })
     }
 
-    /// Waits for this thread's turn, and runs it.
-    pub(crate) fn run<T>(self: Arc<Self>, routine: impl FnOnce() -> T) -> T {
-        OWN.set(Some(Arc::clone(&self)));
-        let _assertions = Connection::to(&NodeAssertions);
-        world::replace(Some(self.there.take()));
-        let result = tracing::dispatcher::with_default(crate::logs::dispatch(), routine);
-        self.back.put(world::replace(None));
-        result
+    pub(crate) fn set_thread(&self, thread: libc::pthread_t) {
+        _ = self.thread.set(thread);
     }
 }
 
-pub(crate) fn is_helper() -> bool {
-    OWN.with_borrow(Option::is_some)
+/// Waits for the first turn of a new thread. The thread keeps the world until the destructors of its thread-locals have run.
+pub(crate) fn begin(baton: Arc<Baton>) {
+    OWN.with(|own| own.replace(Some(Arc::clone(&baton))));
+    run::replace(baton.run.clone());
+    let last_baton = Arc::clone(&baton);
+    at_thread_end(move || {
+        world::try_with(panics::fail_if_any);
+        OWN.with(|own| own.replace(None));
+        run::replace(None);
+        last_baton.back.give_world();
+    });
+    baton.there.take_world();
+    std::mem::forget(Connection::to(&NodeAssertions));
+    logs::subscribe_thread();
 }
 
-/// Runs the threads that wait for their turn. Returns true if there were any.
-pub(crate) fn run_waiting() -> bool {
+pub(crate) fn is_helper() -> bool {
+    OWN.with(Lasting::get).is_some()
+}
+
+/// Lets the time of a blocking job pass before the job runs. So its effects come late, and jobs overtake each other.
+pub(crate) fn delay_job() {
+    let Some(baton) = OWN.with(Lasting::get) else { return };
+    let is_delayed = world::try_with(|world| {
+        if !world.is_over {
+            let due = world.net.wire.now.after(draw_job_time(world));
+            world.threads.add(Arc::clone(&baton), due);
+        }
+        !world.is_over
+    });
+    if is_delayed == Some(true) {
+        baton.back.give_world();
+        baton.there.take_world();
+    }
+}
+
+/// Most jobs are short. Long ones are rare enough that a program with many jobs still meets its bounds on liveness.
+fn draw_job_time(world: &mut World) -> Span {
+    if !world.rng.word().is_multiple_of(16) {
+        return world.rng.between(Span::micros(10), Span::micros(200));
+    }
+    let doublings = world.rng.word() % if world.has_slow_jobs { 10 } else { 5 };
+    let least = Span::micros(250 << doublings);
+    world.rng.between(least, least.times(2))
+}
+
+/// Runs the threads whose time has come. Returns true if there were any.
+pub(crate) fn run_due() -> bool {
+    let is_due =
+        |world: &mut World| world.threads.next_due().is_some_and(|due| due <= world.net.wire.now);
     let mut has_run = false;
-    while let Some((_, thread)) =
-        world::try_with(|world| world.threads.pop_front().filter(|_| !world.is_refused())).flatten()
-    {
-        world::replace(world::replace(None).map(thread));
+    while world::try_with(is_due) == Some(true) && run_next() {
         has_run = true;
     }
     has_run
 }
 
-/// Fails the run. A thread of the program cannot be ended, so it then stays here for good.
-pub(crate) fn refuse_wait(what: &str) {
-    world::try_with(|world| world.refuse(what));
-    if let Some(baton) = OWN.take() {
-        baton.back.put(world::replace(None));
-        baton.there.take();
+/// Runs the next thread, even before its time, because the present one cannot go on. Returns false if there is none.
+pub(crate) fn run_next() -> bool {
+    let next = world::try_with(|world| {
+        if world.is_refused() {
+            return None;
+        }
+        let (_, baton) = world.threads.0.pop_front()?;
+        // The present thread may yet catch its panic.
+        Some((baton, world.panic.take()))
+    });
+    let Some((baton, own_panic)) = next.flatten() else { return false };
+    baton.there.give_world();
+    baton.back.take_world();
+    world::with(|world| world.panic = own_panic);
+    true
+}
+
+/// Fails the run, because the present thread waits for something that never comes. Returns true if the thread must not
+/// go on, even by pretending that the wait has ended.
+pub(crate) fn refuse_wait() -> bool {
+    let is_helper = is_helper();
+    world::with(|world| {
+        world.refuse(if is_helper { HELPER_WAITS } else { RUNTIME_WAITS });
+        world.count_poll() || is_helper || world.is_over
+    })
+}
+
+/// Handles a call that cannot return, after the run has failed. A thread of the program stays here for good, and so does
+/// the thread of a run that is over. During a run, only the end of the process helps.
+pub(crate) fn never_return() -> ! {
+    let run = run::current();
+    if let Some(baton) = OWN.with(Lasting::get) {
+        baton.back.give_world();
+    } else if let Some(world) = world::replace(None) {
+        if !world.is_over {
+            let what = world.failure.as_ref().map_or("cannot go on", Failure::description);
+            let replay = run.as_ref().map_or("", |run| &run.replay);
+            end_with(&format!("{} {what}", world.net.hosts.own), replay);
+        }
+        std::mem::forget(world);
+        if let Some(run) = &run {
+            run.end_cleanup(Cleanup::Abandoned);
+        }
+    }
+    loop {
+        std::thread::sleep(std::time::Duration::MAX);
     }
 }

@@ -3,28 +3,39 @@
 //! During a step the world is in a variable of the thread. It is taken out while our own code works on it, so that the calls
 //! which an allocator makes meanwhile reach the real C library. For the same reason, no task may be woken there.
 
+use crate::lasting::Lasting;
 use crate::net::packet::{Content, Id};
 use crate::net::{Error, Network};
+use crate::panics::Panic;
+use crate::run::Run;
+use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
-use interregnum_core::{Assertion, CallId, NodeId, Preview, Span};
+use interregnum_core::{Assertion, CallId, LocalTime, NodeId, Preview, Span};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
-use std::mem::ManuallyDrop;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 
-/// The most readings of clocks and turns of the runtime in one step. Time stands still in a step, so a loop that waits for it
-/// never ends.
-const MAX_SPINS: u32 = 1_000_000;
+/// The most turns of the runtime, and the most readings of clocks, in one step. Time stands still in a step, so a loop that
+/// waits for it never ends.
+const MAX_POLLS: u32 = 1_000_000;
+const MAX_CLOCK_READINGS: u32 = 10_000_000;
+const ENDLESS: &str = "has a task that polls or reads the clock without end. Time passes only while all tasks wait: \
+    use `tokio::time::sleep`";
+pub(crate) const SECOND_RUNTIME: &str =
+    "builds a runtime of its own. Give the test the `async fn` behind `#[tokio::main]`";
+
+/// The reading of the monotonic clock at the start of each life. Since it is always the same, an `Instant` that a `static`
+/// keeps from the start of an earlier life or run still stands for the start of the present one.
+const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1_000_000_000);
 
 thread_local! {
-    /// It has no destructor, because C functions also run while a thread begins and ends.
-    static CURRENT: Cell<Option<ManuallyDrop<Box<World>>>> = const { Cell::new(None) };
+    static CURRENT: Lasting<Box<World>> = const { Lasting::new() };
     /// The source of random bytes in the thread of a run, outside of its nodes. The first `HashMap` of a thread decides the order
     /// of all others, and may be that of a property.
     pub(crate) static RUN_SEED: Cell<Option<u64>> = const { Cell::new(None) };
@@ -59,6 +70,13 @@ pub(crate) enum Failure {
     Unsupported(String),
 }
 
+impl Failure {
+    pub(crate) fn description(&self) -> &str {
+        let (Self::Panic(text) | Self::Unsupported(text)) = self;
+        text
+    }
+}
+
 /// The sender of a value in a queue.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Origin {
@@ -69,8 +87,11 @@ pub(crate) enum Origin {
 /// Values that wait for the program, with a permit for each.
 pub(crate) type Queue = (VecDeque<(Origin, Erased)>, Arc<Semaphore>);
 
-/// Lends the world to a thread until that ends.
-pub(crate) type WaitingThread = Box<dyn FnOnce(Box<World>) -> Box<World> + Send>;
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Clock {
+    Monotonic,
+    Wall,
+}
 
 pub(crate) struct World {
     pub(crate) net: Network,
@@ -78,16 +99,23 @@ pub(crate) struct World {
     pub(crate) rng: SeededRng,
     /// True in the lives in which streams often take only a part of a write.
     pub(crate) splits_writes: bool,
+    /// True in the lives in which some blocking jobs take very long.
+    pub(crate) has_slow_jobs: bool,
+    pub(crate) run: Arc<Run>,
+    pub(crate) started_at: LocalTime,
+    /// The descriptor of the runtime's `epoll`.
+    pub(crate) epoll: libc::c_int,
     pub(crate) has_runtime: bool,
     pub(crate) has_disk: bool,
-    /// True while the destructors run.
+    /// True while the destructors run, after the run has its outcome.
     pub(crate) is_over: bool,
     pub(crate) shown: Option<Box<dyn Any + Send>>,
     /// By the names of their mailboxes. The calls of clients have none.
     pub(crate) queues: BTreeMap<Option<&'static str>, Queue>,
     pub(crate) requests: BTreeMap<Id, oneshot::Sender<Erased>>,
-    pub(crate) threads: VecDeque<(libc::pthread_t, WaitingThread)>,
+    pub(crate) threads: Threads,
     pub(crate) outputs: Vec<Output>,
+    pub(crate) panic: Option<Panic>,
     pub(crate) failure: Option<Failure>,
     pub(crate) step: Step,
 }
@@ -98,7 +126,8 @@ pub(crate) struct Step {
     pub(crate) root: Option<Waker>,
     /// The time until the next timer of the runtime, once no task is ready.
     pub(crate) idle_for: Option<Span>,
-    spin_count: u32,
+    poll_count: u32,
+    clock_reading_count: u32,
     has_read_wall_clock: bool,
 }
 
@@ -112,16 +141,22 @@ impl Step {
 /// Puts a world into this thread, or none, and returns the one that was there.
 #[inline]
 pub(crate) fn replace(world: Option<Box<World>>) -> Option<Box<World>> {
-    CURRENT.replace(world.map(ManuallyDrop::new)).map(ManuallyDrop::into_inner)
+    CURRENT.with(|current| current.replace(world))
 }
 
 /// Returns `None` outside of a node.
 #[inline]
 pub(crate) fn try_with<T>(work: impl FnOnce(&mut World) -> T) -> Option<T> {
-    let mut world = replace(None)?;
-    let result = work(&mut world);
-    replace(Some(world));
-    Some(result)
+    /// Puts the world back after a panic, too.
+    struct Borrowed(Option<Box<World>>);
+    impl Drop for Borrowed {
+        #[inline]
+        fn drop(&mut self) {
+            replace(self.0.take());
+        }
+    }
+    let mut borrowed = Borrowed(Some(replace(None)?));
+    borrowed.0.as_deref_mut().map(work)
 }
 
 #[track_caller]
@@ -175,31 +210,44 @@ impl World {
     }
 
     pub(crate) const fn has_read_clock(&self) -> bool {
-        self.step.spin_count > 0
+        self.step.clock_reading_count > 0
     }
 
     pub(crate) fn queue(&mut self, name: Option<&'static str>) -> &mut Queue {
         self.queues.entry(name).or_insert_with(|| (VecDeque::new(), Arc::new(Semaphore::new(0))))
     }
 
-    /// Returns the number of spins beyond the limit.
+    /// Returns true, and fails the run, if the step has had too many polls.
     #[inline]
-    pub(crate) fn spin(&mut self) -> u32 {
-        self.step.spin_count = self.step.spin_count.saturating_add(1);
-        if self.step.spin_count == MAX_SPINS {
-            self.refuse("has a task that polls or reads the clock without end. Time passes only while all tasks wait: use `tokio::time::sleep`");
+    pub(crate) fn count_poll(&mut self) -> bool {
+        self.step.poll_count = self.step.poll_count.saturating_add(1);
+        if self.step.poll_count == MAX_POLLS {
+            self.refuse(ENDLESS);
         }
-        self.step.spin_count.saturating_sub(MAX_SPINS)
+        self.step.poll_count >= MAX_POLLS
     }
 
-    pub(crate) fn read_clock(&mut self, is_wall: bool) -> Duration {
-        if is_wall && !std::mem::replace(&mut self.step.has_read_wall_clock, true) {
-            self.push(Output::WallClock);
+    pub(crate) fn read_clock(&mut self, clock: Clock) -> Duration {
+        self.step.clock_reading_count = self.step.clock_reading_count.saturating_add(1);
+        if self.step.clock_reading_count == MAX_CLOCK_READINGS {
+            self.refuse(ENDLESS);
         }
-        let nanos =
-            if is_wall { self.preview.wall.0.max(0).unsigned_abs() } else { self.net.wire.now.0 };
         // The run has failed by then, and the loop must end for that to be told.
-        Duration::from_nanos(nanos) + Duration::from_secs(self.spin().into())
+        let excess = self.step.clock_reading_count.saturating_sub(MAX_CLOCK_READINGS);
+        let jump = Duration::from_secs(excess.into());
+        if clock == Clock::Wall {
+            if !std::mem::replace(&mut self.step.has_read_wall_clock, true) {
+                self.push(Output::WallClock);
+            }
+            return Duration::from_nanos(self.preview.wall.0.max(0).unsigned_abs()) + jump;
+        }
+        // The runtime's timers tick in whole milliseconds from its first reading. If the program began on such a tick, a
+        // sleep could end exactly on its deadline, which a real one never does.
+        if !self.has_runtime {
+            return MONOTONIC_ORIGIN - Duration::from_nanos(1);
+        }
+        let age = self.net.wire.now.0.saturating_sub(self.started_at.0);
+        MONOTONIC_ORIGIN + Duration::from_nanos(age) + jump
     }
 
     pub(crate) fn send(

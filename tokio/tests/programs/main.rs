@@ -1,11 +1,16 @@
 //! Tests of small programs. They have few types of nodes, because each type compiles the simulator anew.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
+mod clocks;
+mod escapes;
 mod faults;
+mod panics;
 mod refusals;
 mod repeatable;
 mod sockets;
+mod threads;
 
+use interregnum_sim::registry::PreparedScenario;
 use interregnum_tokio::AsyncMain;
 use interregnum_tokio::prelude::*;
 use std::io::{self, ErrorKind};
@@ -42,6 +47,22 @@ fn seeing(count: u8, main: impl AsyncMain<Seen, (), ()>, expected: &[&str]) -> T
         Span::secs(2000),
         has_seen,
     )
+}
+
+/// Requires that a program gives the same result in a real runtime and in several seeds.
+#[track_caller]
+fn as_in_a_real_runtime<F: Future<Output: std::fmt::Debug> + 'static>(
+    program: impl Fn() -> F + Copy + Send + Sync + 'static,
+) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let expected = format!("{:?}", runtime.block_on(program()));
+    seeing(1, move |node| async move { see(node, program().await) }, &[&expected])
+        .assert_holds(0..4);
+}
+
+fn prepared(test: Test) -> impl std::ops::Deref<Target = dyn PreparedScenario> {
+    let mut scenario = None;
+    register(test.scenario(|own| scenario = Some(own.clone()))).prepare(&scenario.unwrap()).unwrap()
 }
 
 #[track_caller]

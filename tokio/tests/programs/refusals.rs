@@ -5,11 +5,11 @@ use std::sync::mpsc::channel;
 use tokio::task::spawn_blocking;
 
 #[track_caller]
-fn refused<F: Future + 'static>(
+pub(super) fn refused<F: Future + 'static>(
     expected: &str,
     program: impl Fn() -> F + Copy + Send + Sync + 'static,
 ) {
-    failure(seeing(2, move |_| async move { drop(program().await) }, &[]), &[expected]);
+    failure(seeing(1, move |_| async move { drop(program().await) }, &[]), &[expected]);
 }
 
 #[test]
@@ -54,10 +54,11 @@ fn nothing_waits_in_real_time() {
 #[test]
 fn nodes_share_no_channel() {
     static SHARED: tokio::sync::Notify = tokio::sync::Notify::const_new();
-    refused("must share nothing", async || {
+    let main = async |_| {
         SHARED.notify_waiters();
         SHARED.notified().await;
-    });
+    };
+    failure(seeing(2, main, &[]), &["must share nothing"]);
 }
 
 #[test]

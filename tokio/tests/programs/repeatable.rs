@@ -1,7 +1,6 @@
 //! One seed gives one run, and runs leave nothing behind.
 
 use super::*;
-use interregnum_sim::registry::PreparedScenario;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -32,11 +31,6 @@ async fn restless(node: Node<Seen>) -> io::Result<()> {
         socket.send_to(text.as_bytes(), "n0:9").await?;
         node.show(|seen| *seen = vec![text]);
     }
-}
-
-fn prepared(test: Test) -> impl std::ops::Deref<Target = dyn PreparedScenario> {
-    let mut scenario = None;
-    register(test.scenario(|own| scenario = Some(own.clone()))).prepare(&scenario.unwrap()).unwrap()
 }
 
 #[test]

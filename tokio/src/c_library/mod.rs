@@ -1,0 +1,166 @@
+//! Functions of the C library, which the test binary defines itself. In a node they reach its world. At all other times they
+//! call the real library. This folder has all unsafe code of the crate, in a file for each subject.
+//!
+//! Each caller promises what the function's manual page demands of its arguments. The reasons in these files call that *the
+//! contract*. Variadic functions have fixed arguments here, which are passed alike on the supported processors.
+
+#![expect(unsafe_code, reason = "these functions replace those of the C library")]
+#![deny(clippy::undocumented_unsafe_blocks)]
+
+/// Defines functions of the C library. If a body returns `None`, the real function is called with the same arguments.
+/// Call it with round brackets, because rustfmt skips curly ones.
+macro_rules! replace {
+    ($(
+        $(#[$attribute:meta])*
+        fn $name:ident($($argument:ident: $kind:ty),* $(,)?) -> Option<$result:ty> $body:block
+    )*) => {$(
+        $(#[$attribute])*
+        // SAFETY: The signature is that of the C library.
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
+            type Function = unsafe extern "C" fn($($kind),*) -> $result;
+            static REAL: $crate::c_library::RealFunction =
+                $crate::c_library::RealFunction::new(concat!(stringify!($name), "\0"));
+            let simulated = || -> Option<$result> { $body };
+            if let Some(result) = simulated() {
+                return result;
+            }
+            // SAFETY: The C library has this function with this signature, and the contract holds for it, too.
+            unsafe {
+                let real = std::mem::transmute::<*mut libc::c_void, Function>(REAL.address());
+                real($($argument),*)
+            }
+        }
+    )*};
+}
+
+mod addresses;
+mod clocks;
+pub(crate) mod epoll;
+mod files;
+mod messages;
+mod names;
+pub(crate) mod processes;
+mod random;
+pub(crate) mod signals;
+mod sockets;
+pub(crate) mod threads;
+mod unwinding;
+mod waits;
+
+use crate::net::{Error, SIMULATED};
+use crate::world::{self, World};
+use libc::{EBADF, EPERM, RTLD_NEXT, c_int, c_void, socklen_t};
+use std::sync::atomic::{AtomicPtr, Ordering};
+use std::{ptr, slice};
+
+const FILES: &str = "Files are not simulated: use `Disk`";
+
+/// A function of the real C library, which is looked up at its first use.
+struct RealFunction {
+    /// It ends with a zero.
+    name: &'static str,
+    address: AtomicPtr<c_void>,
+}
+
+impl RealFunction {
+    const fn new(name: &'static str) -> Self {
+        assert!(matches!(name.as_bytes(), [.., 0]));
+        Self { name, address: AtomicPtr::new(ptr::null_mut()) }
+    }
+
+    /// Returns an address that is not null.
+    #[inline]
+    fn address(&self) -> *mut c_void {
+        let known = self.address.load(Ordering::Relaxed);
+        if known.is_null() { self.look_up() } else { known }
+    }
+
+    #[cold]
+    fn look_up(&self) -> *mut c_void {
+        let name = self.name.as_ptr().cast();
+        let mut address = ptr::null_mut();
+        // These functions also exist for an older layout of conditions, which `dlsym` prefers before glibc 2.36.
+        if self.name.starts_with("pthread_cond_") {
+            // SAFETY: Both texts end with a zero.
+            address = unsafe { libc::dlvsym(RTLD_NEXT, name, c"GLIBC_2.3.2".as_ptr()) };
+        }
+        if address.is_null() {
+            // SAFETY: The name ends with a zero.
+            address = unsafe { libc::dlsym(RTLD_NEXT, name) };
+        }
+        assert!(!address.is_null(), "the C library has no function {:?}", self.name);
+        self.address.store(address, Ordering::Relaxed);
+        address
+    }
+}
+
+/// Sets `errno`, and returns -1.
+fn fail<T: From<i8>>(code: c_int) -> T {
+    // SAFETY: Each thread has its own `errno`.
+    unsafe { *libc::__errno_location() = code };
+    T::from(-1)
+}
+
+/// Makes a call in the world of the present node. Returns `None` outside of a node.
+fn in_node<T: From<i8>>(call: impl FnOnce(&mut World) -> Result<T, Error>) -> Option<T> {
+    world::try_with(|world| match call(world) {
+        Ok(result) => result,
+        Err(Error::Code(code)) => fail(code),
+        Err(Error::Unsupported(what)) => {
+            world.refuse(what);
+            fail(EPERM)
+        }
+    })
+}
+
+/// Ends the run of the present node with this reason. Returns `None` outside of a node.
+fn refuse<T: From<i8>>(what: impl FnOnce() -> String) -> Option<T> {
+    in_node(|_| Err(what().into()))
+}
+
+/// Makes a call on a simulated descriptor. Returns `None` for a real one.
+fn on_own<T: From<i8>>(fd: c_int, call: impl FnOnce(&mut World) -> Result<T, Error>) -> Option<T> {
+    if fd < SIMULATED {
+        return None;
+    }
+    Some(in_node(call).unwrap_or_else(|| fail(EBADF)))
+}
+
+/// Like `on_own`, for calls that a node must not make on a real descriptor.
+fn on_socket<T: From<i8>>(
+    fd: c_int,
+    call: impl FnOnce(&mut World) -> Result<T, Error>,
+) -> Option<T> {
+    if fd >= SIMULATED { on_own(fd, call) } else { refuse_real_descriptor() }
+}
+
+fn refuse_real_descriptor<T: From<i8>>() -> Option<T> {
+    refuse(|| format!("uses a real file, pipe or socket. Open sockets in the node. {FILES}"))
+}
+
+/// # Safety
+/// `first` is null, or `length` items can be read.
+unsafe fn items<'a, T>(first: *const T, length: usize) -> &'a [T] {
+    if length == 0 || first.is_null() {
+        &[]
+    } else {
+        // SAFETY: As promised.
+        unsafe { slice::from_raw_parts(first, length) }
+    }
+}
+
+/// Copies as much of a value as fits, and sets `*length` to the number of copied bytes.
+///
+/// # Safety
+/// `into` is null, or has room for `*length` bytes.
+unsafe fn put<T>(value: T, into: *mut u8, length: *mut socklen_t) -> c_int {
+    if !into.is_null() {
+        // SAFETY: As promised.
+        unsafe {
+            *length = (*length).min(size_of::<T>().try_into().unwrap_or(0));
+            ptr::copy((&raw const value).cast(), into, *length as usize);
+        }
+    }
+    0
+}

@@ -1,0 +1,147 @@
+//! The process, which all nodes share with the tests. A node can neither end it unnoticed nor start another one.
+
+use super::refuse;
+use crate::world::{self, Failure};
+use crate::{run, threads};
+use libc::*;
+
+type Texts = *const *const c_char;
+
+/// Prints an error and the line that repeats the present run, and ends the process as a failed test does.
+pub(crate) fn end_with(error: &str, replay: &str) -> ! {
+    // With these two, the calls below would come back here.
+    std::mem::forget(world::replace(None));
+    std::mem::forget(run::replace(None));
+    print_to_stderr(&format!("error: {error}\n{replay}"));
+    // SAFETY: It demands nothing. `std::process::exit` must not be entered twice.
+    unsafe { libc::_exit(101) }
+}
+
+/// Takes no lock and allocates nothing, so a handler of signals can call it.
+pub(super) fn print_to_stderr(text: &str) {
+    // SAFETY: The text has this number of bytes.
+    unsafe { syscall(SYS_write, c_long::from(STDERR_FILENO), text.as_ptr(), text.len()) };
+}
+
+/// With the status 0, `cargo test` would pass. Returns only outside of a run.
+pub(super) fn refuse_exit(function: &str) -> Option<()> {
+    let run = run::current()?;
+    let what = format!("calls `{function}`, which ends all tests. Return from the program instead");
+    if world::try_with(|world| world.refuse(&*what)).is_some() {
+        threads::never_return();
+    }
+    end_with(&format!("the test {what}"), &run.replay)
+}
+
+fn refuse_child() -> Option<c_int> {
+    refuse(|| {
+        "starts a process, which cannot be simulated. Make it a node, or leave it out".to_owned()
+    })
+}
+
+fn refuse_exec() -> Option<c_int> {
+    refuse(|| {
+        "calls `exec`, which would replace all tests by another program. Leave it out".to_owned()
+    })
+}
+
+replace!(
+    fn exit(status: c_int) -> Option<()> {
+        refuse_exit("std::process::exit")
+    }
+
+    fn _exit(status: c_int) -> Option<()> {
+        refuse_exit("_exit")
+    }
+
+    fn _Exit(status: c_int) -> Option<()> {
+        refuse_exit("_Exit")
+    }
+
+    fn quick_exit(status: c_int) -> Option<()> {
+        refuse_exit("quick_exit")
+    }
+
+    /// Rust also calls this if a destructor panics during another panic.
+    fn abort() -> Option<()> {
+        world::try_with(|world| {
+            let mut what = "aborts the process".to_owned();
+            if let Some(panic) = &world.panic {
+                what += &format!(" after a panic: {}", panic.description());
+            }
+            world.fail(Failure::Unsupported(what));
+        })?;
+        threads::never_return()
+    }
+
+    /// No real process has such a number.
+    fn getpid() -> Option<pid_t> {
+        world::try_with(|world| (5_000_000 + world.net.life.0).cast_signed())
+    }
+
+    /// Libraries choose their numbers of shards and workers by this, so each node has one processor.
+    fn sched_getaffinity(process: pid_t, length: usize, into: *mut u8) -> Option<c_int> {
+        world::try_with(|_| ())?;
+        for index in 0..length {
+            // SAFETY: The contract gives room for `length` bytes.
+            unsafe { into.add(index).write(u8::from(index == 0)) };
+        }
+        Some(0)
+    }
+
+    fn fork() -> Option<pid_t> {
+        refuse_child()
+    }
+
+    fn system(command: *const c_char) -> Option<c_int> {
+        refuse_child()
+    }
+
+    fn posix_spawn(
+        id: *mut pid_t,
+        path: *const c_char,
+        actions: *const c_void,
+        options: *const c_void,
+        arguments: Texts,
+        variables: Texts,
+    ) -> Option<c_int> {
+        refuse_child().map(|_| EPERM)
+    }
+
+    fn posix_spawnp(
+        id: *mut pid_t,
+        path: *const c_char,
+        actions: *const c_void,
+        options: *const c_void,
+        arguments: Texts,
+        variables: Texts,
+    ) -> Option<c_int> {
+        refuse_child().map(|_| EPERM)
+    }
+
+    fn execv(path: *const c_char, arguments: Texts) -> Option<c_int> {
+        refuse_exec()
+    }
+
+    fn execvp(path: *const c_char, arguments: Texts) -> Option<c_int> {
+        refuse_exec()
+    }
+
+    fn execve(path: *const c_char, arguments: Texts, variables: Texts) -> Option<c_int> {
+        refuse_exec()
+    }
+
+    fn execvpe(path: *const c_char, arguments: Texts, variables: Texts) -> Option<c_int> {
+        refuse_exec()
+    }
+
+    fn fexecve(fd: c_int, arguments: Texts, variables: Texts) -> Option<c_int> {
+        refuse_exec()
+    }
+
+    fn chdir(path: *const c_char) -> Option<c_int> {
+        refuse(|| {
+            "changes the working folder, which all nodes and tests share. Leave it out".to_owned()
+        })
+    }
+);

@@ -1,0 +1,237 @@
+//! Waits for locks, channels and conditions, and the raw system calls behind them.
+//!
+//! A thread of a node can wait for three things. Another run can hold a lock for a moment, such as that of standard output;
+//! the thread then really waits. A thread of the same node can be due; it then runs. Anything else never comes, because the
+//! node stands still. Real time must not decide which of the three it is, or a busy computer would give other runs.
+
+use super::processes::refuse_exit;
+use super::{fail, random};
+use crate::world::{self, Clock, World};
+use crate::{run, threads};
+use libc::*;
+use std::time::Duration;
+use std::{mem, ptr};
+
+/// The real time after which a thread looks again whether other runs have ended their steps.
+const GLANCE: Duration = Duration::from_micros(200);
+/// The real time after which a wait that may be for a lock is refused. No run that goes on depends on it.
+const LOCK_LIMIT: Duration = Duration::from_secs(20);
+/// The real time in which a thread outside of the node may end a refused wait, so that only this test fails.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The arguments of `FUTEX_WAIT` or `FUTEX_WAIT_BITSET`.
+#[derive(Clone, Copy)]
+struct FutexWait {
+    word: usize,
+    operation: c_int,
+    expected: u32,
+}
+
+impl FutexWait {
+    /// Returns true if the wait cannot be for a lock of `std`: that parks a thread on -1, and a new `Condvar` waits on 0.
+    const fn is_for_signal(self) -> bool {
+        matches!(self.expected, 0 | u32::MAX)
+    }
+
+    fn is_in_static(self) -> bool {
+        // SAFETY: All fields are pointers that may be null. `dladdr` only compares the address, and writes `place`.
+        unsafe {
+            let mut place: Dl_info = mem::zeroed();
+            dladdr(ptr::without_provenance(self.word), &raw mut place) != 0
+        }
+    }
+
+    /// Waits in real time. Returns false if nothing has happened within the limit.
+    fn wait_really(self, limit: Duration) -> bool {
+        let limit = timespec {
+            tv_sec: limit.as_secs().cast_signed(),
+            tv_nsec: limit.subsec_nanos().into(),
+        };
+        let limit_address = (&raw const limit).expose_provenance();
+        let operation = (FUTEX_WAIT | self.operation & FUTEX_PRIVATE_FLAG).unsigned_abs() as usize;
+        world::with(|_| {
+            // SAFETY: The kernel checks the word's address and only reads it, and the limit outlives the call. The world is
+            // out of the thread, so this calls the real function.
+            let result = unsafe {
+                syscall(
+                    SYS_futex,
+                    self.word,
+                    operation,
+                    self.expected as usize,
+                    limit_address,
+                    0,
+                    0,
+                )
+            };
+            result == 0 || std::io::Error::last_os_error().raw_os_error() != Some(ETIMEDOUT)
+        })
+    }
+
+    /// Waits until each other run has ended its present step, and so has released its locks. Returns true if the wait is over.
+    fn wait_for_other_runs(self) -> bool {
+        let mut steps = world::with(|_| run::OtherSteps::watch());
+        while !steps.have_ended() {
+            if self.wait_really(GLANCE) {
+                return true;
+            }
+        }
+        // A lock may have been released since the last glance.
+        steps.had_any() && self.wait_really(Duration::ZERO)
+    }
+
+    /// Returns the result of the system call. To return 0 without a reason is allowed.
+    fn wait(self, has_timeout: bool) -> c_long {
+        let may_be_lock = !self.is_for_signal() && !has_timeout;
+        if may_be_lock && world::with(|_| self.is_in_static()) {
+            // Any thread of the process may hold it. If none releases it, the limit on steps ends the process.
+            self.wait_really(LOCK_LIMIT);
+            return 0;
+        }
+        if self.wait_for_other_runs() || threads::run_next() {
+            return 0;
+        }
+        if may_be_lock && self.wait_really(LOCK_LIMIT) {
+            return 0;
+        }
+        let is_endless = threads::refuse_wait();
+        if has_timeout && !is_endless {
+            return fail(ETIMEDOUT);
+        }
+        if is_endless || !self.wait_really(GRACE) {
+            threads::never_return();
+        }
+        0
+    }
+}
+
+/// Returns true if the timeout of a wait has passed.
+fn has_passed(timeout: timespec, is_absolute: bool, world: &mut World) -> bool {
+    let now = if is_absolute { world.read_clock(Clock::Monotonic) } else { Duration::ZERO };
+    (timeout.tv_sec, timeout.tv_nsec) <= (now.as_secs().cast_signed(), now.subsec_nanos().into())
+}
+
+/// # Safety
+/// The arguments are those of `futex`.
+unsafe fn futex(
+    word: usize,
+    operation: c_int,
+    expected: u32,
+    timeout: *const timespec,
+) -> Option<c_long> {
+    let command = operation & FUTEX_CMD_MASK;
+    if !matches!(command, FUTEX_WAIT | FUTEX_WAIT_BITSET) {
+        return None;
+    }
+    // SAFETY: For these commands, the contract gives a time or null.
+    let timeout = unsafe { timeout.as_ref() }.copied();
+    let is_late = world::try_with(|world| {
+        timeout.is_some_and(|timeout| has_passed(timeout, command == FUTEX_WAIT_BITSET, world))
+    })?;
+    if is_late {
+        return Some(fail(ETIMEDOUT));
+    }
+    Some(FutexWait { word, operation, expected }.wait(timeout.is_some()))
+}
+
+/// Runs another thread of the node, for a wait inside the C library. If there is none, the wait is refused.
+fn let_another_thread_run() -> bool {
+    let has_run = threads::run_next();
+    if !has_run && threads::refuse_wait() {
+        threads::never_return();
+    }
+    has_run
+}
+
+/// Returns as if the condition had been signalled, which is allowed without a reason.
+///
+/// # Safety
+/// The present thread has locked the mutex.
+unsafe fn wait_for_condition(mutex: *mut pthread_mutex_t, has_timeout: bool) -> Option<c_int> {
+    world::try_with(|_| ())?;
+    // SAFETY: As promised.
+    unsafe { pthread_mutex_unlock(mutex) };
+    let has_run = let_another_thread_run();
+    // SAFETY: The mutex outlives the wait.
+    unsafe { pthread_mutex_lock(mutex) };
+    Some(if has_timeout && !has_run { ETIMEDOUT } else { 0 })
+}
+
+/// # Safety
+/// The semaphore is initialised.
+unsafe fn wait_for_semaphore(semaphore: *mut sem_t, has_timeout: bool) -> Option<c_int> {
+    world::try_with(|_| ())?;
+    // SAFETY: As promised.
+    while unsafe { sem_trywait(semaphore) } != 0 {
+        // Without a timeout, the call cannot fail: a caller may take any return for success.
+        if !let_another_thread_run() && has_timeout {
+            return Some(fail(ETIMEDOUT));
+        }
+    }
+    Some(0)
+}
+
+replace!(
+    fn syscall(
+        number: c_long,
+        a: usize,
+        b: usize,
+        c: usize,
+        d: usize,
+        e: usize,
+        f: usize,
+    ) -> Option<c_long> {
+        // An argument of 32 bits leaves the upper half of its register undefined.
+        let lower_half = |argument: usize| u32::try_from(argument & 0xffff_ffff).unwrap_or(0);
+        if number == SYS_futex {
+            let timeout = ptr::with_exposed_provenance(d);
+            // SAFETY: The contract of `futex`.
+            return unsafe { futex(a, lower_half(b).cast_signed(), lower_half(c), timeout) };
+        }
+        if number == SYS_getrandom {
+            // SAFETY: The contract of `getrandom` gives room for `b` bytes.
+            let count = unsafe { random::fill(ptr::with_exposed_provenance_mut(a), b) }?;
+            return count.try_into().ok();
+        }
+        if number == SYS_exit_group {
+            refuse_exit("exit_group");
+        }
+        None
+    }
+
+    fn pthread_cond_wait(
+        condition: *mut pthread_cond_t,
+        mutex: *mut pthread_mutex_t,
+    ) -> Option<c_int> {
+        // SAFETY: The contract gives a locked mutex.
+        unsafe { wait_for_condition(mutex, false) }
+    }
+
+    fn pthread_cond_timedwait(
+        condition: *mut pthread_cond_t,
+        mutex: *mut pthread_mutex_t,
+        end: *const timespec,
+    ) -> Option<c_int> {
+        // SAFETY: The contract gives a locked mutex.
+        unsafe { wait_for_condition(mutex, true) }
+    }
+
+    fn pthread_cond_clockwait(
+        condition: *mut pthread_cond_t,
+        mutex: *mut pthread_mutex_t,
+        clock: clockid_t,
+        end: *const timespec,
+    ) -> Option<c_int> {
+        // SAFETY: The contract gives a locked mutex.
+        unsafe { wait_for_condition(mutex, true) }
+    }
+
+    fn sem_wait(semaphore: *mut sem_t) -> Option<c_int> {
+        // SAFETY: The contract gives a semaphore.
+        unsafe { wait_for_semaphore(semaphore, false) }
+    }
+
+    fn sem_timedwait(semaphore: *mut sem_t, end: *const timespec) -> Option<c_int> {
+        // SAFETY: The contract gives a semaphore.
+        unsafe { wait_for_semaphore(semaphore, true) }
+    }
+);

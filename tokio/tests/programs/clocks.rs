@@ -1,0 +1,51 @@
+//! Clocks and timers behave like those of a real runtime.
+
+use super::*;
+use std::sync::LazyLock;
+use std::time::{Instant, SystemTime};
+
+#[test]
+fn a_sleep_ends_after_its_deadline_and_never_on_it() {
+    as_in_a_real_runtime(async || {
+        let mut exact_count = 0;
+        for _ in 0..10 {
+            let start = Instant::now();
+            sleep(5).await;
+            if start.elapsed() <= Duration::from_millis(5) {
+                exact_count += 1;
+            }
+        }
+        let deadline = Instant::now() + Duration::from_millis(20);
+        while Instant::now() <= deadline {
+            tokio::time::sleep_until(deadline.into()).await;
+        }
+        exact_count
+    });
+}
+
+#[test]
+fn clocks_move_while_a_job_works() {
+    as_in_a_real_runtime(async || {
+        let before = SystemTime::now();
+        tokio::task::spawn_blocking(|| ()).await.unwrap();
+        before < SystemTime::now()
+    });
+}
+
+#[test]
+fn a_finite_loop_may_read_the_clock_often() {
+    let main = async |node| see(node, (0..1_100_000).map(|_| Instant::now()).max().is_some());
+    seeing(1, main, &["true"]).assert_holds(0..1);
+}
+
+#[test]
+fn an_instant_in_a_static_stands_for_the_start_of_each_life() {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let main = async |node| {
+        LazyLock::force(&START);
+        sleep(1500).await;
+        see(node, START.elapsed().as_secs());
+    };
+    let crash = Fault::crash(Target::All).at(Span::secs(1)).lasting(Span::secs(1));
+    seeing(3, main, &["1"]).faults([crash]).assert_holds(0..5);
+}

@@ -1,0 +1,123 @@
+//! A program neither reaches the real computer nor ends the process unnoticed. These tests call the C library as C code would.
+#![expect(unsafe_code, reason = "no safe code makes these calls")]
+
+use super::*;
+use refusals::refused;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::CommandExt;
+use std::sync::{Arc, mpsc};
+
+#[test]
+fn each_end_of_the_process_names_the_test_and_the_seed() {
+    fn overflow(depth: u64) -> u64 {
+        if depth == u64::MAX { 0 } else { std::hint::black_box(overflow(depth + 1)) + 1 }
+    }
+    let ends: [(&str, fn()); 5] = [
+        ("n0 calls `std::process::exit`", || std::process::exit(0)),
+        // SAFETY: It demands nothing.
+        ("n0 calls `_exit`", || unsafe { libc::_exit(0) }),
+        // SAFETY: It demands nothing.
+        ("n0 calls `exit_group`", || _ = unsafe { libc::syscall(libc::SYS_exit_group, 0) }),
+        ("n0 aborts the process", || std::process::abort()),
+        ("a fatal signal", || _ = overflow(0)),
+    ];
+    if let Ok(cause) = std::env::var("END") {
+        let (_, end) = ends.into_iter().find(|(name, _)| *name == cause).unwrap();
+        seeing(1, move |_| async move { end() }, &[]).assert_holds(7..8);
+    }
+    for (cause, _) in ends {
+        let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+        let output = command.arg("each_end_of_the_process").env("END", cause).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && text.contains(cause), "{text}");
+        assert!(text.contains("INTERREGNUM_SEED=0x7 cargo test escapes::each_end_of"), "{text}");
+    }
+}
+
+#[test]
+fn a_program_cannot_replace_or_signal_the_process() {
+    refused("calls `exec`", async || std::process::Command::new("true").exec());
+    // SAFETY: It demands nothing. If it reached the process, this signal would be ignored.
+    refused("sends the signal", async || unsafe { libc::raise(libc::SIGWINCH) });
+}
+
+#[test]
+fn a_file_that_was_opened_before_stays_as_it_is() {
+    const PATH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/opened-before");
+    std::fs::write(PATH, "old").unwrap();
+    let file = Arc::new(std::fs::OpenOptions::new().write(true).open(PATH).unwrap());
+    let writes = move |_| std::future::ready(drop(file.write_at(b"new", 0)));
+    failure(seeing(1, writes, &[]), &["changes a real file"]);
+    refused("real file", async || std::fs::File::open(PATH)?.set_modified(std::time::UNIX_EPOCH));
+    refused("real file", async || {
+        let path = std::ffi::CString::new(PATH).unwrap();
+        // SAFETY: Both texts end with a zero.
+        unsafe { libc::fopen(path.as_ptr(), c"w".as_ptr()) }.is_null()
+    });
+    assert_eq!(std::fs::read_to_string(PATH).unwrap(), "old");
+    assert_ne!(std::fs::metadata(PATH).unwrap().modified().unwrap(), std::time::UNIX_EPOCH);
+}
+
+#[test]
+fn the_clock_and_the_sleep_of_c_are_not_the_real_ones() {
+    as_in_a_real_runtime(async || {
+        // SAFETY: The argument may be null.
+        let seconds = unsafe { libc::time(std::ptr::null_mut()) }.unsigned_abs();
+        std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().abs_diff(seconds) < 60
+    });
+    // SAFETY: It demands nothing.
+    refused("tokio::time::sleep", async || unsafe { libc::usleep(100) });
+}
+
+#[test]
+fn c_code_can_wait_for_its_own_thread() {
+    struct Shared {
+        semaphore: libc::sem_t,
+        mutex: libc::pthread_mutex_t,
+        condition: libc::pthread_cond_t,
+        is_done: bool,
+    }
+    // SAFETY: Zeros are an unlocked mutex and a new condition. The value is never freed, and the mutex guards `is_done`.
+    as_in_a_real_runtime(async || unsafe {
+        let shared = Box::into_raw(Box::new(std::mem::zeroed::<Shared>()));
+        let address = shared.expose_provenance();
+        let find = move || std::ptr::with_exposed_provenance_mut::<Shared>(address);
+        libc::sem_init(&raw mut (*shared).semaphore, 0, 0);
+        std::thread::spawn(move || libc::sem_post(&raw mut (*find()).semaphore));
+        let waited = libc::sem_wait(&raw mut (*shared).semaphore);
+        libc::pthread_mutex_lock(&raw mut (*shared).mutex);
+        std::thread::spawn(move || {
+            libc::pthread_mutex_lock(&raw mut (*find()).mutex);
+            (*find()).is_done = true;
+            libc::pthread_cond_signal(&raw mut (*find()).condition);
+            libc::pthread_mutex_unlock(&raw mut (*find()).mutex);
+        });
+        while !(&raw const (*shared).is_done).read_volatile() {
+            libc::pthread_cond_wait(&raw mut (*shared).condition, &raw mut (*shared).mutex);
+        }
+        (waited, libc::pthread_mutex_unlock(&raw mut (*shared).mutex))
+    });
+}
+
+#[test]
+fn a_wait_for_a_thread_from_before_the_test_is_refused() {
+    if std::env::var("ALONE").is_ok() {
+        let (pool, jobs) = mpsc::channel::<mpsc::Sender<()>>();
+        std::thread::spawn(move || {
+            for done in jobs {
+                std::thread::sleep(Duration::from_millis(100));
+                _ = done.send(());
+            }
+        });
+        let main = move |_| {
+            let (done, result) = mpsc::channel();
+            pool.send(done).unwrap();
+            std::future::ready(result.recv())
+        };
+        seeing(1, main, &[]).assert_holds(0..1);
+    } else {
+        // Beside other tests, the wait could also be for a lock of theirs.
+        let output = output_of("from_before_the_test", &[("ALONE", "1")]);
+        assert!(output.contains("a thread that the node has not started"), "{output}");
+    }
+}
