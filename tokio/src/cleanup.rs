@@ -29,9 +29,16 @@ pub(crate) fn end_run(runs_destructors: bool) {
     for EndedLife { runtime, mut world } in ENDED_LIVES.take() {
         world.is_over = true;
         // After a refusal, a thread that stays may hold any lock.
-        let may_drop = runs_destructors && !world.is_refused();
+        let may_drop = runs_destructors && !world.is_refused;
         world.failure = None;
         world.step = world::Step::default();
+        if !may_drop {
+            // A failed join may have freed the data of a thread, so that thread must never run.
+            world.threads = threads::Threads::default();
+        }
+        // Destructors take locks, and other runs wait for the holders of locks only during steps.
+        world.run.end_step();
+        world.run.begin_step(world.net.hosts.own);
         drop(world::replace(Some(world)));
         if may_drop {
             _ = catch_unwind(AssertUnwindSafe(|| drop_life(runtime)));

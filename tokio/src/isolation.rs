@@ -90,7 +90,7 @@ fn watch_steps(run: &Run) -> impl FnMut() {
                  for a lock that another task holds, or for a lock or condition in a `static`, which all nodes and runs \
                  share. INTERREGNUM_STEP_SECONDS sets this limit."
             );
-            end_with(&error, &run.replay);
+            end_with(format_args!("{error}"), &run.replay);
         }
     }
 }

@@ -222,6 +222,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             outputs: Vec::new(),
             panic: None,
             failure: None,
+            is_refused: false,
             step: Step::default(),
         };
         world.net.wire.now = cx.now();

@@ -102,7 +102,6 @@ impl Run {
 pub(crate) struct OtherSteps {
     own: Option<Arc<Run>>,
     open: Vec<(Arc<Run>, Progress)>,
-    had_any: bool,
 }
 
 impl OtherSteps {
@@ -120,11 +119,7 @@ impl OtherSteps {
                 open.push((run, progress));
             }
         }
-        Self { own, had_any: !open.is_empty(), open }
-    }
-
-    pub(crate) const fn had_any(&self) -> bool {
-        self.had_any
+        Self { own, open }
     }
 
     /// A run that waits in the same way counts as ended, or two runs would wait for each other.

@@ -147,7 +147,7 @@ pub(crate) fn run_due() -> bool {
 /// Runs the next thread, even before its time, because the present one cannot go on. Returns false if there is none.
 pub(crate) fn run_next() -> bool {
     let next = world::try_with(|world| {
-        if world.is_refused() {
+        if world.is_refused {
             return None;
         }
         let (_, baton) = world.threads.0.pop_front()?;
@@ -181,7 +181,7 @@ pub(crate) fn never_return() -> ! {
         if !world.is_over {
             let what = world.failure.as_ref().map_or("cannot go on", Failure::description);
             let replay = run.as_ref().map_or("", |run| &run.replay);
-            end_with(&format!("{} {what}", world.net.hosts.own), replay);
+            end_with(format_args!("{} {what}", world.net.hosts.own), replay);
         }
         std::mem::forget(world);
         if let Some(run) = &run {

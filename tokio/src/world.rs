@@ -117,6 +117,8 @@ pub(crate) struct World {
     pub(crate) outputs: Vec<Output>,
     pub(crate) panic: Option<Panic>,
     pub(crate) failure: Option<Failure>,
+    /// True after any refusal, even if a panic came first. A thread may then stay in its call for good.
+    pub(crate) is_refused: bool,
     pub(crate) step: Step,
 }
 
@@ -198,15 +200,12 @@ impl World {
     /// Keeps the first failure. Nothing that the program does after it is passed on.
     pub(crate) fn fail(&mut self, failure: Failure) {
         self.collect_packets();
+        self.is_refused |= matches!(failure, Failure::Unsupported(_));
         self.failure.get_or_insert(failure);
     }
 
     pub(crate) fn refuse(&mut self, what: impl Into<String>) {
         self.fail(Failure::Unsupported(what.into()));
-    }
-
-    pub(crate) const fn is_refused(&self) -> bool {
-        matches!(self.failure, Some(Failure::Unsupported(_)))
     }
 
     pub(crate) const fn has_read_clock(&self) -> bool {

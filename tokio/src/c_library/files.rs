@@ -70,6 +70,10 @@ refuse_change_of! {
     fn rmdir(path: Path) changes path;
     fn rename(path: Path, to: Path) changes path;
     fn renameat(folder: c_int, path: Path, to_folder: c_int, to: Path) changes path;
+    fn renameat2(folder: c_int, path: Path, to_folder: c_int, to: Path, flags: c_uint) changes path;
+    fn mkstemp(path: Path) changes path;
+    fn mkstemp64(path: Path) changes path;
+    fn utimes(path: Path, times: *const timeval) changes path;
     fn remove(path: Path) changes path;
     fn unlink(path: Path) changes path;
     fn unlinkat(folder: c_int, path: Path, flags: c_int) changes path;

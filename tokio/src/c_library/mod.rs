@@ -15,14 +15,27 @@ macro_rules! replace {
         fn $name:ident($($argument:ident: $kind:ty),* $(,)?) -> Option<$result:ty> $body:block
     )*) => {$(
         $(#[$attribute])*
-        // SAFETY: The signature is that of the C library.
+        // SAFETY: The signature is that of the C library. `pthread_cancel` and `pthread_exit` unwind through the real
+        // functions, so this one must allow that, and holds nothing with a destructor while it calls the real one.
         #[unsafe(no_mangle)]
-        unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
-            type Function = unsafe extern "C" fn($($kind),*) -> $result;
+        pub(super) unsafe extern "C-unwind" fn $name($($argument: $kind),*) -> $result {
+            type Function = unsafe extern "C-unwind" fn($($kind),*) -> $result;
             static REAL: $crate::c_library::RealFunction =
                 $crate::c_library::RealFunction::new(concat!(stringify!($name), "\0"));
+            extern "C" fn look_up() {
+                REAL.look_up();
+            }
+            // A signal handler and the child of a `fork` must not call `dlsym`, so the address is found before `main`.
+            // SAFETY: This section holds pointers to functions without a result.
+            #[used]
+            #[unsafe(link_section = ".init_array")]
+            static LOOK_UP: extern "C" fn() = look_up;
+
             let simulated = || -> Option<$result> { $body };
-            if let Some(result) = simulated() {
+            let no_panic = $crate::c_library::AbortOnPanic;
+            let result = simulated();
+            std::mem::forget(no_panic);
+            if let Some(result) = result {
                 return result;
             }
             // SAFETY: The C library has this function with this signature, and the contract holds for it, too.
@@ -56,7 +69,16 @@ use std::{ptr, slice};
 
 const FILES: &str = "Files are not simulated: use `Disk`";
 
-/// A function of the real C library, which is looked up at its first use.
+/// The callers of C functions expect no unwinding.
+struct AbortOnPanic;
+
+impl Drop for AbortOnPanic {
+    fn drop(&mut self) {
+        std::process::abort();
+    }
+}
+
+/// A function of the real C library.
 struct RealFunction {
     /// It ends with a zero.
     name: &'static str,
@@ -73,9 +95,14 @@ impl RealFunction {
     #[inline]
     fn address(&self) -> *mut c_void {
         let known = self.address.load(Ordering::Relaxed);
-        if known.is_null() { self.look_up() } else { known }
+        let address = if known.is_null() { self.look_up() } else { known };
+        if address.is_null() {
+            processes::end_with(format_args!("the C library has no function {:?}", self.name), "");
+        }
+        address
     }
 
+    /// Returns null if the library is too old for this function.
     #[cold]
     fn look_up(&self) -> *mut c_void {
         let name = self.name.as_ptr().cast();
@@ -89,7 +116,6 @@ impl RealFunction {
             // SAFETY: The name ends with a zero.
             address = unsafe { libc::dlsym(RTLD_NEXT, name) };
         }
-        assert!(!address.is_null(), "the C library has no function {:?}", self.name);
         self.address.store(address, Ordering::Relaxed);
         address
     }

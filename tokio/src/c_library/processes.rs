@@ -1,36 +1,49 @@
 //! The process, which all nodes share with the tests. A node can neither end it unnoticed nor start another one.
 
-use super::refuse;
+use super::{refuse, waits};
 use crate::world::{self, Failure};
 use crate::{run, threads};
 use libc::*;
+use std::fmt::{self, Write as _};
 
 type Texts = *const *const c_char;
 
-/// Prints an error and the line that repeats the present run, and ends the process as a failed test does.
-pub(crate) fn end_with(error: &str, replay: &str) -> ! {
+/// Prints an error and the line that repeats the present run, and ends the process as a failed test does. Like
+/// [`print_to_stderr`], it takes no lock and allocates nothing.
+pub(crate) fn end_with(error: fmt::Arguments<'_>, replay: &str) -> ! {
+    struct Stderr;
+    impl fmt::Write for Stderr {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            print_to_stderr(text);
+            Ok(())
+        }
+    }
     // With these two, the calls below would come back here.
     std::mem::forget(world::replace(None));
     std::mem::forget(run::replace(None));
-    print_to_stderr(&format!("error: {error}\n{replay}"));
+    _ = write!(Stderr, "error: {error}\n{replay}");
     // SAFETY: It demands nothing. `std::process::exit` must not be entered twice.
     unsafe { libc::_exit(101) }
 }
 
 /// Takes no lock and allocates nothing, so a handler of signals can call it.
 pub(super) fn print_to_stderr(text: &str) {
+    let fd = STDERR_FILENO.unsigned_abs() as usize;
+    let address = text.as_ptr().expose_provenance();
     // SAFETY: The text has this number of bytes.
-    unsafe { syscall(SYS_write, c_long::from(STDERR_FILENO), text.as_ptr(), text.len()) };
+    unsafe { waits::syscall(SYS_write, fd, address, text.len(), 0, 0, 0) };
 }
 
 /// With the status 0, `cargo test` would pass. Returns only outside of a run.
+///
+/// The calling thread cannot just stay here: `std::process::exit` has noted it, and makes every later caller wait for it.
 pub(super) fn refuse_exit(function: &str) -> Option<()> {
+    const ADVICE: &str = "which ends all tests. Return from the program instead.";
     let run = run::current()?;
-    let what = format!("calls `{function}`, which ends all tests. Return from the program instead");
-    if world::try_with(|world| world.refuse(&*what)).is_some() {
-        threads::never_return();
+    match world::try_with(|world| world.net.hosts.own) {
+        Some(node) => end_with(format_args!("{node} calls `{function}`, {ADVICE}"), &run.replay),
+        None => end_with(format_args!("the test calls `{function}`, {ADVICE}"), &run.replay),
     }
-    end_with(&format!("the test {what}"), &run.replay)
 }
 
 fn refuse_child() -> Option<c_int> {
@@ -91,6 +104,10 @@ replace!(
 
     fn fork() -> Option<pid_t> {
         refuse_child()
+    }
+
+    fn popen(command: *const c_char, mode: *const c_char) -> Option<*mut FILE> {
+        refuse_child().map(|_| std::ptr::null_mut())
     }
 
     fn system(command: *const c_char) -> Option<c_int> {

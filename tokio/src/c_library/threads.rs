@@ -1,5 +1,6 @@
 //! The start and the end of threads.
 
+use super::AbortOnPanic;
 use crate::threads::{self, Baton};
 use crate::world;
 use libc::{EDEADLK, c_int, c_void, pthread_key_t, pthread_t};
@@ -12,7 +13,8 @@ use std::time::Duration;
 /// The number of times that glibc goes through the destructors of a thread's keys.
 const DESTRUCTOR_ROUNDS: u32 = 4;
 
-type Routine = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
+/// `pthread_exit` unwinds through it.
+type Routine = unsafe extern "C-unwind" fn(*mut c_void) -> *mut c_void;
 
 struct Start {
     baton: Arc<Baton>,
@@ -20,10 +22,15 @@ struct Start {
     argument: *mut c_void,
 }
 
-unsafe extern "C" fn start_thread(start: *mut c_void) -> *mut c_void {
-    // SAFETY: `pthread_create` has made this box for this thread alone.
-    let Start { baton, routine, argument } = *unsafe { Box::from_raw(start.cast()) };
-    threads::begin(baton);
+unsafe extern "C-unwind" fn start_thread(start: *mut c_void) -> *mut c_void {
+    let (routine, argument) = {
+        // SAFETY: `pthread_create` has made this box for this thread alone.
+        let Start { baton, routine, argument } = *unsafe { Box::from_raw(start.cast()) };
+        let no_panic = AbortOnPanic;
+        threads::begin(baton);
+        std::mem::forget(no_panic);
+        (routine, argument)
+    };
     // SAFETY: The contract of `pthread_create`.
     unsafe { routine(argument) }
 }
@@ -57,7 +64,7 @@ replace!(
     fn pthread_join(id: pthread_t, result: *mut c_void) -> Option<c_int> {
         while world::try_with(|world| world.threads.contains(id))? && threads::run_next() {}
         // After a refusal, the thread may never end. `std` then panics.
-        if world::with(|world| world.is_refused()) { Some(EDEADLK) } else { None }
+        if world::with(|world| world.is_refused) { Some(EDEADLK) } else { None }
     }
 );
 

@@ -6,7 +6,7 @@
 
 use super::processes::refuse_exit;
 use super::{fail, random};
-use crate::world::{self, Clock, World};
+use crate::world::{self, Clock};
 use crate::{run, threads};
 use libc::*;
 use std::time::Duration;
@@ -75,14 +75,16 @@ impl FutexWait {
                 return true;
             }
         }
-        // A lock may have been released since the last glance.
-        steps.had_any() && self.wait_really(Duration::ZERO)
+        // A lock may have been released since the last glance, or just before the first.
+        self.wait_really(Duration::ZERO)
     }
 
     /// Returns the result of the system call. To return 0 without a reason is allowed.
     fn wait(self, has_timeout: bool) -> c_long {
         let may_be_lock = !self.is_for_signal() && !has_timeout;
         if may_be_lock && world::with(|_| self.is_in_static()) {
+            // The holder may be another run, which must not wait for this one.
+            let _waiting = world::with(|_| run::OtherSteps::watch());
             // Any thread of the process may hold it. If none releases it, the limit on steps ends the process.
             self.wait_really(LOCK_LIMIT);
             return 0;
@@ -104,10 +106,11 @@ impl FutexWait {
     }
 }
 
-/// Returns true if the timeout of a wait has passed.
-fn has_passed(timeout: timespec, is_absolute: bool, world: &mut World) -> bool {
-    let now = if is_absolute { world.read_clock(Clock::Monotonic) } else { Duration::ZERO };
-    (timeout.tv_sec, timeout.tv_nsec) <= (now.as_secs().cast_signed(), now.subsec_nanos().into())
+/// Returns true if the time has come on this clock. Without a clock, the time is a length. Returns `None` outside of a node.
+fn has_passed(time: timespec, clock: Option<Clock>) -> Option<bool> {
+    let now =
+        world::try_with(|world| clock.map_or(Duration::ZERO, |clock| world.read_clock(clock)))?;
+    Some((time.tv_sec, time.tv_nsec) <= (now.as_secs().cast_signed(), now.subsec_nanos().into()))
 }
 
 /// # Safety
@@ -124,10 +127,13 @@ unsafe fn futex(
     }
     // SAFETY: For these commands, the contract gives a time or null.
     let timeout = unsafe { timeout.as_ref() }.copied();
-    let is_late = world::try_with(|world| {
-        timeout.is_some_and(|timeout| has_passed(timeout, command == FUTEX_WAIT_BITSET, world))
-    })?;
-    if is_late {
+    world::try_with(|_| ())?;
+    let clock = match (command, operation & FUTEX_CLOCK_REALTIME) {
+        (FUTEX_WAIT, _) => None,
+        (_, 0) => Some(Clock::Monotonic),
+        _ => Some(Clock::Wall),
+    };
+    if timeout.is_some_and(|time| has_passed(time, clock) == Some(true)) {
         return Some(fail(ETIMEDOUT));
     }
     Some(FutexWait { word, operation, expected }.wait(timeout.is_some()))
@@ -211,6 +217,11 @@ replace!(
         mutex: *mut pthread_mutex_t,
         end: *const timespec,
     ) -> Option<c_int> {
+        // A condition does not tell its clock, and the monotonic clock is the earlier one.
+        // SAFETY: The contract gives a time.
+        if has_passed(unsafe { end.read() }, Some(Clock::Monotonic))? {
+            return Some(ETIMEDOUT);
+        }
         // SAFETY: The contract gives a locked mutex.
         unsafe { wait_for_condition(mutex, true) }
     }
@@ -221,6 +232,11 @@ replace!(
         clock: clockid_t,
         end: *const timespec,
     ) -> Option<c_int> {
+        let clock = if clock == CLOCK_REALTIME { Clock::Wall } else { Clock::Monotonic };
+        // SAFETY: The contract gives a time.
+        if has_passed(unsafe { end.read() }, Some(clock))? {
+            return Some(ETIMEDOUT);
+        }
         // SAFETY: The contract gives a locked mutex.
         unsafe { wait_for_condition(mutex, true) }
     }
@@ -231,7 +247,16 @@ replace!(
     }
 
     fn sem_timedwait(semaphore: *mut sem_t, end: *const timespec) -> Option<c_int> {
-        // SAFETY: The contract gives a semaphore.
-        unsafe { wait_for_semaphore(semaphore, true) }
+        world::try_with(|_| ())?;
+        // SAFETY: The contract gives a semaphore, and a time if the call would wait.
+        unsafe {
+            if sem_trywait(semaphore) == 0 {
+                return Some(0);
+            }
+            if has_passed(end.read(), Some(Clock::Wall))? {
+                return Some(fail(ETIMEDOUT));
+            }
+            wait_for_semaphore(semaphore, true)
+        }
     }
 );

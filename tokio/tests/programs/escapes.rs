@@ -12,7 +12,8 @@ fn each_end_of_the_process_names_the_test_and_the_seed() {
     fn overflow(depth: u64) -> u64 {
         if depth == u64::MAX { 0 } else { std::hint::black_box(overflow(depth + 1)) + 1 }
     }
-    let ends: [(&str, fn()); 5] = [
+    let ends: [(&str, fn()); 6] = [
+        ("calls `std::process::exit`", || _ = std::thread::spawn(|| std::process::exit(0))),
         ("n0 calls `std::process::exit`", || std::process::exit(0)),
         // SAFETY: It demands nothing.
         ("n0 calls `_exit`", || unsafe { libc::_exit(0) }),

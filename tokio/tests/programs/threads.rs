@@ -166,3 +166,16 @@ fn a_socket_that_is_dropped_outside_of_its_node_stays_known_to_the_runtime() {
     let runs = prepared(seeing(1, main, &["0"]).invariant("drops", (), drops_sockets));
     assert!(runs.run(0).violation.is_none());
 }
+
+#[test]
+fn a_run_that_holds_a_static_lock_can_wait_for_its_thread() {
+    static LOCK: Mutex<()> = Mutex::new(());
+    let main = async |node| {
+        for _ in 0..20 {
+            let _held = LOCK.lock();
+            std::thread::scope(|scope| drop(scope.spawn(|| ())));
+        }
+        see(node, ());
+    };
+    seeing(1, main, &["()"]).assert_holds(0..20);
+}
