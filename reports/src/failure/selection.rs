@@ -112,6 +112,9 @@ impl<'s, 't> Search<'s, 't> {
         let mut sources: Vec<_> = evidence
             .map(|(age, step)| (if age < MAX_EVIDENCE { 0 } else { 2 * HOP }, *step))
             .collect();
+        if let Some(interrupted) = origin.steps.last().and_then(|last| self.cut_short_by(*last)) {
+            sources.push((0, interrupted));
+        }
         let is_involved = |name: &str| {
             origin.nodes.is_empty()
                 || node_number(name).is_some_and(|node| origin.nodes.contains(&node))
@@ -172,6 +175,17 @@ impl<'s, 't> Search<'s, 't> {
         }
         sources.extend(origin.stall.iter().flat_map(|_| self.sources_of_stall(origin)));
         sources
+    }
+
+    /// Returns the step in the middle of which this one, a crash, has happened.
+    fn cut_short_by(&self, index: usize) -> Option<usize> {
+        let crash = &self.steps.all[index];
+        if crash.kind != Kind::Crashed {
+            return None;
+        }
+        self.steps.all[..index].iter().rposition(|step| {
+            step.actor() == crash.actor() && step.first().at_ns == crash.first().at_ns
+        })
     }
 
     /// What followed an open call shows where it got stuck. So may a lost message, and what a process did for the last time.

@@ -62,6 +62,9 @@ fn an_invariant_sees_the_state_of_a_step_that_ends_in_a_crash() {
     test.invariant("only grants arrive", false, was_granted)
         .invariant("a step is cut short", (), |(), cluster| Some(cluster.crashed()?.1.number == 3))
         .assert_holds(0..5);
+    let test = granting(|node, input, cx| _ = grant(node, &input, cx));
+    let never_cut_short = test.invariant("whole", (), |(), cluster| cluster.crashed().is_none());
+    failure(never_cut_short, 0..1, &["n0 its timer fires: sends 3 to n1", "n0 crashes"]);
 }
 
 #[test]
