@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 13] = [
+const LAYERS: [(&str, &[&str]); 14] = [
     (
         "interregnum",
         &[
@@ -25,8 +25,15 @@ const LAYERS: [(&str, &[&str]); 13] = [
     ("interregnum-wasi", &["interregnum-sim", "interregnum-core"]),
     (
         "interregnum-tokio",
-        &["interregnum-testkit", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
+        &[
+            "interregnum-linux",
+            "interregnum-testkit",
+            "interregnum-sim",
+            "interregnum-core",
+            "interregnum-assertions",
+        ],
     ),
+    ("interregnum-linux", &["interregnum-sim", "interregnum-core"]),
     (
         "interregnum-testkit",
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],

@@ -3,7 +3,7 @@
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
-use crate::net::packet::{Content, Packet};
+use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, logs, panics, world};
 use interregnum_core::Life;

@@ -11,7 +11,7 @@
 //! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
 //! | `threads`, `panics`, `logs` | the threads of programs, their panics, and their `tracing` events |
 //! | `c_library` | the replaced functions, and all unsafe code |
-//! | `world`, `net` | what those functions reach |
+//! | `world`, `packet` | what those functions reach; the sockets are those of `interregnum-linux` |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
@@ -22,8 +22,8 @@ mod isolation;
 mod lasting;
 mod logs;
 mod machine;
-mod net;
 mod node;
+mod packet;
 mod panics;
 mod run;
 mod simulation;
@@ -35,8 +35,8 @@ mod world;
 pub use disk::Disk;
 pub use interregnum_assertions::{always, has_bug, sometimes};
 pub use machine::{Program, Shown, Tokio};
-pub use net::packet::Packet;
 pub use node::{Mailbox, Node, Responder};
+pub use packet::Packet;
 pub use simulation::{AsyncMain, TokioKinds};
 
 /// All names that a test of a program needs, in one `use`.

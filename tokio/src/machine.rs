@@ -1,15 +1,14 @@
 //! A tokio runtime as a machine. A step hands over one input, and runs the tasks until all of them wait.
 
-use crate::net::hosts::Hosts;
-use crate::net::packet::{Content, Id, Packet};
-use crate::net::{Network, earlier};
 use crate::node::NodeAssertions;
+use crate::packet::{Content, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
 use crate::{c_library, cleanup, panics, run, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
+use interregnum_linux::{Hosts, Id, Network, earlier};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
 use std::collections::{BTreeMap, VecDeque};
@@ -129,7 +128,7 @@ impl Process {
         let mut timers_at = None;
         if let Some(time) = world.step.idle_for.take().filter(|time| *time != Span::MAX) {
             let lateness = world.rng.between(MIN_LATENESS, MAX_LATENESS);
-            timers_at = Some(world.net.wire.now.after(time + lateness));
+            timers_at = Some(world.net.now().after(time + lateness));
         }
         self.wakes_at = earlier(timers_at, world.threads.next_due());
     }
@@ -156,13 +155,14 @@ impl Process {
                     self.run(|| drop(waiting.send(Erased::new(answer))));
                 }
             }
-            _ => self.world().net.receive(from, &content),
+            Content::Ip(packet) => self.world().net.receive_packet(from, &packet),
+            Content::Exited(life) => self.world().net.reset_connections_with(from, life),
         }
     }
 
     /// Most timers and many packets concern only TCP.
     fn run_if_needed(&mut self) {
-        let now = self.world().net.wire.now;
+        let now = self.world().net.now();
         if self.world().net.has_news() || self.wakes_at.is_some_and(|at| at <= now) {
             self.run(|| ());
         }
@@ -201,7 +201,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
 
     fn boot(program: &Program, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         let preview = cx.preview();
-        let hosts = Hosts { own: cx.me().node, all: preview.nodes, kinds: program.kinds.clone() };
+        let hosts = Hosts::new(cx.me().node, preview.nodes, program.kinds.clone());
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
         let mut world = World {
             net: Network::new(hosts, cx.life()),
@@ -225,7 +225,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             is_refused: false,
             step: Step::default(),
         };
-        world.net.wire.now = cx.now();
+        world.net.set_time(cx.now());
         let (storage, process) = (Storage::open(disk, cx), Process::start(program, world));
         let mut node = Self {
             process,
@@ -247,7 +247,9 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         if was_woken {
             world.refuse("has a task that was woken from outside. Nodes must share nothing, not even in a `static`");
         }
-        (world.net.wire.now, world.preview, world.step) = (cx.now(), cx.preview(), Step::default());
+        world.net.set_time(cx.now());
+        world.preview = cx.preview();
+        world.step = Step::default();
         match input {
             Input::Message { from, message } => self.process.receive(from.node, message.0),
             Input::Call { id, call } => {
@@ -284,7 +286,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
             }
         }
         let net = &self.process.world().net;
-        let (now, next) = (net.wire.now, earlier(net.next_timer(), self.process.wakes_at));
+        let (now, next) = (net.now(), earlier(net.next_timer(), self.process.wakes_at));
         if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
             self.armed = Some(next);
             cx.arm((), Window::exactly(next.since(now).max(Span::micros(1))));

@@ -1,11 +1,12 @@
 //! What a program can ask of the test: its identity, calls and messages, assertions and planted bugs.
 
 use crate::machine::Shown;
-use crate::net::packet::{Content, Id};
+use crate::packet::Content;
 use crate::world::{self, Origin, Output};
 use interregnum_assertions::Simulator;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, Life, MachineData, NodeId, NodeSet};
+use interregnum_linux::Id;
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! The simulated store behind the trait `ObjectStore`, with the errors that the crate's client for S3 returns.
 
 use crate::machine::Shown;
-use crate::net::packet::Content;
 use crate::node::{Node, call};
+use crate::packet::Content;
 use crate::world;
 use async_trait::async_trait;
 use bytes::Bytes;

@@ -112,7 +112,7 @@ pub(crate) fn delay_job() {
     let Some(baton) = OWN.with(Lasting::get) else { return };
     let is_delayed = world::try_with(|world| {
         if !world.is_over {
-            let due = world.net.wire.now.after(draw_job_time(world));
+            let due = world.net.now().after(draw_job_time(world));
             world.threads.add(Arc::clone(&baton), due);
         }
         !world.is_over
@@ -136,7 +136,7 @@ fn draw_job_time(world: &mut World) -> Span {
 /// Runs the threads whose time has come. Returns true if there were any.
 pub(crate) fn run_due() -> bool {
     let is_due =
-        |world: &mut World| world.threads.next_due().is_some_and(|due| due <= world.net.wire.now);
+        |world: &mut World| world.threads.next_due().is_some_and(|due| due <= world.net.now());
     let mut has_run = false;
     while world::try_with(is_due) == Some(true) && run_next() {
         has_run = true;

@@ -4,18 +4,17 @@
 //! which an allocator makes meanwhile reach the real C library. For the same reason, no task may be woken there.
 
 use crate::lasting::Lasting;
-use crate::net::packet::{Content, Id};
-use crate::net::{Error, Network};
+use crate::packet::Content;
 use crate::panics::Panic;
 use crate::run::Run;
 use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, CallId, LocalTime, NodeId, Preview, Span};
+use interregnum_linux::{Error, Id, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
@@ -188,13 +187,13 @@ impl World {
     }
 
     pub(crate) fn collect_packets(&mut self) {
-        if self.failure.is_some()
-            || self.net.wire.notes.is_empty() && self.net.wire.outbox.is_empty()
-        {
+        if self.failure.is_some() || !self.net.has_output() {
             return;
         }
-        self.outputs.extend(self.net.wire.notes.drain(..).map(Output::Note));
-        self.net.send_packets(|to, content| self.outputs.push(Output::Send(to, content)));
+        self.outputs.extend(self.net.take_notes().map(Output::Note));
+        for (to, packet) in self.net.take_packets() {
+            self.outputs.push(Output::Send(to, Content::Ip(packet)));
+        }
     }
 
     /// Keeps the first failure. Nothing that the program does after it is passed on.
@@ -245,21 +244,15 @@ impl World {
         if !self.has_runtime {
             return MONOTONIC_ORIGIN - Duration::from_nanos(1);
         }
-        let age = self.net.wire.now.0.saturating_sub(self.started_at.0);
+        let age = self.net.now().0.saturating_sub(self.started_at.0);
         MONOTONIC_ORIGIN + Duration::from_nanos(age) + jump
     }
 
-    pub(crate) fn send(
-        &mut self,
-        descriptor: i32,
-        bytes: &[u8],
-        to: Option<SocketAddr>,
-    ) -> Result<usize, Error> {
-        self.net.send(descriptor, bytes, to, || {
-            match self.splits_writes && self.rng.word().is_multiple_of(4) {
-                true => self.rng.index(bytes.len()).map_or(0, |index| index + 1),
-                false => bytes.len(),
-            }
-        })
+    pub(crate) fn send(&mut self, fd: i32, mut message: Outbound<'_>) -> Result<usize, Error> {
+        let is_stream = self.net.protocol(fd) == Some(Protocol::Tcp);
+        if is_stream && self.splits_writes && self.rng.word().is_multiple_of(4) {
+            message.max_bytes = self.rng.index(message.length()).map_or(0, |index| index + 1);
+        }
+        self.net.send(fd, &message)
     }
 }

@@ -1,10 +1,11 @@
 //! The `epoll` of a node's runtime. A step is over when the runtime would block in it.
 
-use super::{fail, in_node, on_socket, refuse};
-use crate::net::SIMULATED;
+use super::sockets::{FOREIGN, on_socket};
+use super::{fail, in_node, refuse};
 use crate::threads;
 use crate::world::{self, SECOND_RUNTIME, World};
 use interregnum_core::Span;
+use interregnum_linux::SIMULATED;
 use libc::{EBADF, EPOLL_CTL_DEL, c_int, epoll_event, nfds_t, pollfd};
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -27,10 +28,7 @@ pub(crate) fn new_descriptor() -> c_int {
 fn is_at_home(epoll: c_int) -> bool {
     let is_own = |world: &mut World| {
         if world.epoll != epoll {
-            world.refuse(
-                "uses a socket or the runtime of another node or life. Nodes must share nothing, \
-                 not even in a `static`",
-            );
+            world.refuse(FOREIGN);
         }
         world.epoll == epoll
     };

@@ -61,9 +61,9 @@ pub(crate) mod threads;
 mod unwinding;
 mod waits;
 
-use crate::net::{Error, SIMULATED};
 use crate::world::{self, World};
-use libc::{EBADF, EPERM, RTLD_NEXT, c_int, c_void, socklen_t};
+use interregnum_linux::{Error, SIMULATED};
+use libc::{EBADF, EPERM, RTLD_NEXT, c_int, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::{ptr, slice};
 
@@ -153,14 +153,6 @@ fn on_own<T: From<i8>>(fd: c_int, call: impl FnOnce(&mut World) -> Result<T, Err
     Some(in_node(call).unwrap_or_else(|| fail(EBADF)))
 }
 
-/// Like `on_own`, for calls that a node must not make on a real descriptor.
-fn on_socket<T: From<i8>>(
-    fd: c_int,
-    call: impl FnOnce(&mut World) -> Result<T, Error>,
-) -> Option<T> {
-    if fd >= SIMULATED { on_own(fd, call) } else { refuse_real_descriptor() }
-}
-
 fn refuse_real_descriptor<T: From<i8>>() -> Option<T> {
     refuse(|| format!("uses a real file, pipe or socket. Open sockets in the node. {FILES}"))
 }
@@ -174,19 +166,4 @@ unsafe fn items<'a, T>(first: *const T, length: usize) -> &'a [T] {
         // SAFETY: As promised.
         unsafe { slice::from_raw_parts(first, length) }
     }
-}
-
-/// Copies as much of a value as fits, and sets `*length` to the number of copied bytes.
-///
-/// # Safety
-/// `into` is null, or has room for `*length` bytes.
-unsafe fn put<T>(value: T, into: *mut u8, length: *mut socklen_t) -> c_int {
-    if !into.is_null() {
-        // SAFETY: As promised.
-        unsafe {
-            *length = (*length).min(size_of::<T>().try_into().unwrap_or(0));
-            ptr::copy((&raw const value).cast(), into, *length as usize);
-        }
-    }
-    0
 }

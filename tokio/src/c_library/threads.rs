@@ -52,7 +52,7 @@ replace!(
             if error == 0 {
                 // SAFETY: A call without an error has written `id`.
                 baton.set_thread(unsafe { id.read() });
-                world.threads.add(baton, world.net.wire.now);
+                world.threads.add(baton, world.net.now());
             } else {
                 // SAFETY: No thread has taken the box.
                 drop(unsafe { Box::from_raw(start) });

@@ -1,6 +1,9 @@
 //! What programs see of faults.
 
 use super::*;
+use crate::sockets::{pair, really};
+use socket2::{SockFilter, SockRef, TcpKeepalive};
+use std::ops::Range;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -49,11 +52,9 @@ fn a_crash_resets_and_a_power_failure_is_silent() {
                 return echo().await;
             }
             let (start, mut stream) = (Instant::now(), TcpStream::connect("n1:7").await?);
-            let times = socket2::TcpKeepalive::new().with_time(Duration::from_secs(5));
+            let times = TcpKeepalive::new().with_time(Duration::from_secs(5));
             let times = times.with_interval(Duration::from_secs(2)).with_retries(3);
-            keepalive
-                .then(|| socket2::SockRef::from(&stream).set_tcp_keepalive(&times))
-                .transpose()?;
+            keepalive.then(|| SockRef::from(&stream).set_tcp_keepalive(&times)).transpose()?;
             sleep(1200).await;
             if writes {
                 stream.write_u8(1).await?;
@@ -190,12 +191,78 @@ fn a_late_probe_of_keepalive_waits_for_its_answer() {
         }
         let mut stream = TcpStream::connect("n1:7").await?;
         let second = Duration::from_secs(1);
-        let times = socket2::TcpKeepalive::new().with_time(second).with_interval(second);
-        socket2::SockRef::from(&stream).set_tcp_keepalive(&times.with_retries(2))?;
+        let times = TcpKeepalive::new().with_time(second).with_interval(second);
+        SockRef::from(&stream).set_tcp_keepalive(&times.with_retries(2))?;
         sleep(9000).await;
         stream.write_u8(1).await?;
         stream.read_u8().await.map(|byte| see(node, byte))
     };
     let pause = Fault::pause(0.into()).at(SECOND).lasting(Span::secs(5));
     seeing(2, main, &["1"]).faults([pause]).assert_holds(0..5);
+}
+
+/// Lets a real socket drop all packets that come to it, or no longer.
+fn set_deaf(stream: &TcpStream, is_deaf: bool) {
+    let drop_packet = SockFilter::new(6, 0, 0, 0);
+    if is_deaf {
+        SockRef::from(stream).attach_filter(&[drop_packet]).unwrap();
+    } else {
+        SockRef::from(stream).detach_filter().unwrap();
+    }
+}
+
+/// Requires this result with a real peer and with a simulated one. The peer echoes, but hears nothing during these milliseconds.
+fn with_silent_peer<T: std::fmt::Debug, F: Future<Output = T> + 'static>(
+    silence: Range<u64>,
+    expected: &str,
+    program: impl Fn(TcpStream) -> F + Copy + Send + Sync + 'static,
+) {
+    let Range { start, end } = silence;
+    let real = really(async {
+        let (client, mut server) = pair().await;
+        tokio::spawn(async move {
+            sleep(start).await;
+            set_deaf(&server, true);
+            sleep(end - start).await;
+            set_deaf(&server, false);
+            let (mut reader, mut writer) = server.split();
+            tokio::io::copy(&mut reader, &mut writer).await
+        });
+        program(client).await
+    });
+    assert_eq!(format!("{real:?}"), expected);
+    let main = move |node: Node<Seen>| async move {
+        if node.id() == NodeId(1) {
+            return echo().await;
+        }
+        see(node, program(TcpStream::connect("n1:7").await?).await);
+        Ok(())
+    };
+    let cut = Fault::isolate(1.into()).at(Span::millis(start)).lasting(Span::millis(end - start));
+    seeing(2, main, &[expected]).faults([cut]).assert_holds(0..5);
+}
+
+fn probe_each_second(stream: &TcpStream) {
+    let second = Duration::from_secs(1);
+    let times = TcpKeepalive::new().with_time(second).with_interval(second);
+    SockRef::from(stream).set_tcp_keepalive(&times).unwrap();
+}
+
+#[test]
+fn unanswered_keepalive_does_not_slow_the_repetition_of_data() {
+    with_silent_peer(500..3500, "true", async |mut stream| {
+        probe_each_second(&stream);
+        sleep(3100).await;
+        stream.write_u8(1).await.unwrap();
+        timeout(Duration::from_secs(3), stream.read_u8()).await.is_ok()
+    });
+}
+
+#[test]
+fn the_user_timeout_replaces_the_count_of_keepalive() {
+    with_silent_peer(500..9000, "Ok(Err(TimedOut))", async |mut stream| {
+        probe_each_second(&stream);
+        SockRef::from(&stream).set_tcp_user_timeout(Some(Duration::from_millis(1500))).unwrap();
+        timeout(Duration::from_secs(8), stream.read_u8()).await.map(kind)
+    });
 }

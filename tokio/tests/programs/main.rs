@@ -5,6 +5,7 @@ mod clocks;
 mod escapes;
 mod faults;
 mod panics;
+mod random_sockets;
 mod refusals;
 mod repeatable;
 mod sockets;

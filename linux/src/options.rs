@@ -1,0 +1,239 @@
+//! The options of sockets, with the defaults and limits of Linux.
+
+use crate::address::field;
+use crate::socket::{Protocol, Role};
+use crate::{Error, Network};
+use libc::*;
+use std::collections::BTreeMap;
+
+/// The level and the name of an option.
+pub type OptionName = (c_int, c_int);
+
+/// The default size of each buffer of TCP. Linux lets such buffers grow, and the simulation does not.
+const TCP_BUFFER_BYTES: c_int = 128 << 10;
+/// The usual value of `rmem_default`, `rmem_max`, `wmem_default` and `wmem_max`.
+const USUAL_BUFFER_BYTES: c_int = 212_992;
+
+/// These would change the results of other calls, so they cannot be ignored.
+const UNSUPPORTED: [(OptionName, &str); 4] = [
+    ((SOL_SOCKET, SO_RCVLOWAT), "SO_RCVLOWAT"),
+    ((SOL_SOCKET, SO_PEEK_OFF), "SO_PEEK_OFF"),
+    ((SOL_SOCKET, SO_ATTACH_FILTER), "SO_ATTACH_FILTER"),
+    ((IPPROTO_TCP, TCP_REPAIR), "TCP_REPAIR"),
+];
+
+#[derive(Clone)]
+pub(crate) struct Options {
+    pub(crate) protocol: Protocol,
+    pub(crate) is_v6: bool,
+    /// The options that the program has set, as `getsockopt` returns them.
+    values: BTreeMap<OptionName, Vec<u8>>,
+}
+
+enum Form {
+    /// An `int` that is 0 by default, and 1 for any other value.
+    Flag,
+    Number {
+        default: c_int,
+        min: c_int,
+        max: c_int,
+    },
+    /// An `int` that Linux doubles.
+    BufferSize {
+        min: c_int,
+    },
+    /// A structure of this size, which is all zeros by default.
+    Structure(usize),
+}
+
+fn form_of(name: OptionName) -> Option<Form> {
+    let number = |default, min, max| Form::Number { default, min, max };
+    Some(match name {
+        (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST | SO_OOBINLINE)
+        | (IPPROTO_TCP, TCP_NODELAY | TCP_CORK)
+        | (IPPROTO_UDP, UDP_GRO)
+        | (IPPROTO_IP, IP_PKTINFO | IP_RECVTOS | IP_FREEBIND | IP_TRANSPARENT)
+        | (IPPROTO_IPV6, IPV6_V6ONLY | IPV6_RECVPKTINFO | IPV6_RECVTCLASS | IPV6_DONTFRAG) => {
+            Form::Flag
+        }
+        (SOL_SOCKET, SO_SNDBUF) => Form::BufferSize { min: 4608 },
+        (SOL_SOCKET, SO_RCVBUF) => Form::BufferSize { min: 2304 },
+        (SOL_SOCKET, SO_LINGER) => Form::Structure(size_of::<linger>()),
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => Form::Structure(size_of::<timeval>()),
+        (SOL_SOCKET, SO_MARK | SO_PRIORITY) | (IPPROTO_IP, IP_TOS) => {
+            number(0, c_int::MIN, c_int::MAX)
+        }
+        (IPPROTO_TCP, TCP_KEEPIDLE) => number(7200, 1, 32_767),
+        (IPPROTO_TCP, TCP_KEEPINTVL) => number(75, 1, 32_767),
+        (IPPROTO_TCP, TCP_KEEPCNT) => number(9, 1, 127),
+        (IPPROTO_TCP, TCP_USER_TIMEOUT) => number(0, 0, c_int::MAX),
+        (IPPROTO_TCP, TCP_QUICKACK) => number(1, c_int::MIN, c_int::MAX),
+        (IPPROTO_TCP, TCP_MAXSEG) => number(536, 0, 32_767),
+        (IPPROTO_UDP, UDP_SEGMENT) => number(0, 0, 65_535),
+        (IPPROTO_IP, IP_TTL) => number(64, 1, 255),
+        (IPPROTO_IPV6, IPV6_UNICAST_HOPS) => number(64, 0, 255),
+        (IPPROTO_IPV6, IPV6_TCLASS) => number(0, 0, 255),
+        (IPPROTO_IP, IP_MULTICAST_TTL) | (IPPROTO_IPV6, IPV6_MULTICAST_HOPS) => number(1, 0, 255),
+        (IPPROTO_IP, IP_MULTICAST_LOOP) | (IPPROTO_IPV6, IPV6_MULTICAST_LOOP) => number(1, 0, 1),
+        (IPPROTO_IP, IP_MTU_DISCOVER) | (IPPROTO_IPV6, IPV6_MTU_DISCOVER) => number(1, 0, 5),
+        _ => return None,
+    })
+}
+
+/// Reads an `int`. At the level of IP, Linux also takes a single byte.
+pub(crate) fn decode_number(level: c_int, bytes: &[u8]) -> Result<c_int, c_int> {
+    match bytes {
+        [byte] if level == IPPROTO_IP => Ok(c_int::from(*byte)),
+        _ => field(bytes, 0).map(c_int::from_ne_bytes),
+    }
+}
+
+fn encode_number(number: c_int) -> Vec<u8> {
+    number.to_ne_bytes().to_vec()
+}
+
+impl Options {
+    pub(crate) const fn new(protocol: Protocol, is_v6: bool) -> Self {
+        Self { protocol, is_v6, values: BTreeMap::new() }
+    }
+
+    /// Returns the value of an option that is an `int`, or the first field of a structure.
+    pub(crate) fn number(&self, name: OptionName) -> c_int {
+        if let Some(bytes) = self.values.get(&name) {
+            return decode_number(name.0, bytes).unwrap_or(0);
+        }
+        match form_of(name) {
+            Some(Form::Number { default, .. }) => default,
+            Some(Form::BufferSize { .. }) if self.protocol == Protocol::Tcp => TCP_BUFFER_BYTES,
+            Some(Form::BufferSize { .. }) => USUAL_BUFFER_BYTES,
+            _ => 0,
+        }
+    }
+
+    pub(crate) fn size(&self, name: OptionName) -> usize {
+        usize::try_from(self.number(name)).unwrap_or(0)
+    }
+
+    pub(crate) fn is_on(&self, name: OptionName) -> bool {
+        self.number(name) != 0
+    }
+
+    /// Returns true if `SO_LINGER` is on with no time, so that a close resets the connection.
+    pub(crate) fn closes_abruptly(&self) -> bool {
+        let name = (SOL_SOCKET, SO_LINGER);
+        let seconds = self.values.get(&name).map(|bytes| field(bytes, size_of::<c_int>()));
+        self.is_on(name) && seconds == Some(Ok([0; 4]))
+    }
+
+    const fn has_level(&self, level: c_int) -> bool {
+        match level {
+            SOL_SOCKET | IPPROTO_IP => true,
+            IPPROTO_IPV6 => self.is_v6,
+            IPPROTO_TCP => matches!(self.protocol, Protocol::Tcp),
+            IPPROTO_UDP => matches!(self.protocol, Protocol::Udp),
+            _ => false,
+        }
+    }
+
+    fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
+        let level = name.0;
+        if !self.has_level(level) {
+            return Err(ENOPROTOOPT.into());
+        }
+        if let Some((_, text)) = UNSUPPORTED.iter().find(|(known, _)| *known == name) {
+            return Err(format!("sets the option `{text}`, which is not simulated").into());
+        }
+        let value = match form_of(name) {
+            None => bytes.to_vec(),
+            Some(Form::Flag) => encode_number((decode_number(level, bytes)? != 0).into()),
+            Some(Form::Number { default, min, max }) => match decode_number(level, bytes)? {
+                number if (min..=max).contains(&number) => encode_number(number),
+                -1 if matches!(level, IPPROTO_IP | IPPROTO_IPV6) => encode_number(default),
+                _ => return Err(EINVAL.into()),
+            },
+            Some(Form::BufferSize { min }) => {
+                let mut wanted = decode_number(level, bytes)?;
+                if !(0..=USUAL_BUFFER_BYTES).contains(&wanted) {
+                    wanted = USUAL_BUFFER_BYTES;
+                }
+                encode_number(min.max(2 * wanted))
+            }
+            Some(Form::Structure(size)) => bytes.get(..size).ok_or(EINVAL)?.to_vec(),
+        };
+        self.values.insert(name, value);
+        Ok(())
+    }
+
+    fn value(&self, name: OptionName) -> Result<Vec<u8>, Error> {
+        let (level, number) = name;
+        if !self.has_level(level) {
+            return Err(if self.is_v6 { ENOPROTOOPT } else { EOPNOTSUPP }.into());
+        }
+        if let Some(bytes) = self.values.get(&name) {
+            return Ok(bytes.clone());
+        }
+        match form_of(name) {
+            Some(Form::Structure(size)) => Ok(vec![0; size]),
+            Some(_) => Ok(encode_number(self.number(name))),
+            None => Err(Error::Unsupported(format!(
+                "reads the socket option {number} of the level {level}, which is not simulated"
+            ))),
+        }
+    }
+}
+
+impl Network {
+    /// Does the work of `setsockopt`. An option that has no meaning in the simulation is only stored.
+    ///
+    /// # Errors
+    ///
+    /// Fails as on Linux. An option is unsupported if it would change the results of other calls, and is not simulated.
+    pub fn set_option(
+        &mut self,
+        descriptor: c_int,
+        name: OptionName,
+        bytes: &[u8],
+    ) -> Result<(), Error> {
+        let has_port = self.has_port(descriptor);
+        let socket = self.socket_mut(descriptor)?;
+        if name == (IPPROTO_IPV6, IPV6_V6ONLY) && socket.options.is_v6 && has_port {
+            return Err(EINVAL.into());
+        }
+        socket.options.set(name, bytes)?;
+        if let Role::Stream(id) = socket.role {
+            let options = socket.options.clone();
+            self.with_connection(id, |connection, wire| connection.configure(&options, wire));
+        }
+        Ok(())
+    }
+
+    /// Does the work of `getsockopt`.
+    ///
+    /// # Errors
+    ///
+    /// Fails as on Linux. An option is unsupported if the program has not set it, and its default is unknown.
+    pub fn option(&mut self, descriptor: c_int, name: OptionName) -> Result<Vec<u8>, Error> {
+        let socket = self.socket(descriptor)?;
+        let is_tcp = socket.options.protocol == Protocol::Tcp;
+        let number = match name {
+            (SOL_SOCKET, SO_ERROR) => self.take_error(descriptor)?.unwrap_or(0),
+            (SOL_SOCKET, SO_ACCEPTCONN) => matches!(socket.role, Role::Listener(_)).into(),
+            (SOL_SOCKET, SO_DOMAIN) if socket.options.is_v6 => AF_INET6,
+            (SOL_SOCKET, SO_DOMAIN) => AF_INET,
+            (SOL_SOCKET, SO_TYPE) if is_tcp => SOCK_STREAM,
+            (SOL_SOCKET, SO_TYPE) => SOCK_DGRAM,
+            (SOL_SOCKET, SO_PROTOCOL) if is_tcp => IPPROTO_TCP,
+            (SOL_SOCKET, SO_PROTOCOL) => IPPROTO_UDP,
+            _ => return socket.options.value(name),
+        };
+        Ok(encode_number(number))
+    }
+
+    fn take_error(&mut self, descriptor: c_int) -> Result<Option<c_int>, Error> {
+        Ok(match &mut self.socket_mut(descriptor)?.role {
+            Role::Udp(udp) => udp.error.take(),
+            &mut Role::Stream(id) => self.with_connection(id, |it, _| it.error.take()).flatten(),
+            Role::UnusedTcp | Role::Listener(_) => None,
+        })
+    }
+}

@@ -1,0 +1,142 @@
+//! UDP. There is no limit on the size of a packet but that of the protocol, and no multicast.
+
+use crate::control::{self, Sending};
+use crate::packet::{Bytes, Content, Datagram, Packet, Route};
+use crate::socket::{Datagrams, Protocol, Role};
+use crate::{Error, Inbound, Network, Outbound};
+use libc::*;
+use std::net::SocketAddr;
+
+const MAX_V4_BYTES: usize = 65_507;
+const MAX_V6_BYTES: usize = 65_527;
+/// The most datagrams into which `UDP_SEGMENT` splits one call.
+const MAX_SEGMENTS: usize = 128;
+/// The part of `SO_RCVBUF` that a datagram takes beside its bytes. So the default buffer holds 256 small ones, as on Linux.
+const OVERHEAD_BYTES: usize = 832;
+
+impl Network {
+    fn datagrams(&mut self, descriptor: c_int) -> Result<&mut Datagrams, Error> {
+        match &mut self.socket_mut(descriptor)?.role {
+            Role::Udp(udp) => Ok(udp),
+            _ => Err(EOPNOTSUPP.into()),
+        }
+    }
+
+    pub(crate) fn connect_datagrams(
+        &mut self,
+        descriptor: c_int,
+        to: SocketAddr,
+    ) -> Result<(), Error> {
+        self.ensure_port(descriptor)?;
+        let (_, route) = self.route(self.socket(descriptor)?, None, to)?;
+        self.socket_mut(descriptor)?.local = route.from;
+        self.datagrams(descriptor)?.peer = Some(route.to);
+        Ok(())
+    }
+
+    pub(crate) fn send_datagrams(
+        &mut self,
+        descriptor: c_int,
+        message: &Outbound<'_>,
+    ) -> Result<usize, Error> {
+        if message.flags & MSG_MORE != 0 {
+            return Err("uses `MSG_MORE` with UDP, which is not simulated".to_owned().into());
+        }
+        self.ensure_port(descriptor)?;
+        let length = message.length();
+        if length > usize::from(u16::MAX) && !self.socket(descriptor)?.options.is_v6 {
+            return Err(EMSGSIZE.into());
+        }
+        let to = match message.to {
+            Some(to) if to.port() == 0 => return Err(EINVAL.into()),
+            Some(to) => to,
+            None => self.datagrams(descriptor)?.peer.ok_or(EDESTADDRREQ)?,
+        };
+        let socket = self.socket(descriptor)?;
+        let is_v4 = to.ip().to_canonical().is_ipv4();
+        let sending = Sending::new(&socket.options, is_v4, message.control)?;
+        if sending.from.is_some_and(|from| self.hosts.node_at(from) != Ok(self.hosts.own)) {
+            return Err(if is_v4 { ENETUNREACH } else { EINVAL }.into());
+        }
+        let (node, route) = self.route(socket, sending.from, to)?;
+        if length > if is_v4 { MAX_V4_BYTES } else { MAX_V6_BYTES } {
+            return Err(EMSGSIZE.into());
+        }
+        let udp = self.datagrams(descriptor)?;
+        if let Some(error) = udp.error.take() {
+            return Err(error.into());
+        }
+        if udp.is_write_shut {
+            return Err(EPIPE.into());
+        }
+        let bytes = message.parts.concat();
+        let mut segments = vec![&*bytes];
+        if (1..length).contains(&sending.segment_bytes) {
+            segments = bytes.chunks(sending.segment_bytes).collect();
+        }
+        if segments.len() > MAX_SEGMENTS {
+            return Err(EINVAL.into());
+        }
+        for segment in segments {
+            let datagram = Datagram { bytes: Bytes(segment.into()), class: sending.class };
+            self.wire.outbox.push((node, Packet { route, content: Content::Udp(datagram) }));
+        }
+        Ok(length)
+    }
+
+    /// Returns false if no socket takes the datagram.
+    pub(crate) fn receive_datagram(&mut self, route: Route, datagram: &Datagram) -> bool {
+        let Some(descriptor) = self.receiver(Protocol::Udp, route) else { return false };
+        let buffer_bytes = self.sockets[&descriptor].options.size((SOL_SOCKET, SO_RCVBUF));
+        let Ok(udp) = self.datagrams(descriptor) else { return false };
+        if udp.used_bytes >= buffer_bytes {
+            let port = route.to.port();
+            self.wire
+                .notes
+                .push(format!("the buffer of UDP port {port} is full: a datagram is lost"));
+            return true;
+        }
+        udp.used_bytes += OVERHEAD_BYTES + datagram.bytes.0.len();
+        udp.queue.push_back((route, datagram.clone()));
+        self.changed.push_back(descriptor);
+        true
+    }
+
+    /// Returns false if no connected socket has sent on the reverse route. Only such a socket learns of a refusal.
+    pub(crate) fn receive_unreachable(&mut self, route: Route) -> bool {
+        let Some(descriptor) = self.receiver(Protocol::Udp, route) else { return false };
+        let Ok(udp @ Datagrams { peer: Some(_), .. }) = self.datagrams(descriptor) else {
+            return false;
+        };
+        udp.error = Some(ECONNREFUSED);
+        self.changed.push_back(descriptor);
+        true
+    }
+
+    pub(crate) fn read_datagram(
+        &mut self,
+        descriptor: c_int,
+        room: usize,
+        flags: c_int,
+    ) -> Result<Inbound, Error> {
+        let udp = self.datagrams(descriptor)?;
+        if let Some(error) = udp.error.take() {
+            return Err(error.into());
+        }
+        let (route, datagram) = udp.queue.front().cloned().ok_or(EAGAIN)?;
+        let length = datagram.bytes.0.len();
+        if flags & MSG_PEEK == 0 {
+            udp.queue.pop_front();
+            udp.used_bytes -= OVERHEAD_BYTES + length;
+        }
+        let socket = self.socket(descriptor)?;
+        let fitting = room.min(length);
+        Ok(Inbound {
+            bytes: datagram.bytes.0[..fitting].to_vec(),
+            count: if flags & MSG_TRUNC == 0 { fitting } else { length },
+            is_cut: fitting < length,
+            from: Some(socket.in_family(route.from)),
+            control: control::describe(&socket.options, route.to.ip(), datagram.class),
+        })
+    }
+}

@@ -1,0 +1,55 @@
+//! The messages between nodes.
+
+use interregnum_core::mixed::Erased;
+use interregnum_core::store::StoreMessage;
+use interregnum_core::{Contains, Life, StableHash};
+use interregnum_linux::Id;
+use std::fmt::{self, Debug};
+
+/// A message between tokio programs.
+#[derive(Clone, StableHash)]
+pub struct Packet(pub(crate) Content);
+
+#[derive(Clone, StableHash)]
+pub(crate) enum Content {
+    Ip(interregnum_linux::Packet),
+    /// The process has ended in this life, and its computer resets all of its connections.
+    Exited(Life),
+    /// A value for the mailbox with this name. With an id, the sender waits for a response.
+    Request(&'static str, Option<Id>, Erased),
+    Response(Id, Erased),
+    Store(Box<StoreMessage>),
+}
+
+impl Content {
+    /// Returns the answer of a computer on which no program runs.
+    pub(crate) fn refusal(&self) -> Option<Self> {
+        let Self::Ip(packet) = self else { return None };
+        packet.refusal().map(Self::Ip)
+    }
+}
+
+impl Contains<StoreMessage> for Packet {
+    fn lower(message: StoreMessage) -> Self {
+        Self(Content::Store(Box::new(message)))
+    }
+
+    fn into_lower(self) -> Result<StoreMessage, Self> {
+        if let Content::Store(message) = self.0 { Ok(*message) } else { Err(self) }
+    }
+
+    fn as_lower(&self) -> Option<&StoreMessage> {
+        if let Content::Store(message) = &self.0 { Some(message) } else { None }
+    }
+}
+
+impl Debug for Packet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Content::Ip(packet) => packet.fmt(f),
+            Content::Exited(_) => Ok(()),
+            Content::Store(message) => message.fmt(f),
+            Content::Request(.., value) | Content::Response(_, value) => value.fmt(f),
+        }
+    }
+}
