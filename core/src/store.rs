@@ -30,7 +30,7 @@ pub mod faults {
 }
 
 /// Names a request by the life of its sender and a count. A request that arrives again gets its first answer again, as TCP would
-/// have it. So a new attempt needs a new id.
+/// have it. So a new attempt needs a new id. After a minute, the store may have forgotten the answer, and then says `Unknown`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub struct RequestId(pub Life, pub u32);
 
@@ -72,6 +72,14 @@ pub enum Request {
     CompleteUpload(UploadId, usize),
     /// Drops the parts.
     AbortUpload(UploadId),
+    /// Like `List`, with the delimiter `/`. Of the keys that are equal up to the first `/` after the prefix, only the first is
+    /// listed. It stands for the folder that S3 would name.
+    ListFolder {
+        /// The beginning of all keys.
+        prefix: String,
+        /// The last key of the previous page, or an empty text.
+        after: String,
+    },
 }
 
 impl Request {
@@ -101,7 +109,7 @@ pub enum Answer {
     Found(Object),
     /// For `Put`, `Copy` and `CompleteUpload`.
     Written(ETag),
-    /// For `List`.
+    /// For `List` and `ListFolder`.
     Page {
         /// Keys and their objects.
         objects: Arc<[(String, Object)]>,

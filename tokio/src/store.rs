@@ -6,9 +6,11 @@ use crate::packet::Content;
 use crate::world;
 use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::join_all;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use interregnum_core::{Fingerprint, MachineData, NodeId};
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_testkit::store::{
     Answer, Blob, ETag, KIND, Object, Precondition, Request, RequestId, StoreError, StoreMessage,
     UploadId,
@@ -25,6 +27,11 @@ use std::time::{Duration, UNIX_EPOCH};
 const RESEND: Duration = Duration::from_millis(200);
 /// The default of the real client.
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// The most keys in one bulk delete of the real client.
+const KEYS_PER_DELETE: usize = 1000;
+/// The most bulk deletes that the real client has under way for one stream.
+const PARALLEL_DELETES: usize = 20;
+const MAX_PIECE_BYTES: usize = 64 << 10;
 
 /// The attributes that are headers of HTTP. Their names among the metadata begin with a colon.
 const HEADERS: [Attribute; 6] = {
@@ -59,9 +66,10 @@ fn generic(source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Error
     Error::Generic { store: "simulated", source: source.into() }
 }
 
+/// The names of metadata travel as headers of HTTP, so S3 keeps them in lower case.
 fn name_of(attribute: &Attribute) -> String {
     if let Attribute::Metadata(name) = attribute {
-        name.to_string()
+        name.to_ascii_lowercase()
     } else {
         format!(":{attribute:?}")
     }
@@ -93,6 +101,20 @@ fn describe(location: Path, object: &Object) -> ObjectMeta {
         e_tag: quoted(object.etag),
         version: None,
     }
+}
+
+/// Cuts a download into pieces, as the real client passes on each frame of HTTP. The cuts depend on the seed through the
+/// time, and use none of the random numbers of the program.
+fn pieces(mut rest: Bytes, etag: ETag) -> impl Iterator<Item = Bytes> {
+    let now = world::with(|world| world.preview.wall);
+    let seed = Fingerprint::of(&(etag, now)).0 >> 64;
+    let mut rng = SeededRng::new(u64::try_from(seed).unwrap_or(0), RandomSource::Workload);
+    std::iter::from_fn(move || {
+        let most = rest.len().min(MAX_PIECE_BYTES);
+        let some = 1 + rng.index(most)?;
+        let length = if rng.word().is_multiple_of(2) { most } else { some };
+        Some(rest.split_to(length))
+    })
 }
 
 impl Client {
@@ -128,18 +150,46 @@ impl Client {
     }
 
     /// Returns the objects of a page, and its last key if another page follows.
-    async fn page(
-        self,
-        prefix: String,
-        after: String,
-    ) -> Result<(Vec<Result<ObjectMeta>>, Option<String>)> {
-        let Answer::Page { objects, has_more } =
-            self.ask("", Request::List { prefix, after }).await?
-        else {
+    async fn page(self, request: Request) -> Result<(Vec<Result<ObjectMeta>>, Option<String>)> {
+        let Answer::Page { objects, has_more } = self.ask("", request).await? else {
             unreachable!()
         };
         let described = objects.iter().map(|(key, object)| Ok(describe(Path::parse(key)?, object)));
         Ok((described.collect(), objects.last().filter(|_| has_more).map(|(key, _)| key.clone())))
+    }
+
+    /// Returns the objects of all pages. `request` makes the request for a page from the prefix and the last key so far.
+    fn listing(
+        self,
+        folder: Option<&Path>,
+        offset: &Path,
+        request: fn(String, String) -> Request,
+    ) -> BoxStream<'static, Result<ObjectMeta>> {
+        let prefix = match folder {
+            Some(path) if !path.as_ref().is_empty() => format!("{path}/"),
+            _ => String::new(),
+        };
+        let pages = stream::try_unfold(Some(offset.to_string()), move |after| {
+            let page = after.map(|after| self.page(request(prefix.clone(), after)));
+            async { futures_util::future::OptionFuture::from(page).await.transpose() }
+        });
+        pages.map_ok(stream::iter).try_flatten().boxed()
+    }
+
+    /// Deletes the keys of one bulk delete. S3 promises no order, so each key has its own request to the store.
+    ///
+    /// A real bulk delete fails either as a whole, with one error for all keys, or for single keys. Here the request of the
+    /// first key stands for the whole.
+    async fn delete_all(self, paths: Vec<Path>) -> Result<Vec<Result<Path>>> {
+        let delete = async |path: Path| {
+            self.ask(&path, Request::Delete(path.to_string(), Precondition::Always)).await?;
+            Ok(path)
+        };
+        let mut results = join_all(paths.into_iter().map(delete)).await;
+        if results.first().is_some_and(Result::is_err) {
+            results.swap_remove(0)?;
+        }
+        Ok(results)
     }
 }
 
@@ -185,9 +235,14 @@ impl ObjectStore for Client {
 
     /// The whole object costs no copy, so conditions and ranges are applied here, by the crate's own rules.
     async fn get_opts(&self, path: &Path, options: GetOptions) -> Result<GetResult> {
-        let Answer::Found(object) = self.ask(path, Request::Get(path.to_string())).await? else {
-            unreachable!()
-        };
+        let answer = self.ask(path, Request::Get(path.to_string())).await;
+        // In a bucket without versions, S3 calls the only version of each object `null`.
+        if let Some(version) = &options.version
+            && version != "null"
+        {
+            return Err(generic(format!("the bucket has no versions, so `{version}` is invalid")));
+        }
+        let Answer::Found(object) = answer? else { unreachable!() };
         let meta = describe(path.clone(), &object);
         options.check_preconditions(&meta)?;
         let range = options
@@ -196,10 +251,13 @@ impl ObjectStore for Client {
             .map_err(generic)?;
         let [start, end] =
             [range.start, range.end].map(|at| usize::try_from(at).unwrap_or(usize::MAX));
-        let bytes = (!options.head)
-            .then(|| Ok(Bytes::from_owner(Arc::clone(&object.content)).slice(start..end)));
-        let (payload, attributes) =
-            (GetResultPayload::Stream(stream::iter(bytes).boxed()), attributes(&object.content));
+        let mut bytes = Bytes::new();
+        if !options.head {
+            bytes = Bytes::from_owner(Arc::clone(&object.content)).slice(start..end);
+        }
+        let download = stream::iter(pieces(bytes, object.etag).map(Ok));
+        let payload = GetResultPayload::Stream(download.boxed());
+        let attributes = attributes(&object.content);
         Ok(GetResult { payload, meta, range, attributes, extensions: Extensions::default() })
     }
 
@@ -208,13 +266,12 @@ impl ObjectStore for Client {
         paths: BoxStream<'static, Result<Path>>,
     ) -> BoxStream<'static, Result<Path>> {
         let client = *self;
-        let delete = move |path: Result<Path>| async move {
-            let path = path?;
-            client.ask(&path, Request::Delete(path.to_string(), Precondition::Always)).await?;
-            Ok(path)
-        };
-        // S3 deletes the keys of one request in no promised order.
-        paths.map(delete).buffered(1000).boxed()
+        // After an error among the paths, the real client also drops those that it has collected for the next request.
+        let bulks = paths.try_chunks(KEYS_PER_DELETE).map(move |bulk| async move {
+            let paths = bulk.map_err(|error| error.1)?;
+            client.delete_all(paths).await.map(stream::iter)
+        });
+        bulks.buffered(PARALLEL_DELETES).try_flatten().boxed()
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
@@ -226,18 +283,14 @@ impl ObjectStore for Client {
         prefix: Option<&Path>,
         offset: &Path,
     ) -> BoxStream<'static, Result<ObjectMeta>> {
-        let prefix = prefix.filter(|path| !path.as_ref().is_empty()).map(|path| format!("{path}/"));
-        let (client, prefix) = (*self, prefix.unwrap_or_default());
-        let pages = stream::try_unfold(Some(offset.to_string()), move |after| {
-            let page = after.map(|after| client.page(prefix.clone(), after));
-            async { futures_util::future::OptionFuture::from(page).await.transpose() }
-        });
-        pages.map_ok(stream::iter).try_flatten().boxed()
+        self.listing(prefix, offset, |prefix, after| Request::List { prefix, after })
     }
 
     async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
         let depth = 1 + prefix.map_or(0, |path| path.parts().count());
-        let mut objects: Vec<_> = self.list(prefix).try_collect().await?;
+        let request = |prefix, after| Request::ListFolder { prefix, after };
+        let mut objects: Vec<_> =
+            self.listing(prefix, &Path::default(), request).try_collect().await?;
         let deeper = objects.extract_if(.., |object| object.location.parts().count() > depth);
         let folders = BTreeSet::from_iter(
             deeper.map(|object| Path::from_iter(object.location.parts().take(depth))),

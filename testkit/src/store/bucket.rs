@@ -7,6 +7,10 @@ use interregnum_core::{Fingerprint, WallTime};
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 
+const MAX_PAGE_SIZE: usize = 1000;
+
+type Entry<'b> = (&'b String, &'b Object);
+
 #[derive(Default)]
 pub(super) struct Bucket {
     pub(super) objects: BTreeMap<String, Object>,
@@ -56,7 +60,10 @@ impl Bucket {
                 self.objects.remove(&key);
                 Ok(Answer::Done)
             }
-            Request::List { prefix, after } => Ok(self.list(&prefix, &after, eighths)),
+            Request::List { prefix, after } => Ok(page(self.list(&prefix, &after), eighths)),
+            Request::ListFolder { prefix, after } => {
+                Ok(page(self.list_folder(&prefix, &after), eighths))
+            }
             Request::BeginUpload(key, metadata) => {
                 self.upload_count += 1;
                 let id = UploadId(self.upload_count);
@@ -100,20 +107,26 @@ impl Bucket {
         Ok(Answer::Written(self.objects.entry(key).insert_entry(object).get().etag))
     }
 
-    fn list(&self, prefix: &str, after: &str, eighths: usize) -> Answer {
+    fn list(&self, prefix: &str, after: &str) -> impl Iterator<Item = Entry<'_>> {
         let start = if after < prefix { Included(prefix) } else { Excluded(after) };
-        let mut rest = self
-            .objects
-            .range::<str, _>((start, Unbounded))
-            .take_while(|(key, _)| key.starts_with(prefix))
-            .fuse();
-        let page_size = (rest.clone().take(1000).count() * eighths).div_ceil(8);
-        let objects = rest
-            .by_ref()
-            .take(page_size)
-            .map(|(key, object)| (key.clone(), object.clone()))
-            .collect();
-        Answer::Page { objects, has_more: rest.next().is_some() }
+        let rest = self.objects.range::<str, _>((start, Unbounded));
+        rest.take_while(move |(key, _)| key.starts_with(prefix))
+    }
+
+    fn list_folder(&self, prefix: &str, after: &str) -> impl Iterator<Item = Entry<'_>> {
+        let first = self.next_in_folder(prefix, after);
+        std::iter::successors(first, move |(key, _)| self.next_in_folder(prefix, key))
+    }
+
+    /// Returns the next object after this key. If the key lies in a folder below `prefix`, skips the rest of that folder.
+    fn next_in_folder(&self, prefix: &str, after: &str) -> Option<Entry<'_>> {
+        let Some((folder, _)) = after.strip_prefix(prefix).and_then(|rest| rest.split_once('/'))
+        else {
+            return self.list(prefix, after).next();
+        };
+        // The character after `/` is `0`.
+        let next = self.objects.range(format!("{prefix}{folder}0")..).next();
+        next.filter(|(key, _)| key.starts_with(prefix))
     }
 
     fn complete(&mut self, id: UploadId, count: usize) -> Result<Answer, StoreError> {
@@ -133,6 +146,14 @@ impl Bucket {
         self.uploads.remove(&id);
         self.put(key, object, Precondition::Always)
     }
+}
+
+/// Returns the first of these objects: this many eighths of all, or of 1,000 if there are more.
+fn page<'b>(objects: impl Iterator<Item = Entry<'b>>, eighths: usize) -> Answer {
+    let candidates = Vec::from_iter(objects.take(MAX_PAGE_SIZE + 1));
+    let size = (candidates.len().min(MAX_PAGE_SIZE) * eighths).div_ceil(8);
+    let objects = candidates[..size].iter().map(|&(key, object)| (key.clone(), object.clone()));
+    Answer::Page { objects: objects.collect(), has_more: candidates.len() > size }
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! An object store like S3, with the faults that its callers really see. `docs/stores.md` is the guide.
 
+mod answers;
 mod bucket;
 mod wording;
 
 pub use interregnum_core::store::*;
 
 use crate::{Cluster, Simulation};
+use answers::Answers;
 use bucket::Bucket;
 use faults::{
     CONFLICT, HIDDEN_RETRY, LATE_COPY, LATE_EFFECT, LOST_ANSWER, LOST_REQUEST, SLOW_ANSWER,
@@ -26,12 +28,11 @@ const EIGHT: NonZeroU32 = NonZeroU32::new(8).expect("it is not zero");
 type Caller = (ProcessId, RequestId);
 type Outcome = Result<Answer, StoreError>;
 
-/// The machine of the store. It keeps all answers until the run ends. [`Simulation::store`] adds it to a test.
+/// The machine of the store. [`Simulation::store`] adds it to a test.
 #[derive(Default)]
 pub struct Store {
     bucket: Bucket,
-    /// Each request so far, with its answer once that has been sent.
-    answers: BTreeMap<Caller, Option<Outcome>>,
+    answers: Answers,
     delayed: BTreeMap<Caller, (Request, Rest)>,
 }
 
@@ -50,16 +51,13 @@ impl Machine for Store {
     fn step(&mut self, _: &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
             Input::Message { from, message: StoreMessage::Request(id, request) } => {
-                match self.answers.get(&(from, id)).cloned() {
-                    None => self.begin((from, id), request, cx),
-                    Some(known) => {
-                        cx.retell(format_args!(
-                            "(store) gets a copy of an earlier request of {from}"
-                        ));
-                        known
-                            .into_iter()
-                            .for_each(|known| cx.send(from, StoreMessage::Answer(id, known)));
-                    }
+                if self.answers.admit((from, id)) {
+                    self.begin((from, id), request, cx);
+                    return;
+                }
+                cx.retell(format_args!("(store) gets a copy of an earlier request of {from}"));
+                if let Some(outcome) = self.answers.for_copy((from, id)) {
+                    cx.send(from, StoreMessage::Answer(id, outcome));
                 }
             }
             Input::Timer(caller) => self.finish(caller, cx),
@@ -93,7 +91,7 @@ impl Store {
         };
         tell(caller, &request, &outcome, words, cx);
         match fault {
-            Some(HIDDEN_RETRY | SLOW_ANSWER) => drop(self.answers.insert(caller, None)),
+            Some(HIDDEN_RETRY | SLOW_ANSWER) => {}
             Some(LOST_ANSWER) => self.answer(caller, Err(StoreError::Unknown), cx),
             _ => self.answer(caller, outcome, cx),
         }
@@ -136,14 +134,15 @@ impl Store {
 
     fn apply(&mut self, request: &Request, cx: &mut Context<'_, Self>) -> Outcome {
         // S3 may end a page early. Tests have too few objects to fill one.
-        let is_short = matches!(request, Request::List { .. }) && cx.pick(EIGHT) == 0;
+        let is_listing = matches!(request, Request::List { .. } | Request::ListFolder { .. });
+        let is_short = is_listing && cx.pick(EIGHT) == 0;
         let eighths = if is_short { 1 + cx.pick(EIGHT) as usize } else { 8 };
         self.bucket.apply(request.clone(), cx.preview().wall, eighths)
     }
 
     fn answer(&mut self, caller: Caller, outcome: Outcome, cx: &mut Context<'_, Self>) {
         cx.send(caller.0, StoreMessage::Answer(caller.1, outcome.clone()));
-        self.answers.insert(caller, Some(outcome));
+        self.answers.keep(caller, outcome, cx.now());
     }
 }
 

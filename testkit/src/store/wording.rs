@@ -21,6 +21,12 @@ pub(super) fn action(request: &Request) -> String {
         Request::Copy(from, to, condition) => format!("copies {from} to {to}{}", on(condition)),
         Request::List { prefix, after } if after.is_empty() => format!("lists {prefix}"),
         Request::List { prefix, after } => format!("lists {prefix} after {after}"),
+        Request::ListFolder { prefix, after } if after.is_empty() => {
+            format!("lists the top level of {prefix:?}")
+        }
+        Request::ListFolder { prefix, after } => {
+            format!("lists the top level of {prefix:?} after {after}")
+        }
         other => format!("asks for {other:?}"),
     }
 }

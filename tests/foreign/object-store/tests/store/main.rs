@@ -1,6 +1,9 @@
 //! The store agrees with the crate `object_store`, and each of its faults does what it says.
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
+mod details;
+mod memory;
+
 use futures_util::TryStreamExt;
 use interregnum_testkit::store::{faults, store_fault};
 use interregnum_tokio::AsyncMain;
