@@ -5,7 +5,7 @@ use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
-use crate::{cleanup, logs, panics, world};
+use crate::{cleanup, log_records, logs, panics, world};
 use interregnum_core::Life;
 use interregnum_sim::cluster::OperatingSystem;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,6 +21,8 @@ const DEFAULT_STEP_SECONDS: u64 = 30;
 pub(crate) struct Linux {
     test: String,
     rehearsal: Once,
+    /// True until the first run after the rehearsal begins, if `INTERREGNUM_LOG` is set.
+    prints_next_run: AtomicBool,
     /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
     runs_destructors: AtomicBool,
 }
@@ -30,12 +32,13 @@ impl Linux {
         Self {
             test: thread::current().name().unwrap_or("main").to_owned(),
             rehearsal: Once::new(),
+            prints_next_run: AtomicBool::new(logs::is_printing_requested()),
             runs_destructors: AtomicBool::new(true),
         }
     }
 
-    fn in_new_thread(&self, seed: u64, work: impl FnOnce() + Send) {
-        let run = Run::new(self.replay_lines(seed));
+    fn in_new_thread(&self, seed: u64, prints_logs: bool, work: impl FnOnce() + Send) {
+        let run = Run::new(self.replay_lines(seed), prints_logs);
         let own_run = Arc::clone(&run);
         let work = move || {
             run::replace(Some(own_run));
@@ -52,6 +55,16 @@ impl Linux {
         }
         if let Err(panic) = result {
             panic::resume_unwind(panic);
+        }
+    }
+
+    fn print_heading(&self, seed: u64) {
+        let test = &self.test;
+        eprintln!(
+            "The test `{test}` prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed."
+        );
+        if !log_records::install_logger() {
+            eprintln!("The process has its own logger, which gets the records of the crate `log`.");
         }
     }
 
@@ -109,6 +122,7 @@ impl OperatingSystem<Packet> for Linux {
         HANDLERS.call_once(|| {
             panics::install_hook();
             watch_fatal_signals();
+            log_records::enable();
         });
         // A `static` that builds a `HashMap` at its first use changes the order of all later ones in that run.
         // Its own order must not depend on the seed that happens to come first.
@@ -116,7 +130,12 @@ impl OperatingSystem<Packet> for Linux {
             world::RUN_SEED.set(Some(0));
             rehearse();
         };
-        self.rehearsal.call_once_force(|_| self.in_new_thread(seed, rehearse));
-        self.in_new_thread(seed, run);
+        self.rehearsal.call_once_force(|_| self.in_new_thread(seed, false, rehearse));
+        // Later runs repeat this one, reduce its failure, or have other seeds, and their lines would mix.
+        let prints_logs = self.prints_next_run.swap(false, Ordering::Relaxed);
+        if prints_logs {
+            self.print_heading(seed);
+        }
+        self.in_new_thread(seed, prints_logs, run);
     }
 }

@@ -9,7 +9,7 @@
 //! | `simulation`, `node`, `disk`, `store` | what tests and programs call |
 //! | `machine` | the steps of a runtime |
 //! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
-//! | `threads`, `panics`, `logs` | the threads of programs, their panics, and their `tracing` events |
+//! | `threads`, `panics`, `logs`, `log_records` | the threads of programs, their panics, their `tracing` events, and the records of `log` |
 //! | `c_library` | the replaced functions, and all unsafe code |
 //! | `world`, `packet` | what those functions reach; the sockets are those of `interregnum-linux` |
 
@@ -20,6 +20,7 @@ mod cleanup;
 mod disk;
 mod isolation;
 mod lasting;
+mod log_records;
 mod logs;
 mod machine;
 mod node;

@@ -35,6 +35,36 @@ pub(crate) fn subscribe_thread() {
     std::mem::forget(tracing::dispatcher::set_default(dispatch()));
 }
 
+/// Returns true if `INTERREGNUM_LOG` is set.
+pub(crate) fn is_printing_requested() -> bool {
+    PRINTED.is_some()
+}
+
+/// Adds an event to the present step, and prints it, if the run has a reader. `describe` appends a space and the text.
+pub(crate) fn show(level: Level, describe: impl FnOnce(&mut String)) {
+    let is_read = |world: &mut world::World| {
+        !world.is_over && (world.preview.is_traced || world.run.prints_logs)
+    };
+    if level > PRINTED.unwrap_or(Level::INFO) || world::try_with(is_read) != Some(true) {
+        return;
+    }
+    let mut text = String::new();
+    // `Debug` may read a clock, which must be that of the node and must not count as a use.
+    let step = world::with(|world| std::mem::replace(&mut world.step, world::Step::unobserved()));
+    describe(&mut text);
+    world::with(|world| {
+        world.step = step;
+        if world.run.prints_logs {
+            eprintln!(
+                "{:>9} {} {level}{text}",
+                world.preview.elapsed.to_string(),
+                world.net.hosts.own
+            );
+        }
+        world.push(Output::Note(format!("logs `{}`", text.trim())));
+    });
+}
+
 /// The targets of the spans in which tokio runs tasks and blocking jobs. All other spans are disabled.
 const TASK: &str = "tokio::task";
 const JOB: &str = "tokio::task::blocking";
@@ -57,33 +87,15 @@ impl Subscriber for Steps {
     }
 
     fn event(&self, event: &Event<'_>) {
-        let level = *event.metadata().level();
-        let is_read = |world: &mut world::World| {
-            !world.is_over && (world.preview.is_traced || PRINTED.is_some())
-        };
-        if level > PRINTED.unwrap_or(Level::INFO) || world::try_with(is_read) != Some(true) {
-            return;
-        }
-        let mut text = String::new();
-        // `Debug` may read a clock, which must be that of the node and must not count as a use.
-        let step =
-            world::with(|world| std::mem::replace(&mut world.step, world::Step::unobserved()));
-        event.record(&mut |field: &Field, value: &dyn Debug| {
-            let _ = match field.name() {
-                "message" => write!(text, " {value:?}"),
-                name => write!(text, " {name}={value:?}"),
-            };
-        });
-        world::with(|world| {
-            world.step = step;
-            if PRINTED.is_some() {
-                eprintln!(
-                    "{:>9} {} {level}{text}",
-                    world.preview.elapsed.to_string(),
-                    world.net.hosts.own
-                );
-            }
-            world.push(Output::Note(format!("logs `{}`", text.trim())));
+        show(*event.metadata().level(), |text| {
+            event.record(&mut |field: &Field, value: &dyn Debug| {
+                let _ = match field.name() {
+                    "message" => write!(text, " {value:?}"),
+                    // A bridge from the crate `log` adds the place of each record.
+                    "log.target" | "log.module_path" | "log.file" | "log.line" => Ok(()),
+                    name => write!(text, " {name}={value:?}"),
+                };
+            });
         });
     }
 

@@ -3,7 +3,7 @@
 use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{c_library, cleanup, panics, run, threads};
+use crate::{c_library, cleanup, log_records, panics, run, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
@@ -201,6 +201,9 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
 
     fn boot(program: &Program, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         let preview = cx.preview();
+        if preview.is_traced {
+            log_records::install_logger();
+        }
         let hosts = Hosts::new(cx.me().node, preview.nodes, program.kinds.clone());
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
         let mut world = World {

@@ -17,6 +17,8 @@ thread_local! {
 pub(crate) struct Run {
     /// Whole lines that name the test and the seed, for the end of the process.
     pub(crate) replay: String,
+    /// True for the one run of a test that `INTERREGNUM_LOG` prints.
+    pub(crate) prints_logs: bool,
     /// The number of steps times 256. During a step, the lowest byte is the number of its node plus 1.
     progress: AtomicU64,
     /// True while a thread of the run waits for other runs.
@@ -52,9 +54,10 @@ pub(crate) fn replace(run: Option<Arc<Run>>) -> Option<Arc<Run>> {
 }
 
 impl Run {
-    pub(crate) fn new(replay: String) -> Arc<Self> {
+    pub(crate) fn new(replay: String, prints_logs: bool) -> Arc<Self> {
         let run = Arc::new(Self {
             replay,
+            prints_logs,
             progress: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             cleanup: Mutex::new(None),

@@ -4,6 +4,7 @@
 mod clocks;
 mod escapes;
 mod faults;
+mod logs;
 mod panics;
 mod random_sockets;
 mod refusals;
