@@ -134,8 +134,8 @@ pub use id::{CallId, Life, NodeId, NodeMap, NodePart, NodeSet, ProcessId};
 pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};
 pub use machine::{
-    Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine, MachineData, Never,
-    OpaqueValue, Preview, Window,
+    AddressChanges, Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine,
+    MachineData, Never, OpaqueValue, Preview, Window,
 };
 pub use mixed::Mixed;
 pub use networked::{Networked, SharesDisks};

@@ -22,7 +22,7 @@ mod context;
 pub use context::Context;
 
 use crate::{
-    CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life, LocalTime,
+    CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life, LocalTime, NodeId,
     NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume, WallTime,
 };
 use alloc::boxed::Box;
@@ -322,6 +322,40 @@ pub struct Preview {
     pub elapsed: Span,
     /// True if notes are read. It must not change any effect.
     pub is_traced: bool,
+    /// The number of times that each node has restarted with another address.
+    pub address_changes: AddressChanges,
+    /// True if partitions separate this node from all others, so that it reaches no name server either.
+    pub is_cut_off: bool,
+    /// True if [`Context::has_fault`] would now say that the process has no free descriptor.
+    pub lacks_descriptors: bool,
+}
+
+/// For each node, the number of times that it has restarted with another address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AddressChanges([u8; NodeSet::CAPACITY as usize]);
+
+impl Default for AddressChanges {
+    fn default() -> Self {
+        Self([0; NodeSet::CAPACITY as usize])
+    }
+}
+
+impl AddressChanges {
+    /// The highest count. The addresses of a node differ only in their last byte, which is from 1 to 254.
+    pub const MAX: u8 = 253;
+
+    /// Returns the count of a node.
+    #[must_use]
+    pub fn of(&self, node: NodeId) -> u8 {
+        self.0.get(node.index()).copied().unwrap_or(0)
+    }
+
+    /// Adds 1 to the count of a node, unless it has reached [`Self::MAX`].
+    pub fn add(&mut self, node: NodeId) {
+        if let Some(count) = self.0.get_mut(node.index()) {
+            *count = Self::MAX.min(*count + 1);
+        }
+    }
 }
 
 /// The services that a host offers to a machine during a step. The trait is object safe.

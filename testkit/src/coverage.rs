@@ -8,7 +8,7 @@ use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::run::WALL_CLOCK_READ;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
-use interregnum_sim::scenario::{ChaosKind, Members, Scenario};
+use interregnum_sim::scenario::{ChaosKind, Members, Scenario, SocketFault};
 use std::collections::BTreeMap;
 
 /// The sort of closure that an invariant has.
@@ -19,8 +19,29 @@ pub(crate) enum Closure {
     SaysIfItApplies,
 }
 
+/// The names of the kinds of faults, for three lines of the summary.
+#[derive(Default)]
+struct KindsByEffect {
+    with_effect: Vec<String>,
+    without_effect: Vec<String>,
+    not_tried: Vec<String>,
+}
+
+impl KindsByEffect {
+    /// Adds a kind with the number of its faults that had an effect. `None` means that no run has planned one.
+    fn add(&mut self, name: String, count: Option<u64>) {
+        match count {
+            None => self.not_tried.push(name),
+            Some(0) => self.without_effect.push(name),
+            Some(count) => self.with_effect.push(format!("{name} {}", format_number(count))),
+        }
+    }
+}
+
 pub(crate) struct Coverage<'t> {
     closures: &'t BTreeMap<String, Closure>,
+    /// The faults of sockets that the nodes carry out.
+    socket_faults: &'static [SocketFault],
     /// The seeds that have run.
     pub(crate) seeds: Seeds,
     pub(crate) failed_count: u64,
@@ -42,9 +63,14 @@ pub(crate) struct Coverage<'t> {
 }
 
 impl<'t> Coverage<'t> {
-    pub(crate) const fn new(first: u64, closures: &'t BTreeMap<String, Closure>) -> Self {
+    pub(crate) const fn new(
+        first: u64,
+        closures: &'t BTreeMap<String, Closure>,
+        socket_faults: &'static [SocketFault],
+    ) -> Self {
         Self {
             closures,
+            socket_faults,
             seeds: Seeds { first, count: 0 },
             failed_count: 0,
             event_count: 0,
@@ -122,26 +148,18 @@ impl<'t> Coverage<'t> {
             self.exercised.iter().partition(|(id, _)| self.is_only_checked(id));
         add("exercised", exercised.into_iter().map(runs).collect());
         add("checked", checked.into_iter().map(runs).collect());
-        let effects = |kind: &ChaosKind| self.effects.get(kind.field()).copied();
-        let counted = |kind| {
-            effects(kind)
-                .filter(|count| *count > 0)
-                .map(|count| format!("{kind:?} {}", format_number(count)))
-        };
-        add("faults with an effect", ChaosKind::ALL.iter().filter_map(counted).collect());
+        let kinds = self.kinds_by_effect(scenario);
+        add("faults with an effect", kinds.with_effect);
         add("reached", self.probes.iter().map(|(name, count)| format!("{name} {count}")).collect());
-        let has_drift = scenario.clocks.rate_ppm > 0;
-        let kinds_with = |wanted| {
-            let kinds = ChaosKind::ALL.iter().filter(|kind| effects(kind) == wanted);
-            Vec::from_iter(kinds.filter_map(|kind| match kind {
-                ChaosKind::ClockRate => (!has_drift).then(|| format!("{kind:?} (drift)")),
-                _ => Some(format!("{kind:?}")),
-            }))
+        add("tried without any effect", kinds.without_effect);
+        let methods = if self.socket_faults.is_empty() {
+            "`further_faults` and `assumes_clocks`"
+        } else {
+            "`further_faults`, `socket_faults` and `assumes_clocks`"
         };
-        add("tried without any effect", kinds_with(Some(0)));
-        add("not tried (see `further_faults` and `assumes_clocks`)", kinds_with(None));
-        let was_wrong =
-            scenario.clocks.wall_offset.0 > Span::ZERO || effects(&ChaosKind::ClockStep) > Some(0);
+        add(&format!("not tried (see {methods})"), kinds.not_tried);
+        let has_stepped = self.effects.get(ChaosKind::ClockStep.field()) > Some(&0);
+        let was_wrong = scenario.clocks.wall_offset.0 > Span::ZERO || has_stepped;
         if self.reads_wall_clock && !was_wrong {
             text += "  The wall clock was read, and was never set wrong. State what the protocol assumes with `assumes_clocks`.\n";
         }
@@ -151,6 +169,27 @@ impl<'t> Coverage<'t> {
             }),
         );
         text
+    }
+
+    fn kinds_by_effect(&self, scenario: &Scenario) -> KindsByEffect {
+        let mut kinds = KindsByEffect::default();
+        for kind in ChaosKind::ALL {
+            let count = self.effects.get(kind.field()).copied();
+            if *kind != ChaosKind::ClockRate || count > Some(0) {
+                kinds.add(format!("{kind:?}"), count);
+            } else if scenario.clocks.rate_ppm == 0 {
+                kinds.add(format!("{kind:?} (drift)"), count);
+            }
+        }
+        for fault in self.socket_faults {
+            let count = self.effects.get(fault.class()).copied();
+            // Connections within one node are never reset.
+            let can_act = *fault != SocketFault::TcpReset || scenario.cluster.nodes > 1;
+            if can_act || count.is_some() {
+                kinds.add(format!("{fault:?}"), count);
+            }
+        }
+        kinds
     }
 
     fn is_only_checked(&self, id: &str) -> bool {

@@ -1,10 +1,12 @@
 //! The methods that choose the faults of a test.
 
+use crate::date;
 use crate::requests::ClockErrors;
 use crate::simulation::Simulation;
 use interregnum_core::{Machine, Ppm, Span};
-use interregnum_sim::scenario::{ChaosKind, Fault, Scenario};
+use interregnum_sim::scenario::{ChaosKind, Fault, Scenario, SocketFault};
 use interregnum_sim::system::NewsMessage;
+use std::borrow::Borrow;
 use std::path::PathBuf;
 
 /// What a protocol assumes about wall clocks.
@@ -32,6 +34,32 @@ impl<M: Machine> Simulation<M> {
         self
     }
 
+    /// Adds random faults of sockets to the other random faults, for nodes that run programs. [`SocketFault::ALL`] has all
+    /// of them. None is drawn by default, but [`Self::faults`] can list them without this call.
+    ///
+    /// [`SocketFault::NewAddress`] acts at restarts, so it needs crashes or power failures besides.
+    pub fn socket_faults(mut self, faults: impl IntoIterator<Item: Borrow<SocketFault>>) -> Self {
+        for fault in faults {
+            self.requests.socket_faults.insert(*fault.borrow());
+        }
+        self
+    }
+
+    /// Lets the wall clocks of all nodes and services begin at midnight UTC of this day, for example so that a certificate
+    /// is valid. By default they begin on 14 November 2023, at 22:13:20 UTC.
+    ///
+    /// # Panics
+    /// If there is no such day, or if the year is not from 1971 to 2200.
+    #[track_caller]
+    pub fn starts_on(self, year: u16, month: u8, day: u8) -> Self {
+        let Some(start) = date::midnight(year, month, day) else {
+            panic!(
+                "`starts_on` got {year}-{month:02}-{day:02}, expected a day of the years 1971 to 2200"
+            );
+        };
+        Self { wall_clock_start: Some(start), ..self }
+    }
+
     /// States what the protocol assumes about clocks, and makes them as wrong as that allows. `drift` is the most by which one
     /// clock is faster than another: `Ppm(10_000)` is 1 %. By default all clocks are right.
     pub fn assumes_clocks(mut self, drift: Ppm, wall: WallClocks) -> Self {
@@ -46,7 +74,8 @@ impl<M: Machine> Simulation<M> {
         self
     }
 
-    /// Lists faults. There are no random ones besides, unless [`Self::random_faults`] or [`Self::further_faults`] asks for them.
+    /// Lists faults. There are no random ones besides, unless [`Self::random_faults`], [`Self::further_faults`] or
+    /// [`Self::socket_faults`] asks for them.
     pub fn faults(mut self, faults: impl IntoIterator<Item = Fault>) -> Self {
         self.requests.faults.get_or_insert_default().extend(faults);
         self

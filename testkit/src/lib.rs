@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | `simulation`, `kinds`, `faults` | the methods that describe a test |
 //! | `requests`, `resolution` | combine those calls, whatever their order |
+//! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | [`store`] | an object store as a service |
@@ -18,6 +19,7 @@
 mod clients;
 mod condition;
 mod coverage;
+mod date;
 mod explanation;
 mod failures;
 mod faults;
@@ -45,6 +47,6 @@ pub mod prelude {
     pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
     pub use interregnum_sim::prelude::{Failure, Judge, Property, View};
     pub use interregnum_sim::registry::{Registration, Registry, register};
-    pub use interregnum_sim::scenario::{ChaosKind, Fault, MemberChange, Target};
+    pub use interregnum_sim::scenario::{ChaosKind, Fault, MemberChange, SocketFault, Target};
     pub use interregnum_sim::system::ChangeRequest;
 }

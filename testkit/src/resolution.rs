@@ -4,7 +4,7 @@ use crate::requests::Draft;
 use crate::simulation::Simulation;
 use crate::store;
 use interregnum_core::Machine;
-use interregnum_sim::scenario::{ChaosKind, MessageFilter, Scenario, suggest_name};
+use interregnum_sim::scenario::{ChaosKind, MessageFilter, Scenario, SocketFault, suggest_name};
 use interregnum_sim::system::NodeKind;
 use std::collections::BTreeSet;
 
@@ -20,8 +20,10 @@ pub(crate) struct Resolved {
     pub(crate) scenario: Result<Scenario, String>,
     pub(crate) node_kinds: Vec<NodeKind>,
     pub(crate) fault_kinds: &'static [ChaosKind],
-    /// The classes that faults can name: `old-replies`, and then those of services.
-    pub(crate) classes: &'static [&'static str],
+    /// The classes that faults can name.
+    pub(crate) listed_classes: &'static [&'static str],
+    /// The classes of services and sockets that random faults draw.
+    pub(crate) drawn_classes: &'static [&'static str],
     /// The names of the kinds, and then those of the roles.
     pub(crate) target_words: &'static [&'static str],
 }
@@ -32,7 +34,8 @@ impl<M: Machine> Simulation<M> {
             scenario: self.check_calls().and_then(|()| self.draft().finish()),
             node_kinds: self.kinds_with_needs(),
             fault_kinds: self.fault_kinds().leak(),
-            classes: [&[MessageFilter::OLD_REPLIES], self.service_classes()].concat().leak(),
+            listed_classes: self.all_classes().leak(),
+            drawn_classes: self.drawn_classes().leak(),
             target_words: Vec::leak(self.all_target_words().collect()),
         })
     }
@@ -78,7 +81,31 @@ impl<M: Machine> Simulation<M> {
         kinds.into_iter().collect()
     }
 
-    fn service_classes(&self) -> &[&'static str] {
+    fn all_classes(&self) -> Vec<&'static str> {
+        let mut classes = Vec::new();
+        if !self.has_ordered_links {
+            classes.push(MessageFilter::OLD_REPLIES);
+        }
+        classes.extend(self.service_classes());
+        classes.extend(self.possible_socket_faults().iter().map(|fault| fault.class()));
+        classes
+    }
+
+    fn drawn_classes(&self) -> Vec<&'static str> {
+        let mut classes = self.service_classes().to_vec();
+        classes.extend(self.requests.socket_faults.iter().map(|fault| fault.class()));
+        classes
+    }
+
+    /// Returns the faults of sockets that the nodes of this test carry out.
+    pub(crate) fn possible_socket_faults(&self) -> &'static [SocketFault] {
+        match &self.operating_system {
+            Some(system) => system.socket_faults(),
+            None => &[],
+        }
+    }
+
+    pub(crate) fn service_classes(&self) -> &[&'static str] {
         match &self.named_service_faults {
             Some(classes) => classes,
             None if self.has_store => &store::faults::ALL,
@@ -111,6 +138,14 @@ impl<M: Machine> Simulation<M> {
             }
             if self.requests.random_changes.is_some_and(|count| count > 0) {
                 return Err("`random_changes` needs a call of `members`.".to_owned());
+            }
+        }
+        for fault in &self.requests.socket_faults {
+            if !self.possible_socket_faults().contains(fault) {
+                return Err(format!(
+                    "`socket_faults` got `{fault:?}`, but the nodes of this test have no sockets. \
+                     Remove the call."
+                ));
             }
         }
         for (name, count) in &self.needed_nodes {

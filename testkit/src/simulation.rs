@@ -6,7 +6,9 @@ use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
 use crate::resolution::Resolved;
 use crate::state_checks::{Cluster, Committed, Eventually, StateInvariant};
-use interregnum_core::{Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span};
+use interregnum_core::{
+    Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
+};
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
 use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
@@ -146,6 +148,7 @@ pub struct Simulation<M: Machine> {
     /// `None` unless `service_faults` was called.
     pub(crate) named_service_faults: Option<Vec<&'static str>>,
     pub(crate) has_store: bool,
+    pub(crate) wall_clock_start: Option<WallTime>,
     pub(crate) seam_finder: Option<SeamFinder<M>>,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
@@ -211,6 +214,7 @@ impl<M: Machine> Simulation<M> {
             operating_system: None,
             named_service_faults: None,
             has_store: false,
+            wall_clock_start: None,
             seam_finder: None,
             has_ordered_links: false,
             needs_all_nodes: false,

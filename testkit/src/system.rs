@@ -2,6 +2,7 @@
 
 use crate::clients::{LocalClients, Turns};
 use crate::simulation::Simulation;
+use interregnum_core::WallTime;
 use interregnum_sim::cluster::{OperatingSystem, Readiness};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
@@ -29,11 +30,11 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn listed_classes(&self) -> &'static [&'static str] {
-        if self.has_ordered_links { self.service_faults() } else { self.resolved().classes }
+        self.resolved().listed_classes
     }
 
     fn service_faults(&self) -> &'static [&'static str] {
-        &self.resolved().classes[1..]
+        self.resolved().drawn_classes
     }
 
     fn seam_finder(&self) -> SeamFinder<M> {
@@ -46,6 +47,10 @@ impl<M: Machine> System for Simulation<M> {
 
     fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
         self.operating_system.clone()
+    }
+
+    fn wall_clock_start(&self) -> Option<WallTime> {
+        self.wall_clock_start
     }
 
     fn connection_news(&self) -> Option<NewsMessage<M>> {
@@ -215,7 +220,7 @@ impl<M: Machine> Membership<M> for Simulation<M> {
 impl<M: Machine> Simulation<M> {
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
-        Span::millis(if System::service_faults(self).is_empty() { 500 } else { 2100 })
+        Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })
     }
 
     pub(crate) fn client_count(&self, setup: &Setup<'_, Self>) -> u32 {

@@ -15,7 +15,7 @@ use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::with_silent_panics;
 use interregnum_sim::run::verdict::Verdict;
 use interregnum_sim::scenario::{
-    ExpectedResult, LocatedMistake, Members, Scenario, to_formatted_json,
+    ExpectedResult, LocatedMistake, Members, Scenario, SocketFault, to_formatted_json,
 };
 use rayon::{ThreadPool, ThreadPoolBuilder};
 use std::collections::BTreeMap;
@@ -103,10 +103,20 @@ impl<M: Machine> Simulation<M> {
         let file = self.scenario_file.clone();
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);
+        let socket_faults = self.possible_socket_faults();
         let registry = Registry::new().with(register(self));
         let system = registry.iter().next().ok_or("the test has no system")?;
         let pool = start_threads()?;
-        let test = Test { registry: &registry, system, pool, requests, file, known, closures };
+        let test = Test {
+            registry: &registry,
+            system,
+            pool,
+            requests,
+            file,
+            known,
+            closures,
+            socket_faults,
+        };
         test.run(scenario, budget.scaled()?)
     }
 }
@@ -172,6 +182,8 @@ struct Test<'t> {
     /// `None` if the first failure ends the test.
     known: Option<Vec<&'static str>>,
     closures: BTreeMap<String, Closure>,
+    /// The faults of sockets that the nodes carry out.
+    socket_faults: &'static [SocketFault],
 }
 
 impl Test<'_> {
@@ -350,7 +362,7 @@ impl Test<'_> {
         } else {
             RepeatedRuns::Share(0)
         };
-        let mut coverage = Coverage::new(seeds.first, &self.closures);
+        let mut coverage = Coverage::new(seeds.first, &self.closures, self.socket_faults);
         let mut failures = Failures::new(self.known.as_deref().unwrap_or_default());
         self.find(loaded, (seeds, verify), |outcome| {
             if coverage.add(scenario, outcome) == Verdict::Failed {

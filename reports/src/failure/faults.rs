@@ -5,7 +5,7 @@ use interregnum_core::{NodeId, NodeSet, Span, store};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
-use interregnum_sim::scenario::{Clocks, Fault, Scenario};
+use interregnum_sim::scenario::{Clocks, Fault, Ratio, Scenario, SocketFault};
 use serde_json::Value;
 
 /// The most faults. The latest ones are listed.
@@ -53,6 +53,7 @@ fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> Str
         .as_ref()
         .and_then(|loss| Some((loss.only.as_ref()?.class.as_deref()?, loss.ratio)));
     let what = match change {
+        None if let Some(words) = describe_socket_fault(fault, whom) => words,
         None if let Some((class, ratio)) =
             class.filter(|it| store::faults::ALL.contains(&it.0)) =>
         {
@@ -69,6 +70,28 @@ fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> Str
         None => format!("{} on {whom}{}", fault.kind_name().replace('_', " "), details(fault)),
     };
     format!("at {}: {what}", Span::nanos(*at_ns))
+}
+
+/// Says in words what a fault of sockets does to the nodes `whom`. Returns `None` for other faults.
+fn describe_socket_fault(fault: &Fault, whom: &str) -> Option<String> {
+    let mut text = match fault.socket_fault()? {
+        SocketFault::TcpReset => format!("TCP connections are reset on {whom}"),
+        SocketFault::NewAddress => format!("a restart brings a new address on {whom}"),
+        SocketFault::NoDescriptors => format!("`accept` runs out of descriptors on {whom}"),
+        _ => return None,
+    };
+    let loss = fault.loss.as_ref()?;
+    if let Some(peer) = loss.only.as_ref().and_then(|only| only.peer.as_ref()) {
+        let peer = serde_json::to_string(peer).ok()?;
+        text += &format!(", only with {}", peer.replace('"', "").replace(':', ": "));
+    }
+    if let Some(time) = fault.lasts {
+        text += &format!(", for {time}");
+    }
+    if loss.ratio != Ratio::ONE {
+        text += &format!(", ratio {}", loss.ratio);
+    }
+    Some(text)
 }
 
 /// Returns the fields of a fault that its kind and its nodes do not tell.

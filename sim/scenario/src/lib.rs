@@ -31,7 +31,7 @@ pub use fault::{
     CloggedLinks, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault, FaultKind, FaultyDisks,
     HeldMessages, LinkKind, MessageFilter, MessageShare, Partition, PartitionShape, Pause,
     PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes,
-    TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
+    SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
 };
 pub use hash::scenario_hash;
 pub use layout::{format_json, to_formatted_json};

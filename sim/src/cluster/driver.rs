@@ -55,6 +55,10 @@ pub(crate) trait Driver<M: Machine> {
     fn fault_of_class(&mut self, _class: &str, _ends: [NodeId; 2]) -> Option<u32> {
         None
     }
+    /// Returns true if the next call of `fault_of_class` with these arguments would return a fault.
+    fn foresees_fault(&self, _class: &str, _ends: [NodeId; 2]) -> bool {
+        false
+    }
     /// Answers a machine's `pick`.
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32;
     /// Decides whether `payload` arrives, and when.

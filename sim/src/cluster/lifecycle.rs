@@ -10,8 +10,8 @@ use super::process::{EffectHandling, PlannedInterruption};
 use super::step_host::StepHost;
 use super::{Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, remove_first};
 use crate::cluster::event::{CrashCause, Event};
-use crate::scenario::SeamSide;
-use interregnum_core::{Context, Input, Life, Machine, NodeId, ProcessId, Span};
+use crate::scenario::{SeamSide, SocketFault};
+use interregnum_core::{AddressChanges, Context, Input, Life, Machine, NodeId, ProcessId, Span};
 use std::sync::Arc;
 
 impl<M: Machine> Cluster<M> {
@@ -80,6 +80,9 @@ impl<M: Machine> Cluster<M> {
         process.life += 1;
         let (id, life) = (process.id, process.life);
         self.unpowered.remove(id.node);
+        if self.operating_system.is_some() {
+            self.choose_address(id.node, driver);
+        }
         self.apply_planned_configs(process_index, driver.now());
         driver.see(self, &Event::Booted { process: id, incarnation: life });
         for volume in 0..self.volume_count(id.node) {
@@ -105,6 +108,17 @@ impl<M: Machine> Cluster<M> {
         }
         self.end_step(process_index, driver);
         self.interrupt_at_start(process_index, SeamSide::After, driver);
+    }
+
+    /// Gives a node that starts another address, if a fault says so and the node has one left.
+    fn choose_address(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
+        if self.network.address_changes.of(node) == AddressChanges::MAX {
+            return;
+        }
+        if let Some(fault) = driver.fault_of_class(SocketFault::NewAddress.class(), [node, node]) {
+            self.network.address_changes.add(node);
+            self.record_fault_effect(fault);
+        }
     }
 
     /// Starts the process if it should run, unless it is running or a fault keeps it down.

@@ -1,7 +1,7 @@
 //! The links between nodes, and the faults that cut them.
 
 use super::remove_first;
-use interregnum_core::{NodeId, NodeSet};
+use interregnum_core::{AddressChanges, NodeId, NodeSet};
 use std::collections::VecDeque;
 
 /// The links between nodes. Links are directed. A link is cut while at least one cut covers it.
@@ -13,6 +13,9 @@ pub(crate) struct Network {
     cut_counts: Vec<u32>,
     /// For each node, the nodes that its messages cannot reach.
     unreachable_from: Vec<NodeSet>,
+    /// The nodes that the calm phase has healed.
+    pub(crate) healed: NodeSet,
+    pub(crate) address_changes: AddressChanges,
 }
 
 /// The links that one fault cuts: from each node of a first set to each node of a second.
@@ -24,14 +27,29 @@ struct Cut {
 
 impl Network {
     pub(crate) fn new(node_count: usize) -> Self {
-        let unreachable_from = vec![NodeSet::EMPTY; node_count];
-        Self { cuts: VecDeque::new(), cut_counts: Vec::new(), unreachable_from }
+        Self {
+            cuts: VecDeque::new(),
+            cut_counts: Vec::new(),
+            unreachable_from: vec![NodeSet::EMPTY; node_count],
+            healed: NodeSet::EMPTY,
+            address_changes: AddressChanges::default(),
+        }
     }
 
     #[inline]
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         !self.cuts.is_empty()
             && self.unreachable_from.get(from.index()).is_some_and(|nodes| nodes.contains(to))
+    }
+
+    /// Returns true if there are other nodes, and `node` can exchange messages with none of them. A healed node must be
+    /// able to serve, so it is not cut off even if it is the only one.
+    pub(crate) fn is_cut_off(&self, node: NodeId, all: NodeSet) -> bool {
+        if self.cuts.is_empty() || all.len() < 2 || self.healed.contains(node) {
+            return false;
+        }
+        let mut others = all.iter().filter(|other| *other != node);
+        others.all(|other| self.is_cut(node, other) || self.is_cut(other, node))
     }
 
     /// Returns the fault that cuts this link, if there is one.
@@ -57,7 +75,9 @@ impl Network {
     /// Replaces all cuts when the calm phase begins. No fault ends after that, so these cuts stay. Each item is a fault
     /// and the two ends of its cut.
     pub(crate) fn replace_cuts(&mut self, cuts: impl Iterator<Item = (u32, NodeSet, NodeSet)>) {
-        *self = Self::new(self.unreachable_from.len());
+        self.cuts.clear();
+        self.cut_counts.clear();
+        self.unreachable_from.fill(NodeSet::EMPTY);
         cuts.for_each(|(fault, from, to)| self.add_cut(fault, vec![(from, to)]));
     }
 
@@ -102,5 +122,19 @@ mod tests {
         assert_eq!(network.cutting_fault(a, b), Some(1));
         network.remove_cut(1);
         assert!(!network.is_cut(a, b));
+    }
+
+    #[test]
+    fn a_node_is_cut_off_if_no_round_trip_is_left_and_it_is_not_healed() {
+        let (node, all) = (NodeId(0), NodeSet::first(3));
+        let only = |number| NodeSet::from_iter([NodeId(number)]);
+        let mut network = Network::new(3);
+        network.add_cut(1, vec![(only(0), only(1))]);
+        assert!(!network.is_cut_off(node, all));
+        network.add_cut(2, vec![(only(2), only(0))]);
+        assert!(network.is_cut_off(node, all));
+        assert!(!network.is_cut_off(NodeId(1), all));
+        network.healed = only(0);
+        assert!(!network.is_cut_off(node, all));
     }
 }

@@ -1,6 +1,7 @@
 //! What the computer does for a machine that stands for a whole program with its sockets.
 
 use super::{Cluster, Driver};
+use crate::scenario::SocketFault;
 use interregnum_core::{Life, Machine, ProcessId};
 use std::fmt::Debug;
 
@@ -11,6 +12,11 @@ pub trait OperatingSystem<Message>: Debug + Send + Sync {
 
     /// Returns the answer to a message that finds no process.
     fn refusal(&self, message: &Message) -> Option<Message>;
+
+    /// Returns the faults of sockets that the machines carry out. Tests can list these, and ask for random ones.
+    fn socket_faults(&self) -> &'static [SocketFault] {
+        &[]
+    }
 
     /// Calls `run` once, in a place where no earlier run has left anything. `rehearse` makes the same run without a result.
     fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send));

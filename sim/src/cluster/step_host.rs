@@ -3,6 +3,7 @@
 use super::process::EffectHandling;
 use super::slab::fill;
 use super::{Cluster, Driver, MessageInFlight, ReachedAssertion, library_assertions};
+use crate::scenario::SocketFault;
 use interregnum_core::{
     Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, Preview, ProcessId,
     RecordRange, Span, Volume, WallTime,
@@ -70,6 +71,13 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         preview.nodes = self.cluster.computers();
         preview.elapsed = Span::nanos(now.0);
         preview.is_traced = self.driver.is_traced();
+        if self.cluster.operating_system.is_some() {
+            let node = self.process.node;
+            preview.address_changes = self.cluster.network.address_changes;
+            preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
+            preview.lacks_descriptors =
+                self.driver.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
+        }
         preview
     }
 

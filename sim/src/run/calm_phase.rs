@@ -48,6 +48,7 @@ impl<S: System> Run<'_, S> {
         let HealedSet { nodes, disks, hub } = healed_set;
         let healed = nodes.union(disks);
         let cut_links = self.set_calm_cuts(healed, hub, &mut rng);
+        self.cluster.network.healed = nodes;
         self.timeline.end_network_faults();
         self.cluster.end_load(None);
         self.cluster.end_old_replies(None, &mut self.timeline);

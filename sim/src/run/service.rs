@@ -37,7 +37,7 @@ use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, Vi
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
-use crate::scenario::{ChaosKind, Members};
+use crate::scenario::{ChaosKind, Members, SocketFault};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
@@ -143,6 +143,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
         match event {
             Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
+                self.unstable_faults.insert(*id);
+            }
+            Event::FaultBegan { index: id, kind, .. } if SocketFault::of_class(kind).is_some() => {
                 self.unstable_faults.insert(*id);
             }
             Event::FaultBegan { index: id, kind, .. } => {

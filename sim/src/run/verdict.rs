@@ -313,7 +313,7 @@ fn judge_faults(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
     let targets: BTreeMap<_, _> =
         outcome.scripted.iter().map(|hit| (hit.fault, &hit.whom)).collect();
     for index in &outcome.idle_faults {
-        let kind = scenario.faults.get(*index).map_or("", Fault::kind_name);
+        let kind = scenario.faults.get(*index).map_or("", Fault::label);
         let targets = targets.get(index).filter(|targets| !targets.is_empty());
         let targets = targets.map_or(String::new(), |targets| format!(" ({targets})"));
         let cause = causes.get(index).map_or(String::new(), |cause| format!(": {cause}"));

@@ -23,7 +23,9 @@ use crate::cluster::{ConnectionNews, Deployment, OperatingSystem, Readiness};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
-use interregnum_core::{DiskPlace, Explorable, Fingerprint, Machine, NodeSet, ProcessId, Span};
+use interregnum_core::{
+    DiskPlace, Explorable, Fingerprint, Machine, NodeSet, ProcessId, Span, WallTime,
+};
 pub use membership::{ChangeRequest, Membership};
 pub use node_kind::NodeKind;
 pub use random_settings::RandomSettings;
@@ -76,7 +78,7 @@ pub struct EndOfClaims {
 /// - **Planted bugs:** [`mutants`](Self::mutants), [`exempt`](Self::exempt), [`forged`](Self::forged).
 /// - **Settings:** [`vary`](Self::vary), [`unworkable_settings`](Self::unworkable_settings),
 ///   [`figures`](Self::figures), [`optimum`](Self::optimum), [`only_simulated`](Self::only_simulated),
-///   [`max_repeated_runs`](Self::max_repeated_runs).
+///   [`max_repeated_runs`](Self::max_repeated_runs), [`wall_clock_start`](Self::wall_clock_start).
 /// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
 ///   [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
 #[expect(unused_variables, reason = "default methods name their parameters")]
@@ -180,6 +182,11 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
+    /// Returns the correct time of wall clocks at the start of a run. `None` stands for 14 November 2023, 22:13:20 UTC.
+    fn wall_clock_start(&self) -> Option<WallTime> {
+        None
+    }
+
     // The calm phase
 
     /// Returns the kinds of nodes, if there are several. They then replace `core`, and episodes split each kind in halves.
@@ -271,7 +278,8 @@ pub trait System: Send + Sync + 'static {
         Self::MESSAGE_CLASSES
     }
 
-    /// Returns those of `listed_classes` that services ask for with `Context::has_fault`. Random faults draw them.
+    /// Returns those of `listed_classes` that random faults draw for `Context::has_fault`: the faults of services, and the
+    /// classes of [`SocketFault`](crate::scenario::SocketFault).
     fn service_faults(&self) -> &'static [&'static str] {
         &[]
     }

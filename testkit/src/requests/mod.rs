@@ -7,6 +7,7 @@ use edit::Edit;
 use interregnum_core::Span;
 use interregnum_sim::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Scenario,
+    SocketFault,
 };
 use std::collections::BTreeSet;
 
@@ -20,6 +21,8 @@ pub(crate) struct Requests {
     pub(crate) faults: Option<Vec<Fault>>,
     pub(crate) random_faults: Option<Vec<ChaosKind>>,
     pub(crate) further_faults: Option<Vec<ChaosKind>>,
+    /// Empty until its method is called.
+    pub(crate) socket_faults: BTreeSet<SocketFault>,
     pub(crate) clocks: Option<ClockErrors>,
     pub(crate) spares: Option<u8>,
     pub(crate) random_changes: Option<u8>,
@@ -184,6 +187,7 @@ impl Requests {
     fn settings(&self) -> Vec<Setting> {
         let has_further = self.further_faults.as_ref().is_some_and(|kinds| !kinds.is_empty());
         let chaos = match (&self.random_faults, &self.further_faults) {
+            _ if !self.socket_faults.is_empty() => Some(Setting::Chaos("socket_faults", true)),
             (Some(kinds), _) if !has_further => {
                 Some(Setting::Chaos("random_faults", !kinds.is_empty()))
             }

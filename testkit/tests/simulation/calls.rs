@@ -4,7 +4,7 @@ use super::*;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::scenario::{ChaosLimits, Duration, to_formatted_json};
 use interregnum_sim::system::System;
-use interregnum_testkit::store::{StoreMessage, faults};
+use interregnum_testkit::store::{Blob, Precondition, Request, RequestId, StoreMessage, faults};
 
 type Call<M> = fn(Simulation<M>) -> Simulation<M>;
 
@@ -58,6 +58,7 @@ fn any_order_of_calls_gives_the_same_scenario_and_the_same_run() {
         |test| test.further_faults([ChaosKind::TornWrite]),
         |test| test.faults([crash_at(50)]),
         |test| test.assumes_clocks(Ppm(1000), WallClocks::StartWithin(Span::millis(8))),
+        |test| test.starts_on(2030, 1, 1),
         |test| test.named("renamed"),
         |test| test.role("old", |node| node.number > 9),
         Simulation::ordered_links,
@@ -81,14 +82,41 @@ fn any_order_of_calls_gives_the_same_scenario_and_the_same_run() {
     }
 }
 
-#[derive(Debug, Default)]
-struct StoreUser;
+/// Writes one object at its start, and keeps the reading of its wall clock.
+#[derive(Debug)]
+struct StoreUser(WallTime);
 
 #[machine]
 impl Machine for StoreUser {
     type Message = StoreMessage;
 
+    fn boot(_: &(), _: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
+        let put = Request::Put("key".to_owned(), Blob::new("value"), Precondition::Always);
+        let id = RequestId(cx.life(), 1);
+        cx.send(ProcessId::main(NodeId(1)), StoreMessage::Request(id, put));
+        Self(cx.wall())
+    }
+
     fn step(&mut self, _: &(), _: Input<Self>, _: &mut Context<'_, Self>) {}
+}
+
+#[test]
+fn the_clocks_of_nodes_and_of_the_store_begin_on_the_chosen_day() {
+    let assert_start = |call: Call<Mixed<StoreUser>>, expected_seconds: i64| {
+        call(Simulation::<StoreUser>::of_kind("writer", 1, |_, _| ()))
+            .store()
+            .random_faults([])
+            .invariant("the times are right", (), move |(), cluster| {
+                let (_, StoreUser(started)) = cluster.of::<StoreUser>().next()?;
+                let modified = cluster.objects().get("key")?.modified;
+                let is_right = |time: WallTime| time.0 / 1_000_000_000 == expected_seconds;
+                Some(is_right(*started) && is_right(modified))
+            })
+            .assert_holds(0..2);
+    };
+    assert_start(|test| test, 1_700_000_000);
+    assert_start(|test| test.starts_on(2038, 1, 19), 2_147_472_000);
+    assert_start(|test| test.starts_on(1971, 1, 1), 31_536_000);
 }
 
 #[test]
@@ -169,8 +197,20 @@ fn a_contradiction_names_both_calls_in_either_order() {
     let emptied = bare().faults([crash_at(1)]).scenario(|it| it.faults.clear());
     failure(emptied.faults([crash_at(2)]), 0..1, &["`faults` and `scenario`"]);
     failure(bare().random_changes(1), 0..1, &["`random_changes` needs a call of `members`"]);
+    let without_sockets = bare().socket_faults([SocketFault::TcpReset]);
+    failure(
+        without_sockets,
+        0..1,
+        &["`socket_faults` got `TcpReset`, but the nodes of this test have no sockets"],
+    );
     let few = kinds::with_database(true).needs("worker", 1).needs_all_nodes();
     failure(few, 0..1, &["`needs` and `needs_all_nodes`"]);
+}
+
+#[test]
+#[should_panic = "`starts_on` got 2025-02-29, expected a day of the years 1971 to 2200"]
+fn a_day_that_does_not_exist_is_refused() {
+    drop(bare().starts_on(2025, 2, 29));
 }
 
 #[test]

@@ -7,6 +7,7 @@
 //! | `network` | messages that are lost, duplicated or delayed |
 //! | `clock` | clocks that are wrong |
 //! | `disk` | damaged records, and disks that fail, hang or lie |
+//! | `socket` | reset connections, new addresses and missing descriptors, which are classes of `loss` |
 //! | `seam` | faults that wait for an event instead of a fixed time |
 //! | `chaos` | random faults |
 //! | `kinds` | the questions that every kind must answer |
@@ -25,6 +26,7 @@ mod network;
 mod partition;
 mod process;
 mod seam;
+mod socket;
 
 pub use chaos::{Chaos, ChaosLimits, ChaosSettings};
 pub use clock::{ClockRate, ClockStep};
@@ -38,6 +40,7 @@ pub use network::{
 pub use partition::{Partition, PartitionShape};
 pub use process::{Crash, Pause, PowerLoss};
 pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_with};
+pub use socket::SocketFault;
 
 use super::{Duration, Target};
 use schemars::JsonSchema;

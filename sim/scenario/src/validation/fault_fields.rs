@@ -4,8 +4,8 @@
 
 use super::{ScenarioChecker, SystemNames};
 use crate::{
-    ClockStep, DamagedRecords, Delay, Fault, FaultKind, LinkKind, Partition, PartitionShape, Ratio,
-    START_SEAM, SeamTrigger, Target, seams_with, suggest_name,
+    ClockStep, DamagedRecords, Delay, Fault, FaultKind, LinkKind, MessageFilter, Partition,
+    PartitionShape, Ratio, START_SEAM, SeamTrigger, SocketFault, Target, seams_with, suggest_name,
 };
 use interregnum_core::Span;
 
@@ -78,6 +78,20 @@ impl FaultFields<'_, '_> {
         }
     }
 
+    fn check_socket_fault(
+        &mut self,
+        fault: SocketFault,
+        kind: FaultKind<'_>,
+        only: &MessageFilter,
+    ) {
+        if !matches!(kind, FaultKind::Loss(_)) {
+            self.report("only.class", "this class is a fault of sockets", Some("use `loss`"));
+        }
+        if fault != SocketFault::TcpReset && only.peer.is_some() {
+            self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
+        }
+    }
+
     fn check_messages(&mut self, kind: FaultKind<'_>, ratio: Option<Ratio>, extra: Option<&Delay>) {
         if let Some(ratio) = ratio {
             self.check_ratio(ratio);
@@ -93,12 +107,15 @@ impl FaultFields<'_, '_> {
                 names.message_classes.to_vec()
             });
             let keeps_replies = matches!(kind, FaultKind::Duplication(_) | FaultKind::Clog(_));
-            if class == crate::MessageFilter::OLD_REPLIES && !keeps_replies {
+            if class == MessageFilter::OLD_REPLIES && !keeps_replies {
                 self.report(
                     "only.class",
                     "this kind keeps no old replies",
                     Some("use `duplication` or `clog`"),
                 );
+            }
+            if let Some(fault) = SocketFault::of_class(class) {
+                self.check_socket_fault(fault, kind, only);
             }
             if only.links.is_some_and(|links| links != LinkKind::Nodes) {
                 let message = "messages on these links have no class";

@@ -130,7 +130,7 @@ fn candidates(
         let mut scenario = explicit.clone();
         scenario.faults.remove(index);
         let began_at = crate::cluster::clock::TrueTime(fault.at.0.as_nanos());
-        let difference = format!("without the {} at {began_at}", fault.kind_name());
+        let difference = format!("without the {} at {began_at}", fault.label());
         candidates.push(Candidate { difference, scenario, seed: failed.seed });
     }
     for offset in 1..=MAX_CANDIDATES as u64 {

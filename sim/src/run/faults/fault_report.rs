@@ -101,7 +101,7 @@ impl FaultReport<'_> {
         let listed = faults.filter_map(|((planned, state), records)| {
             Some(ListedFault {
                 fault: planned.file_index?,
-                kind: planned.fault.kind_name().to_owned(),
+                kind: planned.fault.label().to_owned(),
                 at_ns: state.began_at.map(|at| at.0),
                 whom: (self.describe)(&state.affected),
                 records,

@@ -4,7 +4,7 @@ use super::FaultState;
 use crate::cluster::Miss;
 use crate::cluster::clock::TrueTime;
 use crate::run::stored_text::AFTER_THE_END;
-use crate::scenario::{Fault, FaultKind};
+use crate::scenario::{Fault, FaultKind, SocketFault};
 
 const HAD_STOPPED: &str = "its target had already stopped";
 
@@ -16,6 +16,7 @@ pub(super) fn explain(
     end: TrueTime,
 ) -> String {
     let reason = match (fault.fault_kind().filter(|_| state.has_begun()), &fault.when) {
+        (Some(_), _) if let Some(fault) = fault.socket_fault() => describe_socket_fault(fault),
         (Some(kind), _) => match miss {
             // The process may have started again while the fault lasted.
             Some(Miss::NotRunning) if !kind.kind().stops_processes() => {
@@ -46,6 +47,16 @@ pub(super) fn explain(
         _ => "no node matched its target",
     };
     reason.to_owned()
+}
+
+fn describe_socket_fault(fault: SocketFault) -> &'static str {
+    if fault == SocketFault::TcpReset {
+        "it hit no packet of an open connection with another node"
+    } else if fault == SocketFault::NewAddress {
+        "it hit no restart; a crash or a power failure must end while it lasts"
+    } else {
+        "it hit no call of `accept`"
+    }
 }
 
 /// Words a miss for this kind of fault. Without a miss, the fault never had a chance, and the text names what it needs.

@@ -274,7 +274,7 @@ impl<S: System> Run<'_, S> {
 fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static str {
     match planned.change {
         Some(_) => Members::CHANGE,
-        None if affected.cut_client_links.is_empty() => planned.fault.kind_name(),
+        None if affected.cut_client_links.is_empty() => planned.fault.label(),
         None => ChaosKind::Loss.field(),
     }
 }

@@ -75,7 +75,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
-    let kinds = generated.faults.iter().filter_map(|fault| fault.chaos_kind());
+    // A fault of sockets has the form of a `loss`, but a system that asks for it need not tolerate that kind.
+    let ordinary = generated.faults.iter().filter(|fault| fault.socket_fault().is_none());
+    let kinds = ordinary.filter_map(|fault| fault.chaos_kind());
     generated
         .untolerated_kinds
         .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));

@@ -2,8 +2,8 @@
 
 use super::damage_budget::DamageBudget;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, MessageFilter, START_SEAM, SeamTrigger, Target,
-    seams_with,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, MessageFilter, START_SEAM, SeamTrigger,
+    SocketFault, Target, seams_with,
 };
 use crate::system::{NodeKind, Setup, System, Tolerance};
 use interregnum_core::{NodeSet, Span};
@@ -33,7 +33,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) roles: Vec<&'static str>,
     pub(super) message_classes: Vec<&'static str>,
     pub(super) has_old_replies: bool,
-    pub(super) service_faults: &'static [&'static str],
+    pub(super) service_faults: Vec<&'static str>,
+    pub(super) socket_faults: Vec<SocketFault>,
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -72,9 +73,12 @@ impl<'s> ClusterInfo<'s> {
             && scenario.fault_count() == 0
             && members.random == 0;
         let (kinds, classes) = (system.node_kinds(), system.listed_classes());
-        let service_faults = system.service_faults();
-        let is_of_messages =
-            |it: &&str| *it != MessageFilter::OLD_REPLIES && !service_faults.contains(it);
+        let (service_faults, socket_faults) = split_classes(system.service_faults());
+        let is_of_messages = |it: &&str| {
+            *it != MessageFilter::OLD_REPLIES
+                && !service_faults.contains(it)
+                && SocketFault::of_class(it).is_none()
+        };
         let is_role = |it: &&str| kinds.iter().all(|kind| kind.name != *it);
         let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
         let names_clients =
@@ -94,6 +98,7 @@ impl<'s> ClusterInfo<'s> {
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
+            socket_faults,
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(S::SEAMS).into_iter().filter(is_frequent).collect(),
@@ -112,6 +117,19 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
         self.kinds.contains(&kind)
     }
+}
+
+/// Separates the faults of services from those of sockets.
+fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<SocketFault>) {
+    let mut service_faults = Vec::new();
+    let mut socket_faults = Vec::new();
+    for class in classes {
+        match SocketFault::of_class(class) {
+            Some(fault) => socket_faults.push(fault),
+            None => service_faults.push(*class),
+        }
+    }
+    (service_faults, socket_faults)
 }
 
 fn without_services(kinds: &[NodeKind], member_count: u8) -> Vec<NodeSet> {

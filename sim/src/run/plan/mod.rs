@@ -29,7 +29,7 @@ mod stable_period;
 mod stopped_nodes;
 
 use crate::check::{Property, PropertyKind};
-use crate::cluster::clock::{Clock, ClockChange, TrueTime};
+use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::run::staging::tolerance;
 use crate::scenario::{
@@ -128,6 +128,11 @@ impl Plan {
         let random_changes = std::mem::take(&mut generated.changes);
         let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
+        if let Some(start) = system.wall_clock_start() {
+            for (_, clock) in &mut plan.clocks {
+                clock.change(TrueTime::ZERO, ClockChange::Step(start.0.saturating_sub(EPOCH.0)));
+            }
+        }
         plan.services = NodeKind::services(&system.node_kinds());
         let is_damaging = |planned: &PlannedFault| {
             planned.begins_before(plan.calm_at)
@@ -280,7 +285,7 @@ impl PlannedFault {
         match self.change {
             Some(_) => Members::CHANGE,
             None if self.id == CALM_FAULT => "calm partition",
-            None => self.fault.kind_name(),
+            None => self.fault.label(),
         }
     }
 

@@ -170,14 +170,24 @@ impl LinkFault {
     }
 
     /// Decides a machine's question for a fault of its own.
-    pub(super) fn hits(&mut self, class: &str, [one, other]: [NodeId; 2]) -> bool {
+    pub(super) fn hits(&mut self, class: &str, ends: [NodeId; 2]) -> bool {
+        self.ratio_of_class(class, ends).is_some_and(|ratio| self.rng.chance(ratio))
+    }
+
+    /// Returns the answer that `hits` would give now.
+    pub(super) fn would_hit(&self, class: &str, ends: [NodeId; 2]) -> bool {
+        self.ratio_of_class(class, ends).is_some_and(|ratio| self.rng.clone().chance(ratio))
+    }
+
+    /// Returns the ratio if this is a `loss` of this class, on the link between these nodes.
+    fn ratio_of_class(&self, class: &str, [one, other]: [NodeId; 2]) -> Option<Ratio> {
+        let LinkEffect::Loss(ratio) = self.effect else { return None };
         let ResolvedFilter { ends, peers, message_class, .. } = &self.filter;
         let leads = |from, to| {
             ends.nodes.contains(from) && peers.as_ref().is_none_or(|it| it.nodes.contains(to))
         };
-        message_class.as_deref() == Some(class)
-            && (leads(one, other) || leads(other, one))
-            && matches!(self.effect, LinkEffect::Loss(ratio) if self.rng.chance(ratio))
+        let is_on_link = leads(one, other) || leads(other, one);
+        (message_class.as_deref() == Some(class) && is_on_link).then_some(ratio)
     }
 
     /// Returns the time that a disk operation of this node takes under the fault.

@@ -279,6 +279,10 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
             .find_map(|fault| fault.hits(class, ends).then_some(fault.fault_index))
     }
 
+    fn foresees_fault(&self, class: &str, ends: [NodeId; 2]) -> bool {
+        self.link_faults.iter().any(|fault| fault.would_hit(class, ends))
+    }
+
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32 {
         if let Some(rerun) = &mut self.rerun {
             return rerun.pick(process_index, bound);

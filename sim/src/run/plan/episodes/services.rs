@@ -1,17 +1,18 @@
-//! The faults of a service such as an object store, and the episode for its users.
+//! The faults that machines ask for: those of a service such as an object store, and those of sockets. Also the episode for
+//! the users of a service.
 
 use super::script::{Script, of_class, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, SeamSide, SeamTrigger, Target};
+use crate::scenario::{Fault, SeamSide, SeamTrigger, SocketFault, Target};
 use interregnum_core::Span;
 
 /// Chooses some classes. Each hits a few requests of the whole run, or many of one node for a while.
 pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
     let longest = cluster.chaos_length.mul_div_floor(1, 4);
     let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
-    for class in cluster.service_faults {
+    for class in &cluster.service_faults {
         script.now = Span::ZERO;
         match script.up_to(6) {
             1 => {
@@ -27,7 +28,43 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             _ => {}
         }
     }
+    for fault in &cluster.socket_faults {
+        // Some runs go without the fault, because it can hide the bugs that need a long connection.
+        if cluster.kinds.is_empty() || script.percent(70) {
+            add_socket_fault(&mut script, *fault);
+        }
+    }
     script.faults
+}
+
+/// Adds a fault of sockets for the whole run, or for a period in each quarter. A test asks for these faults by name, so they do
+/// not depend on the allowed kinds.
+fn add_socket_fault(script: &mut Script<'_>, fault: SocketFault) {
+    let whole_run = script.cluster.chaos_length;
+    if fault == SocketFault::NewAddress {
+        let percent = script.one_of([30, 100, 100]);
+        script.faults.push(Box::new(fault.on(Target::All, percent).lasting(whole_run)));
+        return;
+    }
+    if fault == SocketFault::TcpReset && script.percent(40) {
+        let percent = script.one_of([3, 10, 30]);
+        script.faults.push(Box::new(fault.on(Target::All, percent).lasting(whole_run)));
+        return;
+    }
+    // Many programs connect only at their start, unless another fault breaks their connections.
+    let hits_start = script.cluster.kinds.is_empty() || script.percent(30);
+    for quarter in 0..4 {
+        script.now = script.longest.times(quarter);
+        let mut target = Target::All;
+        if quarter > 0 || !hits_start {
+            script.wait_within(script.longest);
+            if script.percent(50) {
+                target = script.node().into();
+            }
+        }
+        let length = if quarter > 0 && script.percent(30) { script.short() } else { script.long() };
+        script.faults.push(Box::new(fault.on(target, 100).at(script.now).lasting(length)));
+    }
 }
 
 /// A writer stalls between a read and the write that depends on it, while the others go on. That must outlast leases and the ages

@@ -1,0 +1,88 @@
+//! Faults that only programs with sockets can meet.
+
+use super::{Fault, MessageFilter};
+use crate::Target;
+
+/// A fault of the sockets of a program. In a scenario, it is a `loss` that has [`Self::class`] in `only.class`. It loses no
+/// message by itself: the machine asks for it, as a service does for its own faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum SocketFault {
+    /// A TCP connection between two living nodes is reset, as by a proxy or a firewall. The bytes under way are lost.
+    TcpReset,
+    /// A node restarts with another address. Its names lead to the new address, and the old one leads nowhere.
+    NewAddress,
+    /// For a while, `accept` fails with `EMFILE`, because the process has no free descriptor.
+    NoDescriptors,
+}
+
+impl SocketFault {
+    /// All faults of sockets.
+    pub const ALL: &[Self] = &[Self::TcpReset, Self::NewAddress, Self::NoDescriptors];
+
+    /// Returns the name that `only.class` uses, such as `tcp-reset`.
+    #[must_use]
+    pub const fn class(self) -> &'static str {
+        match self {
+            Self::TcpReset => "tcp-reset",
+            Self::NewAddress => "new-address",
+            Self::NoDescriptors => "no-descriptors",
+        }
+    }
+
+    /// Returns the fault that has this class.
+    #[must_use]
+    pub fn of_class(class: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|fault| fault.class() == class)
+    }
+
+    /// Returns this fault for a list of faults. It hits `percent` of its chances at `target`: the packets of open
+    /// connections, the starts of a node, or the calls of `accept`.
+    #[must_use]
+    pub fn on(self, target: Target, percent: u32) -> Fault {
+        let mut fault = Fault::loss(target, percent);
+        if let Some(loss) = &mut fault.loss {
+            let class = Some(self.class().to_owned());
+            loss.only = Some(MessageFilter { class, ..MessageFilter::default() });
+        }
+        fault
+    }
+}
+
+impl Fault {
+    /// Returns a fault that resets each TCP connection of `target` on which a packet arrives while the fault lasts.
+    #[must_use]
+    pub fn tcp_reset(target: Target) -> Self {
+        SocketFault::TcpReset.on(target, 100)
+    }
+
+    /// Returns a fault that gives `target` another address at each restart while the fault lasts. It stops no node, so
+    /// list it together with a crash or a power failure that ends earlier.
+    #[must_use]
+    pub fn new_address(target: Target) -> Self {
+        SocketFault::NewAddress.on(target, 100)
+    }
+
+    /// Returns a fault that lets `accept` fail with `EMFILE` at `target` while the fault lasts.
+    #[must_use]
+    pub fn no_descriptors(target: Target) -> Self {
+        SocketFault::NoDescriptors.on(target, 100)
+    }
+
+    /// Returns the fault of sockets that this `loss` stands for.
+    #[must_use]
+    pub fn socket_fault(&self) -> Option<SocketFault> {
+        let filter = self.loss.as_ref()?.only.as_ref()?;
+        SocketFault::of_class(filter.class.as_deref()?)
+    }
+
+    /// Returns the name under which reports count and show this fault: the class of a fault of sockets, and otherwise
+    /// [`Self::kind_name`].
+    #[must_use]
+    pub fn label(&self) -> &'static str {
+        match self.socket_fault() {
+            Some(fault) => fault.class(),
+            None => self.kind_name(),
+        }
+    }
+}
