@@ -269,6 +269,9 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Names a role such as `leader`. Faults can target it, and pages show which nodes had it.
+    ///
+    /// # Panics
+    /// If a kind of nodes has the same name.
     pub fn role(mut self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
         let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
         assert!(!is_kind, "two kinds or roles have the name `{name}`");
