@@ -93,6 +93,7 @@ impl Network {
         listener: c_int,
         is_blocking: bool,
     ) -> Result<(c_int, SocketAddr), Error> {
+        self.require_descriptor(listener)?;
         let descriptor = self.free_descriptor()?;
         let (id, options) = match &mut self.socket_mut(listener)?.role {
             Role::Listener(listener) => listener.queue.pop_front().ok_or(EAGAIN)?,

@@ -33,6 +33,7 @@ mod calls;
 mod control;
 mod error;
 mod events;
+mod faults;
 pub mod hosts;
 mod network;
 mod options;

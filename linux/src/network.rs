@@ -1,5 +1,6 @@
 //! The sockets and connections of one node. This file handles time, packets, and the end of a process.
 
+use crate::faults::Faults;
 use crate::hosts::Hosts;
 use crate::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment};
 use crate::ports::first_port;
@@ -50,6 +51,7 @@ pub struct Network {
     loopback: VecDeque<(LocalTime, Packet)>,
     /// The sockets that have had an edge, in the sense of `EPOLLET`.
     pub(crate) changed: VecDeque<c_int>,
+    pub(crate) faults: Faults,
     id_count: u32,
     pub(crate) latest_port: u16,
 }
@@ -89,6 +91,7 @@ impl Network {
             time_waits: VecDeque::new(),
             loopback: VecDeque::new(),
             changed: VecDeque::new(),
+            faults: Faults::default(),
             id_count: 0,
         }
     }
@@ -118,11 +121,12 @@ impl Network {
     pub fn next_timer(&self) -> Option<LocalTime> {
         let connection = self.timers.first().map(|(at, _)| *at);
         let loopback = self.loopback.front().map(|(at, _)| *at);
-        earlier(connection, loopback)
+        earlier(earlier(connection, loopback), self.faults.retry_at)
     }
 
     /// Delivers the packets to the own node that are due, and handles the timeouts of TCP.
     pub fn on_timer(&mut self) {
+        self.wake_retrying_listeners();
         let now = self.wire.now;
         while let Some((_, packet)) = self.loopback.pop_front_if(|(at, _)| *at <= now) {
             self.receive_packet(self.hosts.own, &packet);
@@ -150,6 +154,7 @@ impl Network {
 
     /// Takes the packets for other nodes, each with its receiver. Those for the own node begin their way.
     pub fn take_packets(&mut self) -> impl Iterator<Item = (NodeId, Packet)> {
+        self.drop_packets_of_old_addresses();
         let own = self.hosts.own;
         let arrival = self.wire.now.after(LOOPBACK_DELAY);
         for (_, packet) in self.wire.outbox.extract_if(.., |(to, _)| *to == own) {
@@ -165,6 +170,9 @@ impl Network {
 
     /// Handles a packet from a node.
     pub fn receive_packet(&mut self, from: NodeId, packet: &Packet) {
+        if self.misses_address(packet) {
+            return;
+        }
         let is_taken = match &packet.content {
             Content::Tcp(segment) => self.receive_segment(from, packet.route, segment),
             Content::Udp(datagram) => self.receive_datagram(packet.route, datagram),
@@ -211,6 +219,7 @@ impl Network {
             self.close(descriptor);
         }
         self.changed.clear();
+        self.faults = Faults::default();
     }
 
     /// Hands the network to the next process of the node, after [`Self::end_process`].

@@ -1,6 +1,5 @@
 //! The addresses of sockets: which socket holds a port, which one gets a packet, and from where a socket sends.
 
-use crate::hosts::source;
 use crate::packet::{Id, Route};
 use crate::socket::{Claim, Protocol, Role, Socket};
 use crate::tcp::{Connection, Phase};
@@ -32,7 +31,7 @@ impl Network {
         }
         let ip = address.ip().to_canonical();
         let claim = Claim::new(ip, &socket.options);
-        if self.hosts.node_at(ip) != Ok(self.hosts.own) {
+        if !self.hosts.is_own_address(ip) {
             return Err(EADDRNOTAVAIL.into());
         }
         let lacks_family = socket.options.is_v6 && ip.is_ipv4() && !claim.is_dual;
@@ -151,7 +150,7 @@ impl Network {
         let mut from = from.unwrap_or(socket.local.ip());
         let claim = Claim { ip: from, ..socket.claim() };
         if from.is_unspecified() {
-            from = source(self.hosts.own, to.ip());
+            from = self.hosts.source(to.ip());
         }
         if !claim.covers(from) || from.is_ipv4() != to.is_ipv4() {
             return Err(ENETUNREACH.into());

@@ -55,7 +55,7 @@ impl Network {
         let socket = self.socket(descriptor)?;
         let is_v4 = to.ip().to_canonical().is_ipv4();
         let sending = Sending::new(&socket.options, is_v4, message.control)?;
-        if sending.from.is_some_and(|from| self.hosts.node_at(from) != Ok(self.hosts.own)) {
+        if sending.from.is_some_and(|from| !self.hosts.is_own_address(from)) {
             return Err(if is_v4 { ENETUNREACH } else { EINVAL }.into());
         }
         let (node, route) = self.route(socket, sending.from, to)?;

@@ -8,6 +8,7 @@ use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, log_records, logs, panics, world};
 use interregnum_core::Life;
 use interregnum_sim::cluster::OperatingSystem;
+use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::Duration;
@@ -115,6 +116,10 @@ impl OperatingSystem<Packet> for Linux {
 
     fn refusal(&self, packet: &Packet) -> Option<Packet> {
         packet.0.refusal().map(Packet)
+    }
+
+    fn socket_faults(&self) -> &'static [SocketFault] {
+        SocketFault::ALL
     }
 
     fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {

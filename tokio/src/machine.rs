@@ -229,6 +229,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             step: Step::default(),
         };
         world.net.set_time(cx.now());
+        world.net.foresee_faults(&preview);
         let (storage, process) = (Storage::open(disk, cx), Process::start(program, world));
         let mut node = Self {
             process,
@@ -252,8 +253,11 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         }
         world.net.set_time(cx.now());
         world.preview = cx.preview();
+        world.net.foresee_faults(&world.preview);
         world.step = Step::default();
         match input {
+            Input::Message { from, message: Packet(Content::Ip(packet)) }
+                if world.net.resets_connection(from.node, &packet, cx) => {}
             Input::Message { from, message } => self.process.receive(from.node, message.0),
             Input::Call { id, call } => {
                 self.process.enqueue(None, Origin::Client(id), Erased::new(call))
@@ -272,6 +276,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
 impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
     fn end_step(&mut self, cx: &mut Context<'_, Self>) {
         loop {
+            self.process.world().net.report_faults(cx);
             self.process.world().collect_packets();
             let mut outputs = std::mem::take(&mut self.process.world().outputs);
             outputs.drain(..).for_each(|output| self.pass_on(output, cx));

@@ -194,6 +194,8 @@ impl World {
         for (to, packet) in self.net.take_packets() {
             self.outputs.push(Output::Send(to, Content::Ip(packet)));
         }
+        // These explain the packets that the network has dropped.
+        self.outputs.extend(self.net.take_notes().map(Output::Note));
     }
 
     /// Keeps the first failure. Nothing that the program does after it is passed on.

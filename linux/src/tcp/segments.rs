@@ -110,7 +110,7 @@ impl Connection {
         }
     }
 
-    pub(super) fn take_reset(&mut self) {
+    pub(crate) fn take_reset(&mut self) {
         let is_half_closed = self.incoming.has_ended && !self.outgoing.has_ended;
         self.fail(if is_half_closed { EPIPE } else { ECONNRESET });
     }

@@ -82,6 +82,7 @@ pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
 pub(crate) use messages::MessageInFlight;
 pub(crate) use misses::{FaultEffects, Miss};
+pub use network::NO_NAME_SERVER;
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;

@@ -4,6 +4,10 @@ use super::remove_first;
 use interregnum_core::{AddressChanges, NodeId, NodeSet};
 use std::collections::VecDeque;
 
+/// The class with which a machine tells `Context::has_fault` that a look-up has failed because of `Preview::is_cut_off`. That
+/// is an effect of the partitions.
+pub const NO_NAME_SERVER: &str = "no-name-server";
+
 /// The links between nodes. Links are directed. A link is cut while at least one cut covers it.
 #[derive(Debug)]
 pub(crate) struct Network {

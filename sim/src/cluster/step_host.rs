@@ -2,11 +2,13 @@
 
 use super::process::EffectHandling;
 use super::slab::fill;
-use super::{Cluster, Driver, MessageInFlight, ReachedAssertion, library_assertions};
+use super::{
+    Cluster, Driver, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, library_assertions,
+};
 use crate::scenario::SocketFault;
 use interregnum_core::{
-    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, Preview, ProcessId,
-    RecordRange, Span, Volume, WallTime,
+    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, NodeId, Preview,
+    ProcessId, RecordRange, Span, Volume, WallTime,
 };
 use std::num::NonZeroU32;
 
@@ -16,6 +18,21 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn stepping_process(&self) -> Option<ProcessId> {
         let mut processes = self.processes.iter().filter(|_| !self.is_performing);
         Some(processes.find(|process| process.is_up && process.machine.is_none())?.id)
+    }
+
+    /// Counts an effect for the faults that cut a node off from all others. Returns false if it is not cut off.
+    fn record_failed_look_up(&mut self, node: NodeId) -> bool {
+        let computers = self.computers();
+        if !self.network.is_cut_off(node, computers) {
+            return false;
+        }
+        for other in computers.iter().filter(|other| *other != node) {
+            let outward = self.network.cutting_fault(node, other);
+            if let Some(fault) = outward.or(self.network.cutting_fault(other, node)) {
+                self.record_fault_effect(fault);
+            }
+        }
+        true
     }
 }
 
@@ -88,6 +105,9 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     }
 
     fn has_fault(&mut self, class: &'static str, peer: ProcessId) -> bool {
+        if class == NO_NAME_SERVER && self.cluster.operating_system.is_some() {
+            return self.cluster.record_failed_look_up(self.process.node);
+        }
         let fault = self.driver.fault_of_class(class, [self.process.node, peer.node]);
         fault.map(|fault| self.cluster.record_fault_effect(fault)).is_some()
     }

@@ -23,7 +23,7 @@ fn a_stream_delivers_all_bytes_once_and_in_order() {
         if node.id() == NodeId(1) {
             return echo().await;
         }
-        let (mut reader, mut writer) = TcpStream::connect("n1:7").await?.into_split();
+        let (mut reader, mut writer) = TcpStream::connect("10.0.1.1:7").await?.into_split();
         let (sent, mut received) = (Vec::from_iter(0..251).repeat(4000), Vec::new());
         let parts = sent.clone();
         tokio::spawn(async move {
@@ -43,33 +43,36 @@ fn a_stream_delivers_all_bytes_once_and_in_order() {
 
 #[test]
 fn a_crash_resets_and_a_power_failure_is_silent() {
-    let waiting = |fault: fn(Target) -> Fault,
-                   down: u64,
-                   (keepalive, writes): (bool, bool),
-                   expected| {
-        let main = move |node: Node<Seen>| async move {
-            if node.id() == NodeId(1) {
-                return echo().await;
-            }
-            let (start, mut stream) = (Instant::now(), TcpStream::connect("n1:7").await?);
-            let times = TcpKeepalive::new().with_time(Duration::from_secs(5));
-            let times = times.with_interval(Duration::from_secs(2)).with_retries(3);
-            keepalive.then(|| SockRef::from(&stream).set_tcp_keepalive(&times)).transpose()?;
-            sleep(1200).await;
-            if writes {
-                stream.write_u8(1).await?;
-            }
-            let result = timeout(Duration::from_secs(1000), stream.read_u8()).await.map(kind).ok();
-            see(
-                node,
-                (result, start.elapsed().as_secs(), kind(TcpStream::connect("n1:7").await).err()),
-            );
-            Ok(())
+    let waiting =
+        |fault: fn(Target) -> Fault, down: u64, (keepalive, writes): (bool, bool), expected| {
+            let main = move |node: Node<Seen>| async move {
+                if node.id() == NodeId(1) {
+                    return echo().await;
+                }
+                let (start, mut stream) = (Instant::now(), TcpStream::connect("n1:7").await?);
+                let times = TcpKeepalive::new().with_time(Duration::from_secs(5));
+                let times = times.with_interval(Duration::from_secs(2)).with_retries(3);
+                keepalive.then(|| SockRef::from(&stream).set_tcp_keepalive(&times)).transpose()?;
+                sleep(1200).await;
+                if writes {
+                    stream.write_u8(1).await?;
+                }
+                let result =
+                    timeout(Duration::from_secs(1000), stream.read_u8()).await.map(kind).ok();
+                see(
+                    node,
+                    (
+                        result,
+                        start.elapsed().as_secs(),
+                        kind(TcpStream::connect("10.0.1.1:7").await).err(),
+                    ),
+                );
+                Ok(())
+            };
+            seeing(2, main, &[expected])
+                .faults([fault(1.into()).at(SECOND).lasting(Span::secs(down))])
+                .assert_holds(0..5);
         };
-        seeing(2, main, &[expected])
-            .faults([fault(1.into()).at(SECOND).lasting(Span::secs(down))])
-            .assert_holds(0..5);
-    };
     waiting(
         Fault::crash,
         2,

@@ -4,7 +4,9 @@
 mod clocks;
 mod escapes;
 mod faults;
+mod host_faults;
 mod logs;
+mod names;
 mod panics;
 mod random_sockets;
 mod refusals;
