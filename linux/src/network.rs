@@ -183,18 +183,6 @@ impl Network {
         }
     }
 
-    /// Resets all connections with one life of a node.
-    pub fn reset_connections_with(&mut self, node: NodeId, life: Life) {
-        for id in Vec::from_iter(self.connections.keys().copied()) {
-            self.with_connection(id, |connection, _| {
-                let is_with_life = connection.peer.is_some_and(|peer| peer.0 == life);
-                if connection.node == node && is_with_life && !connection.has_ended() {
-                    connection.fail(libc::ECONNRESET);
-                }
-            });
-        }
-    }
-
     /// Takes back a packet that never left, because the process crashed before it got that far. The write that has made the
     /// packet is undone, and so are all later ones on that connection. Call [`Self::end_process`] afterwards.
     pub fn take_back(&mut self, to: NodeId, packet: &Packet) {

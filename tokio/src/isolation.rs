@@ -3,11 +3,12 @@
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
+use crate::kernel::KernelsOfRun;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, log_records, logs, panics, world};
 use interregnum_core::Life;
-use interregnum_sim::cluster::OperatingSystem;
+use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
@@ -110,8 +111,12 @@ fn watch_steps(run: &Run) -> impl FnMut() {
 }
 
 impl OperatingSystem<Packet> for Linux {
-    fn exit_notice(&self, life: Life) -> Packet {
-        Packet(Content::Exited(life))
+    fn exit_notice(&self, _: Life) -> Packet {
+        Packet(Content::Exited)
+    }
+
+    fn kernels(&self) -> Option<&dyn Kernels<Packet>> {
+        Some(&KernelsOfRun)
     }
 
     fn refusal(&self, packet: &Packet) -> Option<Packet> {

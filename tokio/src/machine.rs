@@ -3,12 +3,12 @@
 use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{c_library, cleanup, log_records, panics, run, threads};
+use crate::{c_library, cleanup, kernel, log_records, panics, run, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
-use interregnum_linux::{Hosts, Id, Network, earlier};
+use interregnum_linux::{Hosts, Id, earlier};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
 use std::collections::{BTreeMap, VecDeque};
@@ -156,7 +156,7 @@ impl Process {
                 }
             }
             Content::Ip(packet) => self.world().net.receive_packet(from, &packet),
-            Content::Exited(life) => self.world().net.reset_connections_with(from, life),
+            Content::Exited => {}
         }
     }
 
@@ -184,6 +184,9 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        if let Some(world) = &self.world {
+            kernel::keep(&world.net);
+        }
         match self.world.take() {
             Some(world) => cleanup::keep_until_end_of_run(self.runtime.take(), world),
             None => std::mem::forget(self.runtime.take()),
@@ -207,7 +210,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         let hosts = Hosts::new(cx.me().node, preview.nodes, program.kinds.clone());
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
         let mut world = World {
-            net: Network::new(hosts, cx.life()),
+            net: kernel::network_for(hosts, cx.life(), cx.now()),
             preview,
             rng: SeededRng::new(seed, RandomSource::Workload),
             splits_writes: seed.is_multiple_of(8),
@@ -228,7 +231,6 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             is_refused: false,
             step: Step::default(),
         };
-        world.net.set_time(cx.now());
         world.net.foresee_faults(&preview);
         let (storage, process) = (Storage::open(disk, cx), Process::start(program, world));
         let mut node = Self {

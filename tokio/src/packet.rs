@@ -2,7 +2,7 @@
 
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::StoreMessage;
-use interregnum_core::{Contains, Life, StableHash};
+use interregnum_core::{Contains, StableHash};
 use interregnum_linux::Id;
 use std::fmt::{self, Debug};
 
@@ -13,8 +13,8 @@ pub struct Packet(pub(crate) Content);
 #[derive(Clone, StableHash)]
 pub(crate) enum Content {
     Ip(interregnum_linux::Packet),
-    /// The process has ended in this life, and its computer resets all of its connections.
-    Exited(Life),
+    /// The process has ended. Only its own kernel gets this.
+    Exited,
     /// A value for the mailbox with this name. With an id, the sender waits for a response.
     Request(&'static str, Option<Id>, Erased),
     Response(Id, Erased),
@@ -47,7 +47,7 @@ impl Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Content::Ip(packet) => packet.fmt(f),
-            Content::Exited(_) => Ok(()),
+            Content::Exited => Ok(()),
             Content::Store(message) => message.fmt(f),
             Content::Request(.., value) | Content::Response(_, value) => value.fmt(f),
         }

@@ -72,6 +72,7 @@ impl<M: Machine> Cluster<M> {
             PendingAction::Boot(process_index) => self.boot(process_index, driver),
             PendingAction::NoticeBreak(ends) => self.notice_break(ends, driver),
             PendingAction::Reconnect(ends) => self.reconnect(ends, driver),
+            PendingAction::Kernel(step) => self.wake_kernel(step, driver),
             PendingAction::EndDelay(key) => {
                 self.release_delayed(DelaySelector::SlowAction(key), driver)
             }

@@ -79,7 +79,7 @@ impl<M: Machine> Cluster<M> {
         }
         process.life += 1;
         let (id, life) = (process.id, process.life);
-        self.unpowered.remove(id.node);
+        self.power_up(id.node);
         if self.operating_system.is_some() {
             self.choose_address(id.node, driver);
         }
@@ -175,11 +175,13 @@ impl<M: Machine> Cluster<M> {
         for fault in std::mem::take(&mut self.processes[process_index].faults_keeping_paused) {
             self.record_miss(fault, Miss::Stopped);
         }
+        for effect in std::mem::take(&mut self.processes[process_index].remaining_effects) {
+            self.discard(process_index, effect);
+        }
         let process = &mut self.processes[process_index];
         process.is_up = false;
         process.machine = None;
         process.effect_handling = EffectHandling::Discard;
-        process.remaining_effects.clear();
         process.backlog.clear();
         process.faults_keeping_down.extend(suspending);
         let timer_count = process.timers.len();

@@ -86,7 +86,7 @@ pub use network::NO_NAME_SERVER;
 pub(crate) use network::single_links;
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;
-pub use operating_system::OperatingSystem;
+pub use operating_system::{Kernels, OperatingSystem};
 pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub use readiness::Readiness;
 pub(crate) use recordings::RecordedAction;
@@ -123,6 +123,8 @@ pub(crate) enum PendingAction<M: Machine> {
     /// The second of the processes with these indices notices that their connection is broken.
     NoticeBreak([usize; 2]),
     Reconnect([usize; 2]),
+    /// A step of the kernel of a process that is down.
+    Kernel(operating_system::KernelStep),
 }
 
 /// A sync on a node's own disk, and the process that receives its result in this life.

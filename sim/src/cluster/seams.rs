@@ -178,7 +178,10 @@ impl<M: Machine> Cluster<M> {
             EffectHandling::Defer => {
                 self.processes[process_index].remaining_effects.push_back(effect)
             }
-            EffectHandling::Discard => self.step_progress.note_discarded(&effect),
+            EffectHandling::Discard => {
+                self.step_progress.note_discarded(&effect);
+                self.discard(process_index, effect);
+            }
         }
     }
 

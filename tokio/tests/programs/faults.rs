@@ -5,6 +5,7 @@ use crate::sockets::{pair, really};
 use socket2::{SockFilter, SockRef, TcpKeepalive};
 use std::ops::Range;
 use std::sync::Arc;
+use tokio::net::TcpSocket;
 use tokio::time::Instant;
 
 const SECOND: Span = Span::secs(1);
@@ -41,49 +42,50 @@ fn a_stream_delivers_all_bytes_once_and_in_order() {
         .assert_holds(0..100);
 }
 
+/// The things that a reader does before it waits.
+#[derive(Clone, Copy, PartialEq)]
+enum Reader {
+    Idle,
+    Probing,
+    Writing,
+}
+
+/// Requires that n0 sees this result of a read after this fault of n1, these whole seconds, and this error of a new connection.
+fn waiting(fault: fn(Target) -> Fault, seconds: u64, reader: Reader, expected: &str) {
+    let main = move |node: Node<Seen>| async move {
+        if node.id() == NodeId(1) {
+            return echo().await;
+        }
+        let start = Instant::now();
+        let mut stream = TcpStream::connect("n1:7").await?;
+        if reader == Reader::Probing {
+            let times = TcpKeepalive::new().with_time(Duration::from_secs(5));
+            let times = times.with_interval(Duration::from_secs(2)).with_retries(3);
+            SockRef::from(&stream).set_tcp_keepalive(&times)?;
+        }
+        sleep(1200).await;
+        if reader == Reader::Writing {
+            stream.write_u8(1).await?;
+        }
+        let result = timeout(Duration::from_secs(1000), stream.read_u8()).await.map(kind).ok();
+        let waited = start.elapsed().as_secs();
+        let error = kind(TcpStream::connect("10.0.1.1:7").await).err();
+        see(node, (result, waited, error));
+        Ok(())
+    };
+    let fault = fault(1.into()).at(SECOND).lasting(Span::secs(seconds));
+    seeing(2, main, &[expected]).faults([fault]).assert_holds(0..5);
+}
+
 #[test]
-fn a_crash_resets_and_a_power_failure_is_silent() {
-    let waiting =
-        |fault: fn(Target) -> Fault, down: u64, (keepalive, writes): (bool, bool), expected| {
-            let main = move |node: Node<Seen>| async move {
-                if node.id() == NodeId(1) {
-                    return echo().await;
-                }
-                let (start, mut stream) = (Instant::now(), TcpStream::connect("n1:7").await?);
-                let times = TcpKeepalive::new().with_time(Duration::from_secs(5));
-                let times = times.with_interval(Duration::from_secs(2)).with_retries(3);
-                keepalive.then(|| SockRef::from(&stream).set_tcp_keepalive(&times)).transpose()?;
-                sleep(1200).await;
-                if writes {
-                    stream.write_u8(1).await?;
-                }
-                let result =
-                    timeout(Duration::from_secs(1000), stream.read_u8()).await.map(kind).ok();
-                see(
-                    node,
-                    (
-                        result,
-                        start.elapsed().as_secs(),
-                        kind(TcpStream::connect("10.0.1.1:7").await).err(),
-                    ),
-                );
-                Ok(())
-            };
-            seeing(2, main, &[expected])
-                .faults([fault(1.into()).at(SECOND).lasting(Span::secs(down))])
-                .assert_holds(0..5);
-        };
-    waiting(
-        Fault::crash,
-        2,
-        (false, false),
-        "(Some(Err(ConnectionReset)), 1, Some(ConnectionRefused))",
-    );
-    waiting(Fault::power_loss, 2, (false, false), "(None, 1001, None)");
-    waiting(Fault::power_loss, 2, (true, false), "(Some(Err(ConnectionReset)), 5, None)");
-    waiting(Fault::isolate, 500, (true, false), "(Some(Err(TimedOut)), 11, Some(TimedOut))");
-    waiting(Fault::isolate, 950, (false, true), "(Some(Err(TimedOut)), 925, None)");
-    waiting(Fault::isolate, 2, (false, true), "(Some(Ok(1)), 4, None)");
+fn a_crash_closes_and_a_power_failure_is_silent() {
+    use Reader::*;
+    waiting(Fault::crash, 2, Idle, "(Some(Err(UnexpectedEof)), 1, Some(ConnectionRefused))");
+    waiting(Fault::power_loss, 2, Idle, "(None, 1001, None)");
+    waiting(Fault::power_loss, 2, Probing, "(Some(Err(ConnectionReset)), 5, None)");
+    waiting(Fault::isolate, 500, Probing, "(Some(Err(TimedOut)), 11, Some(TimedOut))");
+    waiting(Fault::isolate, 950, Writing, "(Some(Err(TimedOut)), 925, None)");
+    waiting(Fault::isolate, 2, Writing, "(Some(Ok(1)), 4, None)");
 }
 
 #[test]
@@ -268,4 +270,139 @@ fn the_user_timeout_replaces_the_count_of_keepalive() {
         SockRef::from(&stream).set_tcp_user_timeout(Some(Duration::from_millis(1500))).unwrap();
         timeout(Duration::from_secs(8), stream.read_u8()).await.map(kind)
     });
+}
+
+/// Returns a test in which n1 writes 200,000 bytes in its first life. n0 sends `request`, which n1 never reads. After 1.5 s, n0
+/// reads to the end, and sees whether all bytes have come.
+fn downloading(request: &'static [u8], expected: &str) -> Test {
+    let main = move |node: Node<Seen>| async move {
+        if node.id() == NodeId(1) {
+            let (mut stream, _) = TcpListener::bind("0.0.0.0:7").await?.accept().await?;
+            stream.write_all(&vec![1; 200_000]).await?;
+            return std::future::pending::<io::Result<()>>().await;
+        }
+        let mut stream = TcpStream::connect("n1:7").await?;
+        stream.write_all(request).await?;
+        sleep(1500).await;
+        let mut bytes = Vec::new();
+        let result = timeout(Duration::from_secs(1000), stream.read_to_end(&mut bytes)).await;
+        see(node, (result.map(|it| kind(it).map(drop)).ok(), bytes.len() == 200_000));
+        Ok(())
+    };
+    seeing(2, main, &[expected])
+}
+
+#[test]
+fn after_a_crash_a_stream_ends_after_its_bytes_unless_some_are_unread() {
+    let crash = || [Fault::crash(1.into()).at(SECOND).lasting(Span::secs(2))];
+    downloading(b"", "(Some(Ok(())), true)").faults(crash()).assert_holds(0..5);
+    let reset = "(Some(Err(ConnectionReset)), false)";
+    downloading(b"unread", reset).faults(crash()).assert_holds(0..5);
+}
+
+#[test]
+fn the_kernel_repeats_the_end_of_a_stream_until_the_power_fails() {
+    let real = really(async {
+        let (mut client, server) = pair().await;
+        set_deaf(&client, true);
+        drop(server);
+        sleep(300).await;
+        set_deaf(&client, false);
+        kind(client.read(&mut [0]).await)
+    });
+    assert_eq!(real, Ok(0));
+
+    let waiting = |faults: Vec<Fault>, expected| {
+        let main = async |node: Node<Seen>| {
+            if node.id() == NodeId(1) {
+                return echo().await;
+            }
+            let mut stream = TcpStream::connect("n1:7").await?;
+            see(
+                node,
+                timeout(Duration::from_secs(1000), stream.read(&mut [0])).await.map(kind).ok(),
+            );
+            Ok(())
+        };
+        let cut = Fault::isolate(1.into()).at(Span::millis(900)).lasting(Span::secs(3));
+        seeing(2, main, &[expected]).faults([vec![cut], faults].concat()).assert_holds(0..5);
+    };
+    let crash =
+        |at, lasting| Fault::crash(1.into()).at(Span::secs(at)).lasting(Span::millis(lasting));
+    let power_loss = |lasting| Fault::power_loss(1.into()).at(Span::secs(2)).lasting(lasting);
+    waiting(vec![crash(1, 2_000_000)], "Some(Ok(0))");
+    waiting(vec![crash(1, 100)], "Some(Ok(0))");
+    waiting(vec![crash(1, 100), crash(2, 100), crash(3, 9000)], "Some(Ok(0))");
+    waiting(vec![crash(1, 100), power_loss(SECOND)], "None");
+    waiting(vec![crash(1, 1500), power_loss(Span::secs(20))], "None");
+}
+
+#[test]
+fn a_crashed_server_needs_reuseaddr_or_a_minute_to_get_its_port_back() {
+    let restarting = |fault: fn(Target) -> Fault, reuses: bool, expected| {
+        let main = move |node: Node<Seen>| async move {
+            if node.id() == NodeId(1) {
+                _ = TcpStream::connect("n0:7").await?.read_u8().await;
+                return Ok(());
+            }
+            let start = Instant::now();
+            let socket = TcpSocket::new_v4()?;
+            socket.set_reuseaddr(reuses)?;
+            while socket.bind("0.0.0.0:7".parse().unwrap()).is_err() {
+                sleep(1000).await;
+            }
+            if node.life().0 > 1 {
+                see(node, start.elapsed().as_secs());
+            }
+            let _kept = socket.listen(8)?.accept().await?;
+            std::future::pending::<io::Result<()>>().await
+        };
+        let fault = fault(0.into()).at(SECOND).lasting(Span::millis(500));
+        seeing(2, main, &[expected]).faults([fault]).assert_holds(0..5);
+    };
+    restarting(Fault::crash, false, "60");
+    restarting(Fault::crash, true, "0");
+    restarting(Fault::power_loss, false, "0");
+}
+
+/// A crash can fall into the middle of a step, although the code of that step runs to its end.
+#[test]
+fn the_kernel_sends_exactly_the_bytes_from_before_a_crash() {
+    static STORED: Mailbox<(), usize> = Mailbox::new("stored");
+    const RECORD: [u8; 100] = [0; 100];
+    let main = async |node: Node<Seen>| -> io::Result<()> {
+        if node.id() == NodeId(1) {
+            let mut disk = Disk::<(), ()>::open().await;
+            if node.life().0 == 1 {
+                let (mut stream, _) = TcpListener::bind("0.0.0.0:7").await?.accept().await?;
+                loop {
+                    sleep(100).await;
+                    for _ in 0..4 {
+                        disk.append(());
+                        stream.write_all(&RECORD).await?;
+                    }
+                }
+            }
+            loop {
+                STORED.receive().await.1.reply(disk.entries().len());
+            }
+        }
+        sleep(100).await;
+        // The window is full after 2,304 bytes, so later writes wait in the buffer.
+        let socket = TcpSocket::new_v4()?;
+        socket.set_recv_buffer_size(1)?;
+        let mut stream = socket.connect("10.0.1.1:7".parse().unwrap()).await?;
+        sleep(3000).await;
+        let count = stream.read_to_end(&mut Vec::new()).await?;
+        let stored = STORED.call(NodeId(1), ()).await;
+        see(node, ((stored - 1) * RECORD.len()..=stored * RECORD.len()).contains(&count));
+        Ok(())
+    };
+    for at in [350, 1150] {
+        for effect_count in 0..8 {
+            let mut crash = Fault::crash(1.into()).at(Span::millis(at)).lasting(SECOND);
+            crash.crash.as_mut().unwrap().after_effects = Some(effect_count);
+            seeing(2, main, &["true"]).faults([crash]).assert_holds(0..2);
+        }
+    }
 }
