@@ -86,6 +86,7 @@ extern crate self as interregnum_core;
 #[macro_use]
 mod format;
 mod compat;
+mod hex_dump;
 
 // The interface.
 pub mod disk;
@@ -130,6 +131,7 @@ pub mod register;
 pub use disk::{DiskError, DiskImage, DiskPlace, DiskSlot, RecordRange, SlotContent, Volume};
 pub use explore::{Explorable, PendingMessage, PossibleEvents};
 pub use fingerprint::{Fingerprint, FingerprintHasher, HashedByDebug, StableHash};
+pub use hex_dump::HexDump;
 pub use id::{CallId, Life, NodeId, NodeMap, NodePart, NodeSet, ProcessId};
 pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};

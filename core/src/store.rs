@@ -1,6 +1,6 @@
 //! The messages between machines and an object store like S3. `interregnum-testkit` has the store itself.
 
-use crate::{Fingerprint, FingerprintHasher, Life, StableHash, WallTime};
+use crate::{Fingerprint, FingerprintHasher, HexDump, Life, StableHash, WallTime};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -203,6 +203,7 @@ impl Debug for Blob {
         let text = (self.len() <= 60).then(|| str::from_utf8(self).ok()).flatten();
         match text.filter(|text| !text.contains(char::is_control)) {
             Some(text) => write!(f, "{text:?} {:?}", self.etag),
+            None if f.alternate() => write!(f, "{}{:?}", HexDump(self), self.etag),
             None => write!(f, "{} bytes {:?}", self.len(), self.etag),
         }
     }
@@ -216,7 +217,8 @@ impl Debug for ETag {
 
 impl Debug for Object {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.content.fmt(f)
+        // `{:#?}` of a listing must not print the bytes of all its objects.
+        write!(f, "{:?}", self.content)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The packets between nodes. They print as a program would see them, and those that it cannot see print as nothing.
 
-use interregnum_core::{Fingerprint, FingerprintHasher, Life, StableHash};
+use interregnum_core::{Fingerprint, FingerprintHasher, HexDump, Life, StableHash};
 use std::fmt::{self, Debug};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -163,6 +163,9 @@ impl Debug for Bytes {
             }
             return Ok(());
         }
+        if f.alternate() {
+            return write!(f, "{}", HexDump(&self.0));
+        }
         write!(f, "{length} bytes #{:.4}", Fingerprint::of(self).to_string())?;
         let mut words = Vec::from_iter(text.split(|character| !is_text(character)));
         words.retain(|word| word.matches(char::is_alphanumeric).count() >= MIN_WORD);
@@ -207,10 +210,14 @@ impl Debug for Packet {
             }
             Content::Tcp(Segment::Reset { .. }) => write!(f, "Reset on {route:?}"),
             Content::Tcp(Segment::Data { load: Load::Chunk(chunk), .. }) => {
-                write!(f, "{chunk:?} on {route:?}")
+                chunk.fmt(f)?;
+                write!(f, " on {route:?}")
             }
             Content::Tcp(Segment::Data { .. }) => Ok(()),
-            Content::Udp(datagram) => write!(f, "{:?} on UDP {route:?}", datagram.bytes),
+            Content::Udp(datagram) => {
+                datagram.bytes.fmt(f)?;
+                write!(f, " on UDP {route:?}")
+            }
         }
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! This module does not look for the cause. It is in the code that handles the reported input.
 
+use super::excerpts::{self, around_difference, full_text};
 use super::recording::repeat_run;
 use crate::check::Evidence;
 use crate::check::common::REPEATABLE;
@@ -15,6 +16,7 @@ use crate::run::outcome::{Observed, Outcome, TraceLine, Violation};
 use crate::run::trace::Recorder;
 use interregnum_core::Fingerprint;
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
@@ -117,12 +119,14 @@ fn compare_traces(
     let difference = std::thread::scope(|scope| {
         let (shared_monitor, fingerprint) = (&shared_monitor, Fingerprint(0));
         scope.spawn(move || {
-            let mut sending = SendingRecorder { sender, fingerprint, has_receiver: true };
+            let mut sending =
+                SendingRecorder { sender, fingerprint, output: None, has_receiver: true };
             let _ = repeat_run(prepared, seed, &mut sending, shared_monitor);
         });
         let mut comparing = ComparingRecorder {
             first_run: receiver,
             fingerprint,
+            output: None,
             last_inputs: BTreeMap::new(),
             difference: None,
             shared_monitor,
@@ -147,13 +151,20 @@ impl Monitor for EndOnDifference<'_> {
     fn finished(&self, _: &Outcome) {}
 }
 
-/// A line of the trace, and the fingerprint of the run up to this line.
-type Line = (Fingerprint, TraceLine);
+/// A line of the trace.
+struct Line {
+    text: TraceLine,
+    /// The fingerprint of the run up to this line.
+    fingerprint: Fingerprint,
+    /// The full text of the value that a process puts out in this line.
+    output: Option<String>,
+}
 
 /// The recorder of the first run, which sends its lines to the second.
 struct SendingRecorder {
     sender: SyncSender<Line>,
     fingerprint: Fingerprint,
+    output: Option<String>,
     has_receiver: bool,
 }
 
@@ -163,8 +174,13 @@ impl Recorder for SendingRecorder {
         self.has_receiver
     }
 
-    fn take(&mut self, line: TraceLine) {
-        self.has_receiver = self.sender.send((self.fingerprint, line)).is_ok();
+    fn take_output(&mut self, output: &dyn Debug) {
+        self.output = Some(full_text(output));
+    }
+
+    fn take(&mut self, text: TraceLine) {
+        let line = Line { text, fingerprint: self.fingerprint, output: self.output.take() };
+        self.has_receiver = self.sender.send(line).is_ok();
     }
 }
 
@@ -173,6 +189,7 @@ struct ComparingRecorder<'a> {
     /// The lines of the first run.
     first_run: Receiver<Line>,
     fingerprint: Fingerprint,
+    output: Option<String>,
     /// The last input of each process, in both runs the same.
     last_inputs: BTreeMap<String, TraceLine>,
     difference: Option<Difference>,
@@ -185,16 +202,21 @@ impl Recorder for ComparingRecorder<'_> {
         self.difference.is_none()
     }
 
-    fn take(&mut self, line: TraceLine) {
+    fn take_output(&mut self, output: &dyn Debug) {
+        self.output = Some(full_text(output));
+    }
+
+    fn take(&mut self, text: TraceLine) {
+        let line = Line { text, fingerprint: self.fingerprint, output: self.output.take() };
         match self.first_run.recv() {
-            Ok((fingerprint, _)) if fingerprint == self.fingerprint => {
-                if INPUTS.contains(&&*line.kind)
-                    && let Some(process) = &line.process
+            Ok(other) if other.fingerprint == line.fingerprint => {
+                if INPUTS.contains(&&*line.text.kind)
+                    && let Some(process) = &line.text.process
                 {
-                    self.last_inputs.insert(process.clone(), line);
+                    self.last_inputs.insert(process.clone(), line.text);
                 }
             }
-            other => self.record_difference([Some(line), other.ok().map(|(_, line)| line)]),
+            other => self.record_difference([Some(line), other.ok()]),
         }
     }
 }
@@ -205,7 +227,12 @@ impl ComparingRecorder<'_> {
     /// Only one of the lines may belong to the process that acted differently. For example, node 1 sends a message in
     /// one run only, so the other run already shows the next message that arrives at node 2. The effect of node 1 is
     /// then the decisive line.
-    fn record_difference(&mut self, lines: [Option<TraceLine>; 2]) {
+    fn record_difference(&mut self, lines: [Option<Line>; 2]) {
+        let excerpts = match &lines {
+            [Some(one), Some(other)] => excerpts_of_outputs(one, other),
+            _ => None,
+        };
+        let lines = lines.map(|line| Some(line?.text));
         // Of two effects, take the earlier one.
         let is_effect = |line: &&TraceLine| EFFECTS.contains(&&*line.kind);
         let both_lines = || lines.iter().flatten();
@@ -216,7 +243,7 @@ impl ComparingRecorder<'_> {
         let last_input =
             decisive_line.as_ref().and_then(|line| self.last_inputs.get(line.process.as_ref()?));
         let last_input = last_input.filter(|_| acted_differently).cloned();
-        self.difference = Some(Difference { decisive_line, last_input, lines });
+        self.difference = Some(Difference { decisive_line, last_input, lines, excerpts });
         self.shared_monitor.is_over.store(true, Ordering::Relaxed);
     }
 
@@ -224,7 +251,7 @@ impl ComparingRecorder<'_> {
     fn finish(mut self) -> Option<Difference> {
         if self.difference.is_none()
             && !self.shared_monitor.is_cancelled()
-            && let Ok((_, line)) = self.first_run.recv()
+            && let Ok(line) = self.first_run.recv()
         {
             self.record_difference([None, Some(line)]);
         }
@@ -240,11 +267,13 @@ struct Difference {
     last_input: Option<TraceLine>,
     /// The next line of each run; `None` if the run ended.
     lines: [Option<TraceLine>; 2],
+    /// The place at which their values differ, if the lines would not show it.
+    excerpts: Option<[String; 2]>,
 }
 
 impl Difference {
     fn violation(self) -> Violation {
-        let Self { decisive_line, last_input, lines: [one, other] } = self;
+        let Self { decisive_line, last_input, lines: [one, other], excerpts } = self;
         let process =
             decisive_line.as_ref().and_then(|line| line.process.as_ref().or(line.peer.as_ref()));
         let process = process.map_or("the run", String::as_str);
@@ -267,6 +296,15 @@ impl Difference {
         };
         let mut evidence: Vec<_> =
             last_input.iter().map(|line| to_evidence(line, "last input in both runs")).collect();
+        if let Some(line) = &one
+            && let Some([here, there]) = excerpts
+        {
+            evidence.push(to_evidence(line, "in one run"));
+            for what in [format!("that run has: {here}"), format!("the other has: {there}")] {
+                evidence.push(Evidence { at_ns: line.at_ns, node: line.node(), what });
+            }
+            return repeatability_violation(description, evidence, decisive_line.as_ref());
+        }
         if let (Some(one), Some(other)) = (&one, &other)
             && (one.at_ns, &one.process, describe_line(one))
                 == (other.at_ns, &other.process, describe_line(other))
@@ -287,6 +325,25 @@ impl Difference {
         }
         repeatability_violation(description, evidence, decisive_line.as_ref())
     }
+}
+
+/// Returns the place at which the values of two lines differ. Returns `None` if the lines differ in more than their values, or
+/// if a report can show both values whole.
+fn excerpts_of_outputs(one: &Line, other: &Line) -> Option<[String; 2]> {
+    let [one_place, other_place] =
+        [&one.text, &other.text].map(|text| (text.at_ns, &text.process, &text.kind, &text.peer));
+    if one_place != other_place {
+        return None;
+    }
+    let one_output = one.output.as_deref()?;
+    let other_output = other.output.as_deref()?;
+    let is_shown = |text: &TraceLine, output: &str| {
+        text.what.chars().count() <= excerpts::MAX_CHARS && text.what.contains(output)
+    };
+    if is_shown(&one.text, one_output) && is_shown(&other.text, other_output) {
+        return None;
+    }
+    around_difference(one_output, other_output)
 }
 
 /// Returns a line of a trace without its time and process.

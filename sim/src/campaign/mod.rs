@@ -7,6 +7,7 @@ pub mod audit;
 pub mod compare;
 mod conformance;
 mod determinism;
+mod excerpts;
 pub mod further_seeds;
 pub mod fuzz;
 pub mod odds;

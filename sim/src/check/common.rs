@@ -16,7 +16,8 @@ pub static REPEATABLE: Property = Property::invariant(
     "repeatable",
     "one seed always gives the same run",
     "a process depends only on its configuration, its inputs and its context; common causes of a difference are a \
-     thread's random generator, the order of a hash map, and a real clock",
+     `static` that keeps a value from other runs, also in a dependency; the order of a hash map; a random generator \
+     that the run does not seed, as `fastrand` takes its seed from the thread's id; and a real clock",
 );
 
 /// Returns all common properties.

@@ -165,6 +165,10 @@ impl<S: System> SystemScenario<S> {
     /// Returns false if no process reads its wall clock in a short run without faults. A step of the wall clock can
     /// then have no effect.
     fn reads_wall_clock(&self) -> bool {
+        // Whole programs get no trial, because their first run is the one whose logs are printed.
+        if self.system.operating_system().is_some() {
+            return true;
+        }
         let scenario = Scenario {
             faults: Vec::new(),
             chaos: None,

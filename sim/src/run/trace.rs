@@ -37,6 +37,9 @@ pub trait Recorder: Send {
         u64::MAX
     }
 
+    /// Takes the message, notice, reply or record that a process puts out in the next line.
+    fn take_output(&mut self, output: &dyn std::fmt::Debug) {}
+
     /// Takes a line.
     fn take(&mut self, line: TraceLine);
 
@@ -135,6 +138,13 @@ impl<'r, M: Machine> Tracer<'r, M> {
             self.origins.add_line(Origin { line: line_number, at: now }, marked_cause, event);
         if !self.recorder.wants(line_number, now.0, fingerprint) {
             return;
+        }
+        match event {
+            Event::Sent { message, .. } => self.recorder.take_output(message),
+            Event::Notified { notice, .. } => self.recorder.take_output(notice),
+            Event::Replied { reply, .. } => self.recorder.take_output(reply),
+            Event::Written { record, .. } => self.recorder.take_output(record),
+            _ => {}
         }
         let wants_states = self.recorder.wants_states();
         let state = if wants_states { self.update_shown_state(cluster, now, event) } else { None };

@@ -12,6 +12,7 @@ use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::*;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 /// The nodes show what they have seen.
@@ -217,4 +218,16 @@ fn a_late_copy_undoes_a_later_write() {
 #[should_panic = "did you mean `lost-answer`?"]
 fn a_mistyped_fault_is_an_error() {
     drop(with_store(async |_| (), "").service_faults(["lost-anwser"]));
+}
+
+#[test]
+fn a_put_that_differs_between_runs_shows_its_bytes() {
+    static COUNTER: AtomicU8 = AtomicU8::new(0);
+    let main = async |node: Node<Seen>| {
+        let mut bytes = vec![0xee; 9000];
+        bytes[7003] = COUNTER.fetch_add(1, Ordering::Relaxed);
+        node.object_store().put(&"a".into(), bytes.into()).await.map(drop)
+    };
+    let parts = ["that run has: at byte 6992: ee", "the other has: at byte 6992: ee"];
+    failure(with_store(main, ""), &parts);
 }
