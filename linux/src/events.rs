@@ -31,9 +31,20 @@ impl Network {
     ///
     /// # Errors
     ///
-    /// Fails if the socket is not open.
-    pub fn watch(&mut self, descriptor: c_int, token: Option<u64>) -> Result<(), Error> {
-        self.socket_mut(descriptor)?.token = token;
+    /// Fails if the socket is not open. Like `epoll_ctl`, fails with `EEXIST` if a new watch finds an old one, and with `ENOENT`
+    /// if a change or a removal finds none.
+    pub fn watch(
+        &mut self,
+        descriptor: c_int,
+        token: Option<u64>,
+        is_new: bool,
+    ) -> Result<(), Error> {
+        let socket = self.socket_mut(descriptor)?;
+        match (is_new, socket.token) {
+            (true, Some(_)) => return Err(libc::EEXIST.into()),
+            (false, None) => return Err(libc::ENOENT.into()),
+            _ => socket.token = token,
+        }
         if token.is_some() {
             self.changed.push_back(descriptor);
         }

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 /// The level and the name of an option.
 pub type OptionName = (c_int, c_int);
 
+const BOUND_DEVICE: OptionName = (SOL_SOCKET, libc::SO_BINDTODEVICE);
+
 /// The default size of each buffer of TCP. Linux lets such buffers grow, and the simulation does not.
 const TCP_BUFFER_BYTES: c_int = 128 << 10;
 /// The usual value of `rmem_default`, `rmem_max`, `wmem_default` and `wmem_max`.
@@ -144,6 +146,10 @@ impl Options {
             return Err(format!("sets the option `{text}`, which is not simulated").into());
         }
         let value = match form_of(name) {
+            // The name of an interface is read back with a final zero.
+            None if name == BOUND_DEVICE && bytes.last().is_some_and(|last| *last != 0) => {
+                [bytes, &[0]].concat()
+            }
             None => bytes.to_vec(),
             Some(Form::Flag) => encode_number((decode_number(level, bytes)? != 0).into()),
             Some(Form::Number { default, min, max }) => match decode_number(level, bytes)? {
@@ -175,6 +181,7 @@ impl Options {
         match form_of(name) {
             Some(Form::Structure(size)) => Ok(vec![0; size]),
             Some(_) => Ok(encode_number(self.number(name))),
+            None if name == BOUND_DEVICE => Ok(Vec::new()),
             None => Err(Error::Unsupported(format!(
                 "reads the socket option {number} of the level {level}, which is not simulated"
             ))),

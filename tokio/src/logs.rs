@@ -48,12 +48,20 @@ pub(crate) fn show(level: Level, describe: impl FnOnce(&mut String)) {
     if level > PRINTED.unwrap_or(Level::INFO) || world::try_with(is_read) != Some(true) {
         return;
     }
+    /// Gives the step back after a panic of `Debug`, too, because only its waker can end the step.
+    struct SavedStep(world::Step);
+    impl Drop for SavedStep {
+        fn drop(&mut self) {
+            world::with(|world| std::mem::swap(&mut world.step, &mut self.0));
+        }
+    }
     let mut text = String::new();
     // `Debug` may read a clock, which must be that of the node and must not count as a use.
     let step = world::with(|world| std::mem::replace(&mut world.step, world::Step::unobserved()));
+    let saved = SavedStep(step);
     describe(&mut text);
+    drop(saved);
     world::with(|world| {
-        world.step = step;
         if world.run.prints_logs {
             eprintln!(
                 "{:>9} {} {level}{text}",

@@ -24,6 +24,11 @@ use tokio::sync::{Semaphore, oneshot};
 /// waits for it never ends.
 const MAX_POLLS: u32 = 1_000_000;
 const MAX_CLOCK_READINGS: u32 = 10_000_000;
+/// The most memory for the datagrams of one step, and an estimate of what each one needs beside its bytes.
+const MAX_DATAGRAM_BYTES: usize = 128 << 20;
+const DATAGRAM_OVERHEAD: usize = 256;
+const FLOODS: &str = "sends datagrams without end. To send one takes no time here, and time passes only while all \
+    tasks wait: use `tokio::time::sleep`";
 const ENDLESS: &str = "has a task that polls or reads the clock without end. Time passes only while all tasks wait: \
     use `tokio::time::sleep`";
 pub(crate) const SECOND_RUNTIME: &str =
@@ -128,6 +133,7 @@ pub(crate) struct Step {
     /// The time until the next timer of the runtime, once no task is ready.
     pub(crate) idle_for: Option<Span>,
     poll_count: u32,
+    datagram_bytes: usize,
     clock_reading_count: u32,
     has_read_wall_clock: bool,
 }
@@ -252,6 +258,13 @@ impl World {
 
     pub(crate) fn send(&mut self, fd: i32, mut message: Outbound<'_>) -> Result<usize, Error> {
         let is_stream = self.net.protocol(fd) == Some(Protocol::Tcp);
+        if self.net.protocol(fd) == Some(Protocol::Udp) {
+            self.step.datagram_bytes += message.length() + DATAGRAM_OVERHEAD;
+            if self.step.datagram_bytes > MAX_DATAGRAM_BYTES {
+                self.refuse(FLOODS);
+                return Ok(message.length());
+            }
+        }
         if is_stream && self.splits_writes && self.rng.word().is_multiple_of(4) {
             message.max_bytes = self.rng.index(message.length()).map_or(0, |index| index + 1);
         }

@@ -6,7 +6,7 @@ use crate::threads;
 use crate::world::{self, SECOND_RUNTIME, World};
 use interregnum_core::Span;
 use interregnum_linux::SIMULATED;
-use libc::{EBADF, EPOLL_CTL_DEL, c_int, epoll_event, nfds_t, pollfd};
+use libc::{EBADF, EPOLL_CTL_ADD, EPOLL_CTL_DEL, c_int, epoll_event, nfds_t, pollfd};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The descriptors from here to those of simulated sockets stand for the `epoll` of a runtime. No real one is that high.
@@ -65,7 +65,7 @@ replace!(
             // SAFETY: The contract gives an event for the other operations.
             token = Some(unsafe { event.read() }.u64);
         }
-        on_socket(fd, |world| world.net.watch(fd, token).map(|()| 0))
+        on_socket(fd, |world| world.net.watch(fd, token, operation == EPOLL_CTL_ADD).map(|()| 0))
     }
 
     fn epoll_wait(

@@ -47,7 +47,7 @@ fn a_file_that_was_opened_before_stays_as_it_is() {
     const PATH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/opened-before");
     std::fs::write(PATH, "old").unwrap();
     let file = Arc::new(std::fs::OpenOptions::new().write(true).open(PATH).unwrap());
-    let writes = move |_| std::future::ready(drop(file.write_at(b"new", 0)));
+    let writes = move |_| std::future::ready(file.write_at(b"new", 0).map(drop));
     failure(seeing(1, writes, &[]), &["changes a real file"]);
     refused("real file", async || std::fs::File::open(PATH)?.set_modified(std::time::UNIX_EPOCH));
     refused("real file", async || {
@@ -121,4 +121,17 @@ fn a_wait_for_a_thread_from_before_the_test_is_refused() {
         let output = output_of("from_before_the_test", &[("ALONE", "1")]);
         assert!(output.contains("a thread that the node has not started"), "{output}");
     }
+}
+
+/// If the removal succeeded, tokio would free the record whose address the first socket still has as its token.
+#[test]
+#[expect(deprecated, reason = "only this constructor lets safe code exchange the socket")]
+fn a_runtime_cannot_stop_watching_a_socket_that_it_never_watched() {
+    as_in_a_real_runtime(async || {
+        let [first, second] = [(); 2].map(|()| std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+        let mut watched = tokio::io::unix::AsyncFd::new(first).unwrap();
+        let _first = std::mem::replace(watched.get_mut(), second);
+        drop(watched);
+        tokio::runtime::Handle::current().metrics().io_driver_fd_deregistered_count()
+    });
 }

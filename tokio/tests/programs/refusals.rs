@@ -45,6 +45,10 @@ fn nothing_waits_in_real_time() {
             tokio::task::yield_now().await
         }
     });
+    refused("sends datagrams without end", async || {
+        let socket = UdpSocket::bind("127.0.0.1:9").await.unwrap();
+        while socket.send_to(&[0; 60_000], "127.0.0.1:9").await.is_ok() {}
+    });
     refused("without end", async || {
         let start = std::time::Instant::now();
         while start.elapsed().as_secs() < 5 {}
