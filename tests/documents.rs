@@ -264,6 +264,7 @@ fn files_named_in_the_documents_exist() {
         "examples/",
         "benches/",
         "host/",
+        "linux/",
         "tokio/",
         "wasi/",
         "template/",
