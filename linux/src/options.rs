@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// The level and the name of an option.
 pub type OptionName = (c_int, c_int);
 
-const BOUND_DEVICE: OptionName = (SOL_SOCKET, libc::SO_BINDTODEVICE);
+const BOUND_DEVICE: OptionName = (SOL_SOCKET, SO_BINDTODEVICE);
 
 /// The default size of each buffer of TCP. Linux lets such buffers grow, and the simulation does not.
 const TCP_BUFFER_BYTES: c_int = 128 << 10;
