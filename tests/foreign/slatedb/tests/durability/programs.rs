@@ -9,6 +9,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 const PATH: &str = "db";
+/// The time of the random faults.
+pub(super) const FAULT_TIME: Span = Span::secs(20);
 /// The time after which a fenced writer takes over again.
 const TURN: Duration = Duration::from_secs(4);
 pub(super) const POLL: Duration = Duration::from_secs(3);
@@ -39,6 +41,8 @@ fn settings() -> Settings {
 fn log_error(result: Result<(), Error>) {
     if let Err(error) = result {
         tracing::warn!("{error}");
+        // SlateDB catches the panics of its tasks, and returns them as errors.
+        assert!(!error.to_string().contains("panicked"), "{error}");
     }
 }
 
@@ -106,7 +110,6 @@ pub(super) fn simulation() -> Simulation<Mixed<Program>> {
         .tokio_kind("reader", 1, reader)
         .tokio_kind("compactor", 1, compactor)
         .store()
-        .lasting(Span::secs(20))
         .invariant("no acknowledged write is lost", Writes::default(), Writes::check)
         .eventually("the database can be read", Span::secs(60), |cluster| {
             cluster.of::<Program>().any(|(_, status)| matches!(**status, Status::Found(_)))

@@ -33,13 +33,16 @@ async fn scan_all(db: &DbReader) -> Result<DbIterator, Error> {
 
 const COLLECTED_FENCE: &str = "logged in place of the collected";
 const COLLECTED_MANIFEST: &str = "the stored epoch is lower than the local epoch";
+/// The same panic, after the compactor's task has caught it.
+const COMPACTOR_PANIC: &str = "background task panicked. name=`compactor`";
 /// Readers stop at the gap of `gap-in-log.json`, which this release also leaves.
 const OTHER_LOSS: &str = "logged in a new object";
 
 #[test]
 fn random_faults_find_the_loss() {
     simulation()
-        .known_failures([COLLECTED_FENCE, COLLECTED_MANIFEST, OTHER_LOSS])
+        .lasting(programs::FAULT_TIME)
+        .known_failures([COLLECTED_FENCE, COLLECTED_MANIFEST, COMPACTOR_PANIC, OTHER_LOSS])
         .assert_holds(0..40);
 }
 
@@ -55,6 +58,6 @@ fn a_collected_fence_loses_a_write() {
 fn a_collected_manifest_causes_a_panic() {
     simulation()
         .scenario_file("scenarios/defects/collected-manifest.json")
-        .known_failures([COLLECTED_MANIFEST])
+        .known_failures([COMPACTOR_PANIC])
         .assert_holds(0..0);
 }

@@ -50,7 +50,10 @@ async fn scan_all(db: &DbReader) -> Result<DbIterator, Error> {
 /// `INTERREGNUM_SCALE=20` runs 2,000 seeds, in about twelve CPU-minutes.
 #[test]
 fn no_acknowledged_write_is_lost() {
-    simulation().planted_bugs(["collects-fences"]).assert_holds(0..100);
+    simulation()
+        .lasting(programs::FAULT_TIME)
+        .planted_bugs(["collects-fences"])
+        .assert_holds(0..100);
 }
 
 #[test]
