@@ -118,6 +118,8 @@ impl Hosts {
     ///
     /// If the name is unknown, returns a text that continues the name of the node.
     pub fn nodes_named(&self, name: &str) -> Result<NodeSet, String> {
+        // A final dot only says that the name is complete.
+        let name = name.strip_suffix('.').unwrap_or(name);
         let names = self.all_names();
         for (known, nodes) in &names {
             if known.eq_ignore_ascii_case(name) {

@@ -16,7 +16,7 @@ fn look_ups_fail_only_while_a_node_is_cut_off_from_all_others() {
         for pause in [1500, 1000, 1000] {
             sleep(pause).await;
             let mut failed = Vec::new();
-            for name in ["n0", "node-0", "localhost", "10.0.1.1", "n1", "node"] {
+            for name in ["n0", "n0.", "node-0", "localhost", "10.0.1.1", "n1", "node"] {
                 if let Err(error) = (name, 7).to_socket_addrs() {
                     assert!(error.to_string().contains("Temporary failure"), "{error}");
                     failed.push(name);
