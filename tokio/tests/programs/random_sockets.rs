@@ -530,7 +530,7 @@ fn random_calls_have_the_results_of_linux() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "takes a minute, so it runs every night"]
 fn many_more_random_calls_have_the_results_of_linux() {
     compare_cases(200..1500);
 }
