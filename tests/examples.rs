@@ -112,7 +112,10 @@ fn script_of(page: &str, name: &str) -> String {
 #[ignore = "needs jq"]
 fn the_example_workflow_opens_one_issue_for_each_bug() {
     let folder = example_folder();
-    let second = include_str!("../scenarios/audit/paxos-lease/minority-quorum.json");
+    // The test compares whole titles. With these scenarios, the retried bug has the same title in both nights.
+    let planted = include_str!("../scenarios/audit/paxos-lease/own-lease-is-open.json");
+    folder.write("scenarios/planted.json", failing(planted));
+    let second = include_str!("../scenarios/audit/paxos-lease/amnesiac-asks.json");
     folder.write("scenarios/second.json", failing(second));
     let workflow = include_str!("../docs/examples/fuzz.yml");
     let run_step = |name: &str, run: &str| {
