@@ -1,10 +1,10 @@
 //! The calls that open, connect and close sockets.
 
-use crate::options::Options;
-use crate::packet::Id;
-use crate::socket::{Datagrams, Listener, Protocol, Role, Socket, unspecified};
-use crate::tcp::{Connection, Phase};
-use crate::{Error, Network, SIMULATED};
+use crate::net::options::Options;
+use crate::net::packet::Id;
+use crate::net::socket::{Datagrams, Listener, Protocol, Role, Socket, unspecified};
+use crate::net::tcp::{Connection, Phase};
+use crate::net::{Error, Network, SIMULATED};
 use libc::*;
 use std::net::SocketAddr;
 

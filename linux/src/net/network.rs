@@ -1,11 +1,11 @@
 //! The sockets and connections of one node. This file handles time, packets, and the end of a process.
 
-use crate::faults::Faults;
-use crate::hosts::Hosts;
-use crate::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment};
-use crate::ports::first_port;
-use crate::socket::{Protocol, Role, Socket};
-use crate::tcp::{Connection, Phase};
+use crate::net::faults::Faults;
+use crate::net::hosts::Hosts;
+use crate::net::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment};
+use crate::net::ports::first_port;
+use crate::net::socket::{Protocol, Role, Socket};
+use crate::net::tcp::{Connection, Phase};
 use interregnum_core::{Life, LocalTime, NodeId, Span};
 use libc::c_int;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -6,11 +6,11 @@ mod buffers;
 mod segments;
 mod timers;
 
-use crate::Outbound;
-use crate::network::Wire;
-use crate::options::Options;
-use crate::packet::{Id, Load, Route};
-use crate::socket::Claim;
+use crate::net::Outbound;
+use crate::net::network::Wire;
+use crate::net::options::Options;
+use crate::net::packet::{Id, Load, Route};
+use crate::net::socket::Claim;
 use buffers::{Incoming, Outgoing};
 use interregnum_core::NodeId;
 use libc::*;

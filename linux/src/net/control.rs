@@ -1,8 +1,8 @@
 //! The control messages of datagrams, in the layout of `cmsghdr`: addresses, the traffic class, and the size of segments.
 
-use crate::Error;
-use crate::address::field;
-use crate::options::{Options, decode_number};
+use crate::net::Error;
+use crate::net::address::field;
+use crate::net::options::{Options, decode_number};
 use libc::*;
 use std::mem::offset_of;
 use std::net::IpAddr;

@@ -1,8 +1,8 @@
 //! The options of sockets, with the defaults and limits of Linux.
 
-use crate::address::field;
-use crate::socket::{Protocol, Role};
-use crate::{Error, Network};
+use crate::net::address::field;
+use crate::net::socket::{Protocol, Role};
+use crate::net::{Error, Network};
 use libc::*;
 use std::collections::BTreeMap;
 

@@ -1,0 +1,106 @@
+//! A system call, and the ways in which an attempt at it ends.
+
+use super::io::ObjectId;
+use super::tasks::{FutexKey, Pid, SignalSet, Tid};
+use super::Kernel;
+use crate::Error;
+use crate::tracer::Memory;
+use interregnum_core::LocalTime;
+use libc::c_int;
+use syscalls::Sysno;
+
+/// Makes one attempt at a call. If it waits, it is called again with the same [`Call`] when the wait may be over.
+pub(super) type Handler = fn(&mut Kernel, &mut Call) -> Outcome;
+
+pub(super) type Outcome<T = usize> = Result<T, Stop>;
+
+pub(super) struct Call {
+    pub(super) number: Sysno,
+    pub(super) arguments: [usize; 6],
+    pub(super) thread: Tid,
+    pub(super) process: Pid,
+    pub(super) memory: Memory,
+    /// True if an earlier attempt has waited.
+    pub(super) has_waited: bool,
+    /// The bytes that earlier attempts have moved. If a signal interrupts the call, it returns this number unless it is 0.
+    pub(super) moved_bytes: usize,
+    /// The time at which a wait ends at the latest. [`Kernel::has_timed_out`] sets it.
+    pub(super) deadline: Option<LocalTime>,
+    /// The signals that are blocked during this call, in place of those of the thread.
+    pub(super) mask: Option<SignalSet>,
+}
+
+impl Call {
+    /// Returns an address, a size, or any other argument of 64 bits without a sign.
+    pub(super) const fn word(&self, index: usize) -> usize {
+        self.arguments[index]
+    }
+
+    /// Returns an argument of the type `int`. The upper half of its register may hold anything.
+    #[expect(clippy::cast_possible_truncation, reason = "Linux ignores the upper half, too")]
+    pub(super) const fn int(&self, index: usize) -> c_int {
+        self.arguments[index] as c_int
+    }
+
+    /// Returns an argument of the type `long` or `off_t`.
+    pub(super) const fn long(&self, index: usize) -> i64 {
+        self.arguments[index].cast_signed() as i64
+    }
+}
+
+/// The reason why an attempt has no result to return.
+#[derive(Debug)]
+pub(super) enum Stop {
+    /// The call fails with this value of `errno`.
+    Code(c_int),
+    /// The thread waits until one of the channels is woken, or until the deadline of the call.
+    Wait(Vec<Channel>, OnSignal),
+    /// The run ends with an error. The text continues the name of the program, such as "uses `MSG_OOB`, which is not simulated".
+    Unsupported(String),
+    /// The real kernel carries out the call.
+    Native,
+    /// The call does not return, because its thread has ended or runs another program.
+    Gone,
+}
+
+/// The effect of a handler of a signal on a call that waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OnSignal {
+    /// The handler runs after the call, as for a sync.
+    Continues,
+    /// The call begins again if the handler has `SA_RESTART`, and otherwise fails with `EINTR`.
+    MayRestart,
+    /// The call fails with `EINTR`.
+    Fails,
+}
+
+/// Something for which threads wait. A thread may be woken in vain, so each attempt checks its condition again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Channel {
+    /// The readiness of an open object has changed.
+    Object(ObjectId),
+    /// A sync that this thread has begun is complete.
+    Sync(Tid),
+    /// A lock on a file was released.
+    FileLocks,
+    Futex(FutexKey),
+    /// A child of this process has ended, or has begun another program.
+    Children(Pid),
+    /// A signal has become pending for this process or one of its threads.
+    Signals(Pid),
+}
+
+impl From<c_int> for Stop {
+    fn from(code: c_int) -> Self {
+        Self::Code(code)
+    }
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Code(code) => Self::Code(code),
+            Error::Unsupported(what) => Self::Unsupported(what),
+        }
+    }
+}

@@ -1,0 +1,1 @@
+//! Finds the handler of a call.
