@@ -17,11 +17,11 @@ pub(crate) const HOME: &str = "/home/node";
 
 /// The content of a slot of the simulated disk.
 #[derive(Clone, Debug, StableHash)]
-pub struct Record;
+pub(crate) struct Record;
 
 /// The name of a sync.
 #[derive(Clone, Debug, StableHash)]
-pub struct Ticket;
+pub(crate) struct Ticket;
 
 pub(crate) enum DiskChange {
     Write(DiskPlace, Vec<Record>),

@@ -1,0 +1,3 @@
+//! Probes.
+
+pub(crate) const PROBES: &[&[crate::Probe]] = &[];

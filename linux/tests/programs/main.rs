@@ -1,0 +1,8 @@
+//! Tests that run small programs as nodes.
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+
+mod files;
+mod io;
+mod support;
+mod tasks;
