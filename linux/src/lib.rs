@@ -4,10 +4,12 @@
 
 #[cfg(target_arch = "x86_64")]
 mod kernel;
+mod limits;
 mod net;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
 
+pub use limits::step_seconds;
 pub use net::{
     Error, Hosts, Id, Inbound, Network, OptionName, Outbound, Packet, Protocol, SIMULATED,
     decode_address, earlier, encode_address, hosts,

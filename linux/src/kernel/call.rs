@@ -1,10 +1,10 @@
 //! A system call, and the ways in which an attempt at it ends.
 
-use super::io::ObjectId;
-use super::tasks::{FutexKey, Pid, SignalSet, Tid};
 use super::Kernel;
+use super::io::ObjectId;
+use super::tasks::{Pid, Tid};
 use crate::Error;
-use crate::tracer::Memory;
+use crate::tracer::{Lost, Memory};
 use interregnum_core::LocalTime;
 use libc::c_int;
 use syscalls::Sysno;
@@ -20,14 +20,13 @@ pub(super) struct Call {
     pub(super) thread: Tid,
     pub(super) process: Pid,
     pub(super) memory: Memory,
+    pub(super) began_at: LocalTime,
     /// True if an earlier attempt has waited.
     pub(super) has_waited: bool,
     /// The bytes that earlier attempts have moved. If a signal interrupts the call, it returns this number unless it is 0.
     pub(super) moved_bytes: usize,
     /// The time at which a wait ends at the latest. [`Kernel::has_timed_out`] sets it.
     pub(super) deadline: Option<LocalTime>,
-    /// The signals that are blocked during this call, in place of those of the thread.
-    pub(super) mask: Option<SignalSet>,
 }
 
 impl Call {
@@ -40,6 +39,11 @@ impl Call {
     #[expect(clippy::cast_possible_truncation, reason = "Linux ignores the upper half, too")]
     pub(super) const fn int(&self, index: usize) -> c_int {
         self.arguments[index] as c_int
+    }
+
+    /// Returns an argument of the type `unsigned int`.
+    pub(super) const fn unsigned(&self, index: usize) -> u32 {
+        self.int(index).cast_unsigned()
     }
 
     /// Returns an argument of the type `long` or `off_t`.
@@ -59,7 +63,7 @@ pub(super) enum Stop {
     Unsupported(String),
     /// The real kernel carries out the call.
     Native,
-    /// The call does not return, because its thread has ended or runs another program.
+    /// The call does not return to its caller, because the thread has ended, runs another program or leaves a handler.
     Gone,
 }
 
@@ -83,7 +87,8 @@ pub(super) enum Channel {
     Sync(Tid),
     /// A lock on a file was released.
     FileLocks,
-    Futex(FutexKey),
+    /// The wall clock was set.
+    WallClock,
     /// A child of this process has ended, or has begun another program.
     Children(Pid),
     /// A signal has become pending for this process or one of its threads.
@@ -102,5 +107,11 @@ impl From<Error> for Stop {
             Error::Code(code) => Self::Code(code),
             Error::Unsupported(what) => Self::Unsupported(what),
         }
+    }
+}
+
+impl From<Lost> for Stop {
+    fn from(lost: Lost) -> Self {
+        Self::Unsupported(lost.0)
     }
 }

@@ -1,21 +1,28 @@
 //! The kernel that a traced program sees. It answers each system call from simulated state.
 
 mod call;
+mod clocks;
+mod computer;
 mod dispatch;
 pub(crate) mod files;
 mod io;
+mod listing;
+mod scheduler;
 mod tasks;
 mod time;
 
+use crate::tracer::{Pinning, Vdso};
 use crate::{Network, Packet};
-use call::Channel;
 use files::{DiskChange, Files};
 use interregnum_core::{FingerprintHasher, LocalTime, NodeId, WallTime};
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
+use scheduler::Scheduler;
 use std::collections::BTreeMap;
-use tasks::{Pid, Process};
+use std::rc::Rc;
+use tasks::{Futexes, Pid, Process, Thread, Tid};
+use time::Time;
 
 /// The user and the group of all programs and their files. Some servers refuse to run as root.
 const USER: u32 = 1000;
@@ -72,39 +79,59 @@ pub(crate) struct Kernel {
     pub(crate) digest: FingerprintHasher,
     launch: Launch,
     objects: Objects,
+    /// Those that have not ended.
     processes: BTreeMap<Pid, Process>,
+    threads: BTreeMap<Tid, Thread>,
+    first_process: Pid,
+    /// The number of the latest process or thread.
+    latest_id: c_int,
+    futexes: Futexes,
+    scheduler: Scheduler,
+    time: Time,
     rng: SeededRng,
+    vdso: Vdso,
+    /// True after [`Output::Ended`] or [`Output::Refused`].
+    is_over: bool,
+    _pinning: Option<Rc<Pinning>>,
 }
 
 impl Kernel {
     /// Starts the first process, which does nothing until [`Self::run`]. An error continues the name of the node.
-    pub(crate) fn start(launch: Launch, net: Network, files: Files, now: LocalTime, wall: WallTime) -> Result<Self, String> {
-        unimplemented!()
-    }
-
-    /// Begins a step. This also sets the time of the network.
-    pub(crate) fn set_time(&mut self, now: LocalTime, wall: WallTime) {
-        unimplemented!()
-    }
-
-    /// Handles the timers that are due, also those of the network, and runs the threads until all of them wait or their time is up.
-    pub(crate) fn run(&mut self) {
-        unimplemented!()
-    }
-
-    /// Returns the time at which [`Self::run`] must be called at the latest.
-    pub(crate) fn next_timer(&self) -> Option<LocalTime> {
-        unimplemented!()
-    }
-
-    /// Sends a signal to the first process, or to all processes if that one has ended.
-    pub(crate) fn signal_from_outside(&mut self, signal: c_int) {
-        unimplemented!()
-    }
-
-    /// Lets all threads that wait for the channel try again.
-    fn wake(&mut self, channel: Channel) {
-        unimplemented!()
+    pub(crate) fn start(
+        launch: Launch,
+        net: Network,
+        files: Files,
+        now: LocalTime,
+        wall: WallTime,
+    ) -> Result<Self, String> {
+        let vdso = Vdso::new().map_err(|error| {
+            format!("cannot start, because this computer gives no `memfd`: {error}")
+        })?;
+        let mut rng = SeededRng::new(launch.seed, RandomSource::Workload);
+        // A program that finds its earlier number in a file must not take itself for that process.
+        let first_id = 100 + 10_000 * (net.life.0.saturating_sub(1) % 100).cast_signed();
+        let mut kernel = Self {
+            net,
+            files,
+            outputs: Vec::new(),
+            digest: FingerprintHasher::new(),
+            launch,
+            objects: Objects::default(),
+            processes: BTreeMap::new(),
+            threads: BTreeMap::new(),
+            first_process: Pid(first_id),
+            latest_id: first_id,
+            futexes: Futexes::default(),
+            scheduler: Scheduler::new(&mut rng),
+            time: Time::new(now),
+            rng,
+            vdso,
+            is_over: false,
+            _pinning: Pinning::of_this_thread(),
+        };
+        kernel.set_time(now, wall);
+        kernel.start_first_process()?;
+        Ok(kernel)
     }
 
     fn process(&self, id: Pid) -> &Process {
@@ -115,7 +142,28 @@ impl Kernel {
         self.processes.get_mut(&id).expect("the process exists")
     }
 
+    fn thread(&self, id: Tid) -> &Thread {
+        &self.threads[&id]
+    }
+
+    fn thread_mut(&mut self, id: Tid) -> &mut Thread {
+        self.threads.get_mut(&id).expect("the thread exists")
+    }
+
     fn random_bytes(&mut self, count: usize) -> Vec<u8> {
-        unimplemented!()
+        let mut bytes = Vec::with_capacity(count + 8);
+        while bytes.len() < count {
+            bytes.extend(self.rng.word().to_le_bytes());
+        }
+        bytes.truncate(count);
+        bytes
+    }
+
+    /// Ends the run. `what` continues the name of the program.
+    fn refuse(&mut self, process: Pid, what: &str) {
+        let program = &self.process(process).program;
+        self.outputs
+            .push(Output::Refused(format!("runs `{}`, which {what}", program.escape_debug())));
+        self.is_over = true;
     }
 }

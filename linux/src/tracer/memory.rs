@@ -1,12 +1,11 @@
 //! The memory of a traced thread.
 
+use super::vdso::PAGE_BYTES;
 use bytemuck::Pod;
 use libc::{EFAULT, ENAMETOOLONG, c_int};
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 use std::io::{IoSlice, IoSliceMut};
-
-const PAGE_BYTES: usize = 4096;
 
 /// Each access fails with `EFAULT` if the program itself could not make it.
 #[derive(Clone, Copy)]

@@ -1,20 +1,38 @@
-//! Controls real processes.
+//! Controls real processes with `ptrace` and seccomp. It decides nothing: the module `kernel` does.
+//!
+//! Linux takes requests only from the thread that has started a process, so nothing here may move to another thread.
 
+mod filter;
+mod instructions;
+mod launch;
 mod memory;
-pub(crate) use memory::Memory;
+mod pinning;
+mod process;
+mod raw;
+mod signal;
+mod spin;
+mod thread;
+mod vdso;
 
-/// A line of `/proc/PID/maps`.
-pub(crate) struct Mapping {
-    pub(crate) addresses: std::ops::Range<usize>,
-    /// For example `rw-s`.
-    pub(crate) permissions: String,
-    pub(crate) offset: u64,
-    /// The real device and inode, as `std::fs::Metadata` has them. The inode is 0 without a file.
-    pub(crate) file: (u64, u64),
-    /// A real path, a name such as `[stack]`, or nothing.
-    pub(crate) name: String,
+pub(crate) use launch::{Image, STACK_BYTES, launch};
+pub(crate) use memory::Memory;
+pub(crate) use pinning::Pinning;
+pub(crate) use process::{Mapping, Start, TICKS_PER_SECOND, TracedProcess};
+pub(crate) use signal::{Action, SignalInfo};
+pub(crate) use thread::{Event, Lost, Tracee};
+pub(crate) use vdso::Vdso;
+
+const REMEDY: &str = "Programs need `ptrace`, `seccomp`, `personality` and /proc. In Docker or Podman, allow them with \
+    `--security-opt seccomp=unconfined`. `kernel.yama.ptrace_scope` must be 0 or 1, and no debugger or `strace -f` may follow \
+    the children of the test";
+
+/// Returns the content of a register as an address or a size.
+#[expect(clippy::cast_possible_truncation, reason = "both types have 64 bits here")]
+const fn word(register: u64) -> usize {
+    register as usize
 }
 
-impl Mapping {
-    pub(crate) fn is_shared(&self) -> bool { self.permissions.ends_with('s') }
+/// Returns flags as an argument of a call.
+const fn flags(flags: libc::c_int) -> usize {
+    flags.cast_unsigned() as usize
 }

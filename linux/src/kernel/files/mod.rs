@@ -46,11 +46,23 @@ pub(crate) struct Files;
 pub(crate) struct Leftovers;
 
 impl Files {
-    pub(crate) fn recover(layout: &Layout, image: &DiskImage<Record>, leftovers: Leftovers, life: Life, seed: u64) -> Result<Self, String> { unimplemented!() }
+    pub(crate) fn recover(
+        layout: &Layout,
+        image: &DiskImage<Record>,
+        leftovers: Leftovers,
+        life: Life,
+        seed: u64,
+    ) -> Result<Self, String> {
+        unimplemented!()
+    }
     /// The machine calls this when it is dropped, and passes the result to the next life unless the power fails.
-    pub(crate) fn take_leftovers(&mut self) -> Leftovers { unimplemented!() }
+    pub(crate) fn take_leftovers(&mut self) -> Leftovers {
+        unimplemented!()
+    }
     /// Writes the node's own files into a real folder, for the user.
-    pub(crate) fn save(&self, folder: &std::path::Path) -> std::io::Result<()> { unimplemented!() }
+    pub(crate) fn save(&self, folder: &std::path::Path) -> std::io::Result<()> {
+        unimplemented!()
+    }
 }
 
 /// The working folder and the `umask`. A child gets a copy.
@@ -69,21 +81,57 @@ pub(super) struct Executable {
 
 impl Kernel {
     /// Takes the result of a `DiskChange::Sync`.
-    pub(crate) fn end_sync(&mut self, ticket: Ticket, outcome: DiskOutcome<Record>) { unimplemented!() }
+    pub(crate) fn end_sync(&mut self, ticket: Ticket, outcome: DiskOutcome<Record>) {
+        unimplemented!()
+    }
     /// Reads at most `room` bytes at the offset, or at the position of the object.
-    pub(super) fn read_file(&mut self, call: &mut Call, id: ObjectId, room: usize, offset: Option<u64>) -> Outcome<Vec<u8>> { unimplemented!() }
+    pub(super) fn read_file(
+        &mut self,
+        call: &mut Call,
+        id: ObjectId,
+        room: usize,
+        offset: Option<u64>,
+    ) -> Outcome<Vec<u8>> {
+        unimplemented!()
+    }
     /// Writes at the offset, or at the position of the object. `flags` are those of `pwritev2`. It may wait for a sync.
-    pub(super) fn write_file(&mut self, call: &mut Call, id: ObjectId, bytes: &[u8], offset: Option<u64>, flags: c_int) -> Outcome { unimplemented!() }
+    pub(super) fn write_file(
+        &mut self,
+        call: &mut Call,
+        id: ObjectId,
+        bytes: &[u8],
+        offset: Option<u64>,
+        flags: c_int,
+    ) -> Outcome {
+        unimplemented!()
+    }
     /// Carries out a command of `fcntl` other than those for duplicates and flags, such as `F_SETLK`.
-    pub(super) fn control_file(&mut self, call: &mut Call, id: ObjectId) -> Outcome { unimplemented!() }
+    pub(super) fn control_file(&mut self, call: &mut Call, id: ObjectId) -> Outcome {
+        unimplemented!()
+    }
     /// Releases the record locks that a process has on a file of which it closes any descriptor.
-    pub(super) fn on_close_of_descriptor(&mut self, process: Pid, id: ObjectId) { unimplemented!() }
+    pub(super) fn on_close_of_descriptor(&mut self, process: Pid, id: ObjectId) {
+        unimplemented!()
+    }
     /// Closes a file whose last descriptor is gone.
-    pub(super) fn close_file(&mut self, id: ObjectId, file: OpenFile) { unimplemented!() }
+    pub(super) fn close_file(&mut self, id: ObjectId, file: OpenFile) {
+        unimplemented!()
+    }
     /// Creates the file of a Unix socket for `bind`, and returns its inode.
-    pub(super) fn create_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> { unimplemented!() }
+    pub(super) fn create_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> {
+        unimplemented!()
+    }
     /// Returns the inode of a Unix socket's file for `connect`.
-    pub(super) fn find_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> { unimplemented!() }
+    pub(super) fn find_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> {
+        unimplemented!()
+    }
     /// Finds a file for `execveat`. `folder` may be `AT_FDCWD`, and an empty path stands for that descriptor itself.
-    pub(super) fn open_executable(&mut self, process: Pid, folder: c_int, path: &[u8]) -> Outcome<Executable> { unimplemented!() }
+    pub(super) fn open_executable(
+        &mut self,
+        process: Pid,
+        folder: c_int,
+        path: &[u8],
+    ) -> Outcome<Executable> {
+        unimplemented!()
+    }
 }

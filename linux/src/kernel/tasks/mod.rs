@@ -1,30 +1,59 @@
-//! Processes and threads.
+//! Processes and threads, with their futexes and signals.
+
+mod creation;
+mod endings;
+mod execution;
+mod futexes;
+mod identity;
+mod limits;
+mod signal_calls;
+mod signals;
+mod timers;
+
+pub(super) use futexes::Futexes;
+pub(super) use signals::{SignalInfo, SignalSet};
+pub(super) use timers::TimerName;
 
 use super::Kernel;
-use super::call::{Call, Outcome};
+use super::call::{Call, Channel, Handler, Outcome};
 use super::files::ProcessFiles;
 use super::io::DescriptorTable;
-use crate::tracer::Mapping;
+use crate::tracer::{Mapping, TracedProcess, Tracee};
+use endings::ChildNews;
+use futexes::Place;
 use libc::c_int;
+use limits::Limits;
+use signals::{Actions, Pending};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use syscalls::Sysno;
+use timers::SignalTimer;
 
+/// The handlers, in one list for each file.
+pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
+    creation::CALLS,
+    endings::CALLS,
+    execution::CALLS,
+    futexes::CALLS,
+    identity::CALLS,
+    limits::CALLS,
+    signal_calls::CALLS,
+    timers::CALLS,
+];
+
+/// The parent of the first process and of all orphans. It does not exist otherwise.
+const INIT: Pid = Pid(1);
+
+/// The number of a process as programs see it. It is also that of its first thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Pid(pub(super) c_int);
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Tid(pub(super) c_int);
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct FutexKey;
-/// Signal 1 is the lowest bit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct SignalSet(pub(super) u64);
 
-/// A signal, and its sender.
-#[derive(Clone, Copy)]
-pub(super) struct SignalInfo {
-    pub(super) signal: c_int,
-    pub(super) code: c_int,
-    pub(super) sender: Pid,
-    /// The status of a child, or the value that the sender has chosen.
-    pub(super) value: u64,
+/// Returns the number of a process or a thread as the result of a call.
+const fn as_result(id: c_int) -> usize {
+    id.unsigned_abs() as usize
 }
 
 pub(super) struct Process {
@@ -34,26 +63,127 @@ pub(super) struct Process {
     /// The path of its binary as the node sees it, without symbolic links.
     pub(super) program: String,
     pub(super) arguments: Vec<Vec<u8>>,
-    pub(super) threads: std::collections::BTreeSet<Tid>,
+    pub(super) threads: BTreeSet<Tid>,
+    /// True from a signal such as `SIGSTOP` to the next `SIGCONT`.
+    pub(super) is_stopped: bool,
+    /// `None` only until the first process has its program.
+    real: Option<TracedProcess>,
+    /// The process whose memory this one uses. That is another one only from `vfork` to `execve`.
+    memory_owner: Pid,
+    group: Pid,
+    session: Pid,
+    limits: Limits,
+    actions: Actions,
+    pending: Pending,
+    timers: BTreeMap<TimerName, SignalTimer>,
+    /// The changes of children that `wait4` has not reported yet.
+    child_news: BTreeMap<Pid, ChildNews>,
+    /// The signal that it gets when its parent ends, or 0.
+    orphan_signal: c_int,
 }
 
 impl Process {
-    /// Returns the soft limit of `RLIMIT_NOFILE`.
-    pub(super) fn max_descriptors(&self) -> usize { unimplemented!() }
+    /// Returns the first process, without a program.
+    fn first(id: Pid) -> Self {
+        Self {
+            parent: INIT,
+            descriptors: DescriptorTable::default(),
+            files: ProcessFiles::default(),
+            program: String::new(),
+            arguments: Vec::new(),
+            threads: BTreeSet::new(),
+            is_stopped: false,
+            real: None,
+            memory_owner: id,
+            group: id,
+            session: id,
+            limits: Limits::default(),
+            actions: Actions::default(),
+            pending: Pending::default(),
+            timers: BTreeMap::new(),
+            child_news: BTreeMap::new(),
+            orphan_signal: 0,
+        }
+    }
+
+    const fn real_mut(&mut self) -> &mut TracedProcess {
+        self.real.as_mut().expect("a process with threads is real")
+    }
+}
+
+pub(super) struct Thread {
+    pub(super) process: Pid,
+    pub(super) tracee: Tracee,
+    /// The call that it has begun and not finished.
+    pub(super) call: Option<Call>,
+    /// True if the real kernel carries out its call when it next runs.
+    pub(super) is_in_real_call: bool,
+    pub(super) is_runnable: bool,
+    /// Those for which it waits.
+    pub(super) channels: Vec<Channel>,
+    /// The number of times that it has yielded or spun since it last waited.
+    pub(super) yields: u64,
+    name: [u8; 16],
+    mask: SignalSet,
+    /// It stands in for `mask` during a call such as `ppoll`.
+    temporary_mask: Option<SignalSet>,
+    pending: Pending,
+    /// Its place among the waiters of a futex.
+    futex: Option<Place>,
+    /// The address of the futex that tells of its end, or 0.
+    end_futex: usize,
+    /// The address of its list of robust mutexes, or 0.
+    robust_list: usize,
+    /// The child for which its `vfork` waits.
+    vfork_child: Option<Pid>,
+}
+
+impl Thread {
+    pub(super) fn finish_call(&mut self, result: Result<usize, c_int>) {
+        self.tracee.finish_call(result);
+        self.temporary_mask = None;
+    }
 }
 
 impl Kernel {
-    /// Sends a signal such as `SIGPIPE` to the thread of a call.
-    pub(super) fn raise(&mut self, call: &Call, signal: c_int) { unimplemented!() }
-    /// Blocks the signals at this address during the call, as `ppoll` does. A null address changes nothing.
-    pub(super) fn use_mask(&mut self, call: &mut Call, address: usize, size: usize) -> Outcome<()> { unimplemented!() }
-    /// Returns the signals that are pending for the thread of a call or for its process.
-    pub(super) fn pending_signals(&self, thread: Tid) -> SignalSet { unimplemented!() }
-    /// Takes the first of these signals that is pending for the thread or for its process.
-    pub(super) fn take_signal(&mut self, thread: Tid, among: SignalSet) -> Option<SignalInfo> { unimplemented!() }
+    fn add_thread(
+        &mut self,
+        id: Tid,
+        process: Pid,
+        tracee: Tracee,
+        mask: SignalSet,
+        name: [u8; 16],
+    ) {
+        let thread = Thread {
+            process,
+            tracee,
+            call: None,
+            is_in_real_call: false,
+            is_runnable: false,
+            channels: Vec::new(),
+            yields: 0,
+            name,
+            mask,
+            temporary_mask: None,
+            pending: Pending::default(),
+            futex: None,
+            end_futex: 0,
+            robust_list: 0,
+            vfork_child: None,
+        };
+        self.threads.insert(id, thread);
+        self.process_mut(process).threads.insert(id);
+        self.wake_thread(id);
+    }
+
     /// Carries out the `mmap` of this call with a real file in place of its descriptor. The program gets write access
     /// only if `is_writable` is true.
-    pub(super) fn map_real_file(&mut self, call: &Call, file: &std::fs::File, is_writable: bool) -> Outcome { unimplemented!() }
+    pub(super) fn map_real_file(&mut self, call: &Call, file: &File, is_writable: bool) -> Outcome {
+        Ok(self.thread_mut(call.thread).tracee.map_file(call.arguments, file, is_writable)??)
+    }
+
     /// Returns the real mappings of a process. Their paths and inodes must never reach a program.
-    pub(super) fn mappings(&self, process: Pid) -> Vec<Mapping> { unimplemented!() }
+    pub(super) fn mappings(&self, process: Pid) -> Vec<Mapping> {
+        self.process(process).real.as_ref().map(TracedProcess::mappings).unwrap_or_default()
+    }
 }

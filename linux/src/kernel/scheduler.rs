@@ -1,0 +1,299 @@
+//! Lets threads take turns. A turn runs a thread to its next call, or makes one attempt at that call.
+
+use super::call::{Call, Channel, OnSignal, Stop};
+use super::tasks::Tid;
+use super::time::Alarm;
+use super::{Kernel, Output, dispatch};
+use crate::earlier;
+use crate::tracer::{Event, Lost, TICKS_PER_SECOND};
+use interregnum_core::{LocalTime, Span};
+use interregnum_sim::cluster::rng::SeededRng;
+use libc::{EINTR, ENOSYS};
+use std::collections::BTreeSet;
+use syscalls::Sysno;
+
+/// The seed chooses one of these. A thread that can go on must give way after one in so many turns.
+const TURNS_PER_SWITCH: [u64; 3] = [4, 16, 64];
+/// A call takes this time, and once more for each thousand calls since all threads last waited. So a program that polls
+/// without a pause needs few calls for a whole run.
+const CALL_TIME: Span = Span::micros(1);
+const CALLS_PER_SLOWDOWN: u64 = 1000;
+/// A thread that yields or spins rests for this time, and once more for each time since it last waited.
+const BACK_OFF: Span = Span::micros(10);
+const MAX_BACK_OFF: Span = Span::millis(10);
+
+pub(super) struct Scheduler {
+    /// The threads that can take a turn. If the one with the last turn can go on, it is at the end.
+    runnable: Vec<Tid>,
+    previous: Option<Tid>,
+    waiters: BTreeSet<(Channel, Tid)>,
+    turns_per_switch: u64,
+    /// The number of calls since all threads last waited.
+    busy_calls: u64,
+    max_busy_seconds: u64,
+    /// The real processor time that is left until all threads must wait.
+    ticks: u64,
+}
+
+impl Scheduler {
+    pub(super) fn new(rng: &mut SeededRng) -> Self {
+        let max_busy_seconds = crate::step_seconds();
+        Self {
+            runnable: Vec::new(),
+            previous: None,
+            waiters: BTreeSet::new(),
+            turns_per_switch: rng.choose(&TURNS_PER_SWITCH).copied().unwrap_or(1),
+            busy_calls: 0,
+            max_busy_seconds,
+            ticks: max_busy_seconds.saturating_mul(TICKS_PER_SECOND),
+        }
+    }
+
+    fn choose(&mut self, rng: &mut SeededRng) -> Option<Tid> {
+        let Some(last) = self.runnable.len().checked_sub(1) else {
+            self.busy_calls = 0;
+            self.ticks = self.max_busy_seconds.saturating_mul(TICKS_PER_SECOND);
+            return None;
+        };
+        let mut index = last;
+        if last > 0
+            && (self.previous != Some(self.runnable[last])
+                || rng.word().is_multiple_of(self.turns_per_switch))
+        {
+            index = rng.index(last + 1)?;
+        }
+        self.previous = Some(self.runnable.swap_remove(index));
+        self.previous
+    }
+}
+
+impl Kernel {
+    /// Handles the timers that are due, also those of the network, and runs the threads until all of them wait or their time is up.
+    pub(crate) fn run(&mut self) {
+        if self.net.next_timer().is_some_and(|at| at <= self.net.now()) {
+            self.net.on_timer();
+        }
+        loop {
+            self.follow_network();
+            self.ring_alarms();
+            if self.is_over || self.time.is_used_up() {
+                return;
+            }
+            let Some(thread) = self.scheduler.choose(&mut self.rng) else { return };
+            let process = self.thread(thread).process;
+            self.thread_mut(thread).is_runnable = false;
+            if let Err(Lost(what)) = self.take_turn(thread) {
+                self.refuse(process, &what);
+            }
+        }
+    }
+
+    /// Returns the time at which [`Self::run`] must be called at the latest.
+    pub(crate) fn next_timer(&self) -> Option<LocalTime> {
+        let mut own = self.time.next_alarm();
+        if !self.scheduler.runnable.is_empty() {
+            own = Some(self.now());
+        }
+        earlier(own, self.net.next_timer())
+    }
+
+    fn follow_network(&mut self) {
+        self.take_network_events();
+        if self.net.has_output() {
+            self.outputs
+                .extend(self.net.take_packets().map(|(to, packet)| Output::Packet(to, packet)));
+            self.outputs.extend(self.net.take_notes().map(Output::Note));
+        }
+    }
+
+    fn take_turn(&mut self, thread: Tid) -> Result<(), Lost> {
+        // `SIGCONT` wakes all threads of a stopped process.
+        if self.process(self.thread(thread).process).is_stopped {
+            return Ok(());
+        }
+        match self.thread_mut(thread).call.take() {
+            Some(call) => self.attempt(call),
+            None => self.run_program(thread),
+        }
+    }
+
+    fn run_program(&mut self, id: Tid) -> Result<(), Lost> {
+        let is_in_real_call = std::mem::take(&mut self.thread_mut(id).is_in_real_call);
+        if !is_in_real_call && !self.deliver_signals(id)? {
+            return Ok(());
+        }
+        self.lend_clocks();
+        let thread = self.threads.get_mut(&id).expect("the thread exists");
+        let event = thread.tracee.run(&mut self.scheduler.ticks)?;
+        self.take_clocks_back();
+        match event {
+            Event::Call { number, arguments } => self.begin_call(id, number, arguments),
+            Event::Fault(info) => self.deliver_fault(id, &info)?,
+            Event::ReadsTimeStamp(instruction) => {
+                self.spend_call_time();
+                // The processor seems to have 1 GHz.
+                let cycles = self.uptime().as_nanos();
+                self.thread_mut(id).tracee.finish_time_stamp(instruction, cycles);
+            }
+            Event::Spins => return self.rest_after_spin(id),
+            Event::Computes => {
+                let seconds = self.scheduler.max_busy_seconds;
+                return Err(Lost(format!(
+                    "has computed for {seconds} s of processor time without a pause. It loops without end, or it spins for \
+                     another thread and counts its turns. INTERREGNUM_STEP_SECONDS sets this limit"
+                )));
+            }
+        }
+        self.wake_thread(id);
+        Ok(())
+    }
+
+    fn begin_call(&mut self, id: Tid, number: usize, arguments: [usize; 6]) {
+        let began_at = self.now();
+        let thread = self.thread_mut(id);
+        // A program that tries a call from a later Linux can do without it.
+        let Some(number) = Sysno::new(number) else {
+            return thread.tracee.finish_call(Err(ENOSYS));
+        };
+        thread.call = Some(Call {
+            number,
+            arguments,
+            thread: id,
+            process: thread.process,
+            memory: thread.tracee.memory(),
+            began_at,
+            has_waited: false,
+            moved_bytes: 0,
+            deadline: None,
+        });
+    }
+
+    fn attempt(&mut self, mut call: Call) -> Result<(), Lost> {
+        let id = call.thread;
+        let description = self.describe(&call);
+        let outcome = dispatch::attempt(self, &mut call);
+        self.digest.add_word(
+            u64::from(id.0.unsigned_abs()) << 32 | u64::from(call.number.id().unsigned_abs()),
+        );
+        self.list(description, &outcome);
+        if !call.has_waited {
+            self.spend_call_time();
+        }
+        // A call can kill its own process.
+        let Some(thread) = self.threads.get_mut(&id) else { return Ok(()) };
+        match outcome {
+            Ok(value) => thread.finish_call(Ok(value)),
+            Err(Stop::Code(code)) => thread.finish_call(Err(code)),
+            Err(Stop::Wait(channels, on_signal)) => return self.wait(call, channels, on_signal),
+            Err(Stop::Unsupported(what)) => return Err(Lost(what)),
+            Err(Stop::Native) => thread.is_in_real_call = true,
+            Err(Stop::Gone) => {}
+        }
+        self.wake_thread(id);
+        Ok(())
+    }
+
+    fn spend_call_time(&mut self) {
+        self.scheduler.busy_calls += 1;
+        self.time.spend(CALL_TIME.times(1 + self.scheduler.busy_calls / CALLS_PER_SLOWDOWN));
+    }
+
+    fn wait(
+        &mut self,
+        mut call: Call,
+        channels: Vec<Channel>,
+        on_signal: OnSignal,
+    ) -> Result<(), Lost> {
+        let id = call.thread;
+        if on_signal != OnSignal::Continues {
+            let restarts = self.act_on_signals_without_handlers(id);
+            if !self.threads.contains_key(&id) {
+                return Ok(());
+            }
+            if let Some(restarts) = restarts {
+                return self.interrupt(&call, restarts && on_signal == OnSignal::MayRestart);
+            }
+        }
+        for channel in &channels {
+            self.scheduler.waiters.insert((*channel, id));
+        }
+        self.set_alarm(Alarm::Thread(id), call.deadline);
+        let thread = self.thread_mut(id);
+        if call.number != Sysno::sched_yield {
+            thread.yields = 0;
+        }
+        call.has_waited = true;
+        thread.call = Some(call);
+        thread.channels = channels;
+        // The attempt itself may have woken the thread.
+        if thread.is_runnable {
+            self.end_wait(id);
+        }
+        Ok(())
+    }
+
+    fn interrupt(&mut self, call: &Call, restarts: bool) -> Result<(), Lost> {
+        self.leave_futex(call.thread);
+        let tracee = &mut self.thread_mut(call.thread).tracee;
+        if call.moved_bytes > 0 {
+            tracee.finish_call(Ok(call.moved_bytes));
+        } else if restarts {
+            tracee.restart_call();
+        } else {
+            tracee.finish_call(Err(EINTR));
+        }
+        self.deliver_signals(call.thread)?;
+        self.wake_thread(call.thread);
+        Ok(())
+    }
+
+    fn rest_after_spin(&mut self, id: Tid) -> Result<(), Lost> {
+        if self.threads.len() == 1 && self.time.next_alarm().is_none() {
+            return Err(Lost("repeats the same instructions without end, and has no other thread that could end the loop".to_owned()));
+        }
+        let end = self.back_off(id);
+        self.set_alarm(Alarm::Thread(id), Some(end));
+        Ok(())
+    }
+
+    /// Returns the time until which a thread rests that has nothing to do but does not wait.
+    pub(super) fn back_off(&mut self, id: Tid) -> LocalTime {
+        let thread = self.thread_mut(id);
+        thread.yields += 1;
+        let rest = BACK_OFF.times(thread.yields).min(MAX_BACK_OFF);
+        self.now().after(rest)
+    }
+
+    /// Lets all threads that wait for the channel try again.
+    pub(super) fn wake(&mut self, channel: Channel) {
+        while let Some(&(found, thread)) = self.scheduler.waiters.range((channel, Tid(0))..).next()
+            && found == channel
+        {
+            self.wake_thread(thread);
+        }
+    }
+
+    /// Lets a thread take a turn, unless it has ended.
+    pub(super) fn wake_thread(&mut self, id: Tid) {
+        let Some(thread) = self.threads.get_mut(&id) else { return };
+        if !std::mem::replace(&mut thread.is_runnable, true) {
+            self.scheduler.runnable.push(id);
+        }
+        self.end_wait(id);
+    }
+
+    fn end_wait(&mut self, id: Tid) {
+        for channel in std::mem::take(&mut self.thread_mut(id).channels) {
+            self.scheduler.waiters.remove(&(channel, id));
+        }
+        self.set_alarm(Alarm::Thread(id), None);
+    }
+
+    /// Forgets a thread that is about to end.
+    pub(super) fn unschedule(&mut self, id: Tid) {
+        self.end_wait(id);
+        if self.thread(id).is_runnable {
+            self.scheduler.runnable.retain(|other| *other != id);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! The ends of threads and processes, and the calls that wait for children.
+
+use super::{INIT, Pid, SignalInfo, Tid, as_result};
+use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::{Ending, Kernel, Output};
+use crate::tracer::Tracee;
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::exit, exit),
+    (Sysno::exit_group, exit_group),
+    (Sysno::wait4, wait4),
+    (Sysno::waitid, waitid),
+];
+
+/// A change of a child.
+#[derive(Clone, Copy)]
+pub(super) struct ChildNews {
+    group: Pid,
+    /// For example `CLD_EXITED`.
+    code: c_int,
+    /// The exit status, or a signal.
+    status: c_int,
+}
+
+impl ChildNews {
+    fn info(self, child: Pid) -> SignalInfo {
+        SignalInfo {
+            signal: SIGCHLD,
+            code: self.code,
+            sender: child,
+            value: self.status.unsigned_abs().into(),
+        }
+    }
+
+    /// Returns the option of `waitid` that asks for it.
+    const fn option(self) -> c_int {
+        match self.code {
+            CLD_STOPPED => WSTOPPED,
+            CLD_CONTINUED => WCONTINUED,
+            _ => WEXITED,
+        }
+    }
+
+    const fn wait_status(self) -> c_int {
+        match self.code {
+            CLD_EXITED => W_EXITCODE(self.status, 0),
+            CLD_STOPPED => W_STOPCODE(self.status),
+            CLD_CONTINUED => 0xffff,
+            _ => self.status,
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Wanted {
+    Any,
+    Child(Pid),
+    Group(Pid),
+}
+
+impl Wanted {
+    fn includes(self, child: Pid, group: Pid) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Child(wanted) => child == wanted,
+            Self::Group(wanted) => group == wanted,
+        }
+    }
+}
+
+fn exit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if kernel.process(call.process).threads.len() == 1 {
+        return exit_group(kernel, call);
+    }
+    let end_futex = kernel.thread(call.thread).end_futex;
+    if end_futex != 0 && call.memory.write(end_futex, &0_u32).is_ok() {
+        kernel.wake_one_at(call.process, end_futex);
+    }
+    let tracee = kernel.remove_thread(call.thread);
+    kernel.process_mut(call.process).real_mut().end_thread(tracee)?;
+    kernel.wake_receivers(call.process);
+    Err(Stop::Gone)
+}
+
+fn exit_group(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    kernel.end_process(call.process, Ending::Exited(call.int(0).to_le_bytes()[0]));
+    Err(Stop::Gone)
+}
+
+fn wait4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let options = call.int(2);
+    if options & !(WNOHANG | WUNTRACED | WCONTINUED | __WNOTHREAD | __WCLONE | __WALL) != 0 {
+        return Err(EINVAL.into());
+    }
+    let wanted = match call.int(0) {
+        -1 => Wanted::Any,
+        0 => Wanted::Group(kernel.process(call.process).group),
+        child @ 1.. => Wanted::Child(Pid(child)),
+        group => Wanted::Group(Pid(group.wrapping_neg())),
+    };
+    let Some((child, news)) = kernel.take_child_news(call, wanted, options | WEXITED)? else {
+        return Ok(0);
+    };
+    call.memory.write_optional(call.word(1), &news.wait_status())?;
+    call.memory.write_optional(call.word(3), &[0_u8; size_of::<rusage>()])?;
+    Ok(as_result(child.0))
+}
+
+fn waitid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let options = call.int(3);
+    let wanted = match (call.unsigned(0), call.int(1)) {
+        _ if options & (WEXITED | WSTOPPED | WCONTINUED) == 0 => return Err(EINVAL.into()),
+        (P_ALL, _) => Wanted::Any,
+        (P_PID, child @ 1..) => Wanted::Child(Pid(child)),
+        (P_PGID, 0) => Wanted::Group(kernel.process(call.process).group),
+        (P_PGID, group @ 1..) => Wanted::Group(Pid(group)),
+        _ => return Err(EINVAL.into()),
+    };
+    let found = kernel.take_child_news(call, wanted, options)?;
+    let info = found.map(|(child, news)| news.info(child).encode());
+    call.memory.write_optional(call.word(2), &info.unwrap_or_default())?;
+    call.memory.write_optional(call.word(4), &[0_u8; size_of::<rusage>()])?;
+    Ok(0)
+}
+
+impl Kernel {
+    fn take_child_news(
+        &mut self,
+        call: &Call,
+        wanted: Wanted,
+        options: c_int,
+    ) -> Outcome<Option<(Pid, ChildNews)>> {
+        let all_news = &mut self.process_mut(call.process).child_news;
+        let found = all_news.iter().find(|(child, news)| {
+            wanted.includes(**child, news.group) && options & news.option() != 0
+        });
+        if let Some((&child, &news)) = found {
+            if options & WNOWAIT == 0 {
+                all_news.remove(&child);
+            }
+            return Ok(Some((child, news)));
+        }
+        let mut processes = self.processes.iter();
+        if !processes.any(|(id, process)| {
+            process.parent == call.process && wanted.includes(*id, process.group)
+        }) {
+            return Err(ECHILD.into());
+        }
+        if options & WNOHANG != 0 {
+            return Ok(None);
+        }
+        Err(Stop::Wait(vec![Channel::Children(call.process)], OnSignal::MayRestart))
+    }
+
+    /// Returns true if a process has ended, and its parent has not waited for it yet.
+    pub(super) fn is_zombie(&self, id: Pid) -> bool {
+        self.processes.values().any(|process| process.child_news.contains_key(&id))
+    }
+
+    /// Tells the parent of a process that it has ended, stopped or continued.
+    pub(super) fn tell_parent(&mut self, child: Pid, code: c_int, status: c_int) {
+        let news = ChildNews { group: self.process(child).group, code, status };
+        let id = self.process(child).parent;
+        let Some(parent) = self.processes.get_mut(&id) else { return };
+        let action = parent.actions.of(SIGCHLD);
+        let has_ended = news.option() == WEXITED;
+        if has_ended && (action.handler == SIG_IGN || action.has(SA_NOCLDWAIT)) {
+            parent.child_news.remove(&child);
+        } else {
+            parent.child_news.insert(child, news);
+        }
+        if has_ended || !action.has(SA_NOCLDSTOP) {
+            self.send_to_process(id, news.info(child));
+        }
+        self.wake(Channel::Children(id));
+    }
+
+    fn remove_thread(&mut self, id: Tid) -> Tracee {
+        self.leave_futex(id);
+        self.release_robust_mutexes(id);
+        self.unschedule(id);
+        let thread = self.threads.remove(&id).expect("the thread exists");
+        self.process_mut(thread.process).threads.remove(&id);
+        thread.tracee
+    }
+
+    /// The real threads stay stopped until their process is dropped.
+    pub(super) fn remove_all_threads(&mut self, process: Pid) {
+        while let Some(&thread) = self.process(process).threads.last() {
+            self.remove_thread(thread);
+        }
+    }
+
+    pub(super) fn end_process(&mut self, id: Pid, ending: Ending) {
+        self.remove_all_threads(id);
+        self.remove_timers(id, true);
+        self.close_all_descriptors(id);
+        match ending {
+            Ending::Exited(status) => self.tell_parent(id, CLD_EXITED, status.into()),
+            Ending::Killed(signal) => self.tell_parent(id, CLD_KILLED, signal),
+        }
+        self.processes.remove(&id);
+        let mut orphans = Vec::new();
+        for (child, process) in &mut self.processes {
+            if process.parent == id {
+                process.parent = INIT;
+                orphans.push((*child, process.orphan_signal));
+            }
+        }
+        // A script or a daemon may leave the work to its children.
+        let has_failed = id == self.first_process && ending != Ending::Exited(0);
+        if (has_failed || self.processes.is_empty()) && !self.is_over {
+            self.outputs.push(Output::Ended(ending));
+            self.is_over = true;
+        }
+        for (orphan, signal) in orphans {
+            if signal != 0 {
+                self.send_to_process(orphan, SignalInfo::from_process(signal, id));
+            }
+        }
+    }
+}

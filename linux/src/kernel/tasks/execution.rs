@@ -1,0 +1,172 @@
+//! Starts programs. Each gets a new real process, so the first program of a node and a later one begin alike.
+
+use super::{Pid, Process, SignalSet, Tid};
+use crate::kernel::call::{Call, Channel, Handler, Outcome, Stop};
+use crate::kernel::files::Executable;
+use crate::kernel::{Kernel, USER};
+use crate::tracer::{Image, Memory, launch};
+use libc::{AT_EMPTY_PATH, AT_FDCWD, E2BIG, EINVAL, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, c_int};
+use std::ffi::CString;
+use std::os::unix::fs::FileExt;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::execve, |kernel, call| execute(kernel, call, AT_FDCWD, 0, 0)),
+    (Sysno::execveat, |kernel, call| execute(kernel, call, call.int(0), 1, call.int(4))),
+];
+
+/// These limits are those of Linux.
+const MAX_ARGUMENT_BYTES: usize = 128 << 10;
+const MAX_TOTAL_BYTES: usize = 2 << 20;
+const MAX_NESTED_SCRIPTS: usize = 5;
+const MAX_FIRST_LINE_BYTES: usize = 256;
+
+struct Request {
+    folder: c_int,
+    path: Vec<u8>,
+    arguments: Vec<Vec<u8>>,
+    environment: Vec<Vec<u8>>,
+    mask: SignalSet,
+}
+
+/// `first` is the index of the argument with the path.
+fn execute(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    folder: c_int,
+    first: usize,
+    flags: c_int,
+) -> Outcome {
+    let request = Request {
+        folder,
+        path: call.memory.read_text(call.word(first), libc::PATH_MAX as usize)?,
+        arguments: read_texts(call.memory, call.word(first + 1))?,
+        environment: read_texts(call.memory, call.word(first + 2))?,
+        mask: kernel.thread(call.thread).mask,
+    };
+    if request.path.is_empty() && flags & AT_EMPTY_PATH == 0 {
+        return Err(ENOENT.into());
+    }
+    kernel.execute(call.process, request)?;
+    Err(Stop::Gone)
+}
+
+fn read_texts(memory: Memory, list: usize) -> Outcome<Vec<Vec<u8>>> {
+    let mut texts = Vec::new();
+    if list == 0 {
+        return Ok(texts);
+    }
+    let mut total_bytes = 0;
+    while total_bytes < MAX_TOTAL_BYTES {
+        let address: usize = memory.read(list.wrapping_add(8 * texts.len()))?;
+        if address == 0 {
+            return Ok(texts);
+        }
+        let text = match memory.read_text(address, MAX_ARGUMENT_BYTES) {
+            Err(ENAMETOOLONG) => break,
+            other => other?,
+        };
+        total_bytes += 8 + text.len() + 1;
+        texts.push(text);
+    }
+    Err(E2BIG.into())
+}
+
+impl Kernel {
+    /// An error continues the name of the node.
+    pub(in crate::kernel) fn start_first_process(&mut self) -> Result<(), String> {
+        let id = self.first_process;
+        self.processes.insert(id, Process::first(id));
+        self.open_standard_descriptors(id);
+        let as_bytes =
+            |texts: &[String]| Vec::from_iter(texts.iter().map(|text| text.clone().into_bytes()));
+        let path = self.launch.command.first().cloned().unwrap_or_default();
+        let request = Request {
+            folder: AT_FDCWD,
+            path: path.clone().into_bytes(),
+            arguments: as_bytes(&self.launch.command),
+            environment: as_bytes(&self.launch.environment),
+            mask: SignalSet::default(),
+        };
+        match self.execute(id, request) {
+            Err(Stop::Code(ENOENT)) => Err(format!(
+                "cannot run `{path}`: the node sees no such file, or not its interpreter"
+            )),
+            Err(Stop::Code(code)) => {
+                Err(format!("cannot run `{path}`: {}", std::io::Error::from_raw_os_error(code)))
+            }
+            Err(Stop::Unsupported(what)) => Err(format!("runs `{path}`, which {what}")),
+            _ => Ok(()),
+        }
+    }
+
+    fn execute(&mut self, id: Pid, mut request: Request) -> Outcome<()> {
+        let name = thread_name(&request.path);
+        let binary = self.find_binary(id, &mut request)?;
+        let random_bytes = self.random_bytes(16);
+        let image = Image {
+            file: &binary.file,
+            arguments: &with_zeros(&request.arguments)?,
+            environment: &with_zeros(&request.environment)?,
+            random_bytes: &random_bytes,
+            user: USER,
+        };
+        let (real, tracee) = launch(&image, &self.vdso)??;
+        self.remove_all_threads(id);
+        self.remove_timers(id, false);
+        let process = self.process_mut(id);
+        process.real = Some(real);
+        process.memory_owner = id;
+        process.program = binary.path;
+        process.arguments = request.arguments;
+        process.actions.forget_handlers();
+        let parent = process.parent;
+        self.add_thread(Tid(id.0), id, tracee, request.mask, name);
+        self.close_on_exec(id);
+        self.wake(Channel::Children(parent));
+        Ok(())
+    }
+
+    /// Follows the lines `#!` of scripts, and changes the request as they say.
+    fn find_binary(&mut self, id: Pid, request: &mut Request) -> Outcome<Executable> {
+        for _ in 0..=MAX_NESTED_SCRIPTS {
+            let found = self.open_executable(id, request.folder, &request.path)?;
+            let mut start = [0; MAX_FIRST_LINE_BYTES];
+            let length = found.file.read_at(&mut start, 0).unwrap_or(0);
+            // The real kernel might give any other format to an interpreter that the node does not have.
+            if start.starts_with(b"\x7fELF") {
+                return Ok(found);
+            }
+            let mut words = interpreter(&start[..length]).ok_or(ENOEXEC)?;
+            let script = std::mem::replace(&mut request.path, words[0].clone());
+            words.push(if request.folder == AT_FDCWD { script } else { found.path.into_bytes() });
+            words.extend(request.arguments.drain(..).skip(1));
+            request.arguments = words;
+            request.folder = AT_FDCWD;
+        }
+        Err(ELOOP.into())
+    }
+}
+
+/// Returns the interpreter of a script, and perhaps its one argument.
+fn interpreter(start: &[u8]) -> Option<Vec<Vec<u8>>> {
+    let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
+    let mut line = start.strip_prefix(b"#!")?.split(|byte| matches!(byte, b'\n' | 0)).next()?;
+    // A carriage return is no blank here, as on Linux.
+    line = &line[line.iter().position(|byte| !is_blank(byte))?
+        ..=line.iter().rposition(|byte| !is_blank(byte))?];
+    let Some(end) = line.iter().position(is_blank) else { return Some(vec![line.to_vec()]) };
+    Some(vec![line[..end].to_vec(), line[end..].trim_ascii_start().to_vec()])
+}
+
+fn thread_name(path: &[u8]) -> [u8; 16] {
+    let base = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
+    let length = base.len().min(15);
+    let mut name = [0; 16];
+    name[..length].copy_from_slice(&base[..length]);
+    name
+}
+
+fn with_zeros(texts: &[Vec<u8>]) -> Result<Vec<CString>, c_int> {
+    texts.iter().map(|text| CString::new(text.clone()).map_err(|_| EINVAL)).collect()
+}

@@ -1,0 +1,237 @@
+//! The timers that send signals: those of `alarm` and `setitimer`, and those of `timer_create`.
+
+use super::signals::MAX_SIGNAL;
+use super::{Pid, SignalInfo, Tid};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::time::{Alarm, read_timespec, read_timeval, timespec, timeval};
+use bytemuck::{Pod, Zeroable};
+use interregnum_core::{LocalTime, Span};
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::alarm, alarm),
+    (Sysno::setitimer, setitimer),
+    (Sysno::getitimer, getitimer),
+    (Sysno::timer_create, timer_create),
+    (Sysno::timer_settime, timer_settime),
+    (Sysno::timer_gettime, timer_gettime),
+    (Sysno::timer_getoverrun, |kernel, call| created_timer(kernel, call).map(|_| 0)),
+    (Sysno::timer_delete, timer_delete),
+];
+
+const MAX_TIMERS: usize = 4096;
+/// A shorter period counts as this one, because each turn of a timer is a step of the simulator.
+const MIN_PERIOD: Span = Span::micros(100);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::kernel) enum TimerName {
+    /// For example `ITIMER_REAL`.
+    Interval(c_int),
+    Created(c_int),
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct SignalTimer {
+    clock: c_int,
+    period: Span,
+    /// `None` if the timer can only be read.
+    info: Option<SignalInfo>,
+    /// `None` if the signal is for the whole process.
+    thread: Option<Tid>,
+}
+
+/// The start of a `sigevent`.
+#[derive(Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+struct Event {
+    value: u64,
+    signal: c_int,
+    kind: c_int,
+    thread: c_int,
+    padding: c_int,
+}
+
+impl Kernel {
+    pub(in crate::kernel) fn on_signal_timer(
+        &mut self,
+        process: Pid,
+        name: TimerName,
+        due: LocalTime,
+    ) {
+        let timer = self.process(process).timers[&name];
+        if timer.period != Span::ZERO {
+            let period = timer.period.max(MIN_PERIOD);
+            let missed = self.now().since(due).as_nanos() / period.as_nanos();
+            self.set_alarm(Alarm::Signal(process, name), Some(due.after(period.times(missed + 1))));
+        }
+        match (timer.info, timer.thread) {
+            (Some(info), None) => self.send_to_process(process, info),
+            (Some(info), Some(thread)) if self.threads.contains_key(&thread) => {
+                self.send_to_thread(thread, info)
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the created timers, and on request those of `setitimer`, which outlast `execve`.
+    pub(super) fn remove_timers(&mut self, process: Pid, removes_all: bool) {
+        for name in Vec::from_iter(self.process(process).timers.keys().copied()) {
+            if removes_all || matches!(name, TimerName::Created(_)) {
+                self.remove_timer(process, name);
+            }
+        }
+    }
+
+    fn remove_timer(&mut self, process: Pid, name: TimerName) {
+        self.set_alarm(Alarm::Signal(process, name), None);
+        self.process_mut(process).timers.remove(&name);
+    }
+
+    /// Returns the period of a timer, and the time to its next signal or zero.
+    fn read_timer(&self, process: Pid, name: TimerName) -> [Span; 2] {
+        let period = self.process(process).timers.get(&name).map(|timer| timer.period);
+        let due = self.time.alarm(Alarm::Signal(process, name));
+        let rest = due.map(|at| at.since(self.now()).max(Span::micros(1)));
+        [period.unwrap_or_default(), rest.unwrap_or_default()]
+    }
+
+    /// Sets a timer that exists. `None` stops it.
+    fn set_timer(&mut self, process: Pid, name: TimerName, period: Span, first: Option<Span>) {
+        let timer = self.process_mut(process).timers.get_mut(&name).expect("the timer exists");
+        timer.period = period;
+        // Profilers set timers on the processor time. Programs use nearly none here, so these never fire.
+        let counts_processor_time =
+            matches!(timer.clock, CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID | ..0);
+        if !counts_processor_time {
+            self.set_alarm(Alarm::Signal(process, name), first.map(|time| self.now().after(time)));
+        }
+    }
+
+    fn set_interval_timer(&mut self, process: Pid, which: c_int, period: Span, first: Span) {
+        let info = SignalInfo { signal: SIGALRM, code: SI_KERNEL, sender: Pid(0), value: 0 };
+        let clock = if which == ITIMER_REAL { CLOCK_MONOTONIC } else { CLOCK_PROCESS_CPUTIME_ID };
+        let name = TimerName::Interval(which);
+        self.remove_timer(process, name);
+        if first != Span::ZERO {
+            self.process_mut(process)
+                .timers
+                .insert(name, SignalTimer { clock, period, info: Some(info), thread: None });
+            self.set_timer(process, name, period, Some(first));
+        }
+    }
+}
+
+fn alarm(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let [_, rest] = kernel.read_timer(call.process, TimerName::Interval(ITIMER_REAL));
+    kernel.set_interval_timer(
+        call.process,
+        ITIMER_REAL,
+        Span::ZERO,
+        Span::secs(call.unsigned(0).into()),
+    );
+    if rest == Span::ZERO {
+        return Ok(0);
+    }
+    let [seconds, _] = timespec(rest + Span::millis(500));
+    Ok(usize::try_from(seconds.max(1)).unwrap_or(0))
+}
+
+fn interval_timer(call: &Call) -> Outcome<TimerName> {
+    match call.int(0) {
+        which @ (ITIMER_REAL | ITIMER_VIRTUAL | ITIMER_PROF) => Ok(TimerName::Interval(which)),
+        _ => Err(EINVAL.into()),
+    }
+}
+
+fn setitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let before = kernel.read_timer(call.process, interval_timer(call)?);
+    let (period, first) = match read_timeval(call.memory, call.word(1))? {
+        Some(period) => (period, read_timeval(call.memory, call.word(1) + 16)?.unwrap_or_default()),
+        None => (Span::ZERO, Span::ZERO),
+    };
+    kernel.set_interval_timer(call.process, call.int(0), period, first);
+    call.memory.write_optional(call.word(2), &before.map(timeval))?;
+    Ok(0)
+}
+
+fn getitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let times = kernel.read_timer(call.process, interval_timer(call)?);
+    call.memory.write(call.word(1), &times.map(timeval))?;
+    Ok(0)
+}
+
+fn timer_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clock = call.int(0);
+    kernel.read_clock(clock)?;
+    let process = kernel.process_mut(call.process);
+    if process.timers.len() >= MAX_TIMERS {
+        return Err(EAGAIN.into());
+    }
+    let id = match process.timers.last_key_value() {
+        Some((TimerName::Created(latest), _)) => latest + 1,
+        _ => 0,
+    };
+    let mut event = Event {
+        value: id.unsigned_abs().into(),
+        signal: SIGALRM,
+        kind: SIGEV_SIGNAL,
+        ..Event::zeroed()
+    };
+    if call.word(1) != 0 {
+        event = call.memory.read(call.word(1))?;
+    }
+    // A timer has its own number in the place of the sender.
+    let info =
+        SignalInfo { signal: event.signal, code: SI_TIMER, sender: Pid(id), value: event.value };
+    let (info, thread) = match (event.kind, event.signal) {
+        (SIGEV_NONE, _) => (None, None),
+        (SIGEV_SIGNAL, 1..=MAX_SIGNAL) => (Some(info), None),
+        (SIGEV_THREAD_ID, 1..=MAX_SIGNAL) if process.threads.contains(&Tid(event.thread)) => {
+            (Some(info), Some(Tid(event.thread)))
+        }
+        _ => return Err(EINVAL.into()),
+    };
+    call.memory.write(call.word(2), &id)?;
+    process
+        .timers
+        .insert(TimerName::Created(id), SignalTimer { clock, period: Span::ZERO, info, thread });
+    Ok(0)
+}
+
+fn created_timer(kernel: &Kernel, call: &Call) -> Outcome<TimerName> {
+    let name = TimerName::Created(call.int(0));
+    if kernel.process(call.process).timers.contains_key(&name) {
+        Ok(name)
+    } else {
+        Err(EINVAL.into())
+    }
+}
+
+fn timer_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let name = created_timer(kernel, call)?;
+    let period = read_timespec(call.memory, call.word(2))?.ok_or(EINVAL)?;
+    let time = read_timespec(call.memory, call.word(2) + 16)?.unwrap_or_default();
+    let before = kernel.read_timer(call.process, name);
+    let mut first = if time == Span::ZERO { None } else { Some(time) };
+    if first.is_some() && call.int(1) & TIMER_ABSTIME != 0 {
+        let reading = kernel.read_clock(kernel.process(call.process).timers[&name].clock)?;
+        first = Some(Span::nanos(time.as_nanos().saturating_sub(reading.as_nanos())));
+    }
+    kernel.set_timer(call.process, name, period, first);
+    call.memory.write_optional(call.word(3), &before.map(timespec))?;
+    Ok(0)
+}
+
+fn timer_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let times = kernel.read_timer(call.process, created_timer(kernel, call)?);
+    call.memory.write(call.word(1), &times.map(timespec))?;
+    Ok(0)
+}
+
+fn timer_delete(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let name = created_timer(kernel, call)?;
+    kernel.remove_timer(call.process, name);
+    Ok(0)
+}

@@ -1,0 +1,136 @@
+//! Starts a program so that nothing of the real computer can change its run.
+
+use super::process::TracedProcess;
+use super::raw::{self, Preparation};
+use super::thread::{Lost, Tracee, forbidden};
+use super::vdso::{self, PAGE_BYTES, SCRATCH_ADDRESS, Vdso};
+use super::{REMEDY, filter, flags, word};
+use libc::*;
+use nix::sys::ptrace::{self, Options};
+use std::ffi::CString;
+use std::fs::File;
+use std::os::fd::AsFd;
+use syscalls::Sysno;
+
+pub(crate) const STACK_BYTES: u64 = 8 << 20;
+/// The private memory that a process can write to. It includes the whole stack of each thread.
+const MAX_DATA_BYTES: u64 = 16 << 30;
+const ARCH_SET_CPUID: usize = 0x1012;
+
+/// A program, and what it finds on its stack.
+pub(crate) struct Image<'a> {
+    pub(crate) file: &'a File,
+    pub(crate) arguments: &'a [CString],
+    pub(crate) environment: &'a [CString],
+    pub(crate) random_bytes: &'a [u8],
+    pub(crate) user: u32,
+}
+
+/// Returns a process whose thread is at its first instruction, or the error of `execve`.
+pub(crate) fn launch(
+    image: &Image<'_>,
+    vdso: &Vdso,
+) -> Result<Result<(TracedProcess, Tracee), c_int>, Lost> {
+    let arguments = Vec::from_iter(image.arguments.iter().map(CString::as_c_str));
+    let environment = Vec::from_iter(image.environment.iter().map(CString::as_c_str));
+    // The size of the stack decides where mappings begin.
+    let limits = [(RLIMIT_STACK, STACK_BYTES), (RLIMIT_DATA, MAX_DATA_BYTES), (RLIMIT_CORE, 0)];
+    let spawned =
+        raw::spawn(image.file.as_fd(), vdso.file.as_fd(), [&arguments, &environment], &limits);
+    let id = match spawned {
+        Ok(id) => id,
+        Err((Preparation::Execute, error)) => return refusal(error.into_raw()).map(Err),
+        Err((Preparation::FixAddresses, error)) => {
+            return Err(forbidden(Sysno::personality, error.into_raw()));
+        }
+        Err((Preparation::TrapTimeStamps, error)) => {
+            return Err(forbidden(Sysno::prctl, error.into_raw()));
+        }
+        Err((Preparation::Trace, error)) => return Err(forbidden(Sysno::ptrace, error.into_raw())),
+    };
+    let process = TracedProcess::new(id);
+    let mut tracee = Tracee::adopt(id, id)?;
+    let options = Options::PTRACE_O_EXITKILL
+        | Options::PTRACE_O_TRACESECCOMP
+        | Options::PTRACE_O_TRACESYSGOOD
+        | Options::PTRACE_O_TRACECLONE
+        | Options::PTRACE_O_TRACEFORK;
+    ptrace::setoptions(id, options)?;
+    tracee.map_vdso()?;
+    tracee.close_off()?;
+    tracee
+        .rewrite_auxiliary_vector(image)
+        .map_err(|code| forbidden(Sysno::process_vm_readv, code))?;
+    Ok(Ok((process, tracee)))
+}
+
+/// Tells the errors that a program's file or arguments cause from those of the real computer.
+fn refusal(code: c_int) -> Result<c_int, Lost> {
+    if matches!(code, ENOEXEC | ENOENT | E2BIG | ELIBBAD | EINVAL) {
+        return Ok(code);
+    }
+    let error = std::io::Error::from_raw_os_error(code);
+    Err(Lost(format!("cannot be started on this computer: {error}. {REMEDY}")))
+}
+
+impl Tracee {
+    fn map_vdso(&mut self) -> Result<(), Lost> {
+        const CODE_SEGMENT_OF_64_BITS: u64 = 0x33;
+        const SYSCALL_AND_INT3: c_long = 0x00cc_050f;
+        if self.registers.cs != CODE_SEGMENT_OF_64_BITS {
+            return Err(Lost("is a program of 32 bits, which is not simulated".to_owned()));
+        }
+        // Until the vDSO is there, the first instructions of the program stand in for it.
+        let entry = word(self.registers.rip);
+        let pointer = std::ptr::without_provenance_mut(entry);
+        let original = ptrace::read(self.thread, pointer)?;
+        ptrace::write(self.thread, pointer, SYSCALL_AND_INT3)?;
+        for (offset, access) in [(0, PROT_EXEC), (PAGE_BYTES, PROT_WRITE)] {
+            let access = flags(PROT_READ | access);
+            let sharing = flags(MAP_SHARED | MAP_FIXED_NOREPLACE);
+            let arguments = [vdso::ADDRESS + offset, PAGE_BYTES, access, sharing, 0, offset];
+            self.inject_at(entry, Sysno::mmap, &arguments)?
+                .map_err(|code| forbidden(Sysno::mmap, code))?;
+        }
+        Ok(ptrace::write(self.thread, pointer, original)?)
+    }
+
+    /// Takes away the last descriptor, and lets all further calls stop.
+    fn close_off(&mut self) -> Result<(), Lost> {
+        self.require(Sysno::close, &[0])?;
+        self.put_scratch(&[0; 8])?;
+        self.require(Sysno::rt_sigprocmask, &[flags(SIG_SETMASK), SCRATCH_ADDRESS, 0, 8])?;
+        // Not all processors can trap `cpuid`. On the others, a program that finds and uses `rdrand` does not repeat.
+        _ = self.inject(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0])?;
+        self.start_ticks()?;
+        let instructions = filter::instructions();
+        let header = [
+            instructions.len() / size_of::<sock_filter>(),
+            SCRATCH_ADDRESS + size_of::<sock_fprog>(),
+        ];
+        self.put_scratch(&[bytemuck::bytes_of(&header), &instructions].concat())?;
+        let mode = SECCOMP_SET_MODE_FILTER as usize;
+        self.require(Sysno::seccomp, &[mode, 0, SCRATCH_ADDRESS]).map(drop)
+    }
+
+    /// Replaces the facts that Linux has put after the arguments and the environment.
+    fn rewrite_auxiliary_vector(&self, image: &Image<'_>) -> Result<(), c_int> {
+        let memory = self.memory();
+        let stack = word(self.registers.rsp);
+        let argument_count: usize = memory.read(stack)?;
+        let mut address = stack + 8 * (1 + argument_count + 1 + image.environment.len() + 1);
+        loop {
+            let [kind, value]: [u64; 2] = memory.read(address)?;
+            match kind {
+                AT_NULL => return Ok(()),
+                AT_RANDOM => memory.write_bytes(word(value), image.random_bytes)?,
+                AT_SYSINFO_EHDR => memory.write(address + 8, &vdso::ADDRESS)?,
+                AT_UID | AT_EUID | AT_GID | AT_EGID => {
+                    memory.write(address + 8, &u64::from(image.user))?
+                }
+                _ => {}
+            }
+            address += 16;
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! All unsafe code of the crate: the calls for which `nix` has no safe form, or none that knows real-time signals.
+//!
+//! These calls bypass the C library, whose functions a test with tokio nodes replaces.
+
+#![expect(unsafe_code, reason = "tracing needs raw system calls, shared memory and machine code")]
+#![deny(clippy::undocumented_unsafe_blocks)]
+
+use super::signal::SignalInfo;
+use super::vdso;
+use libc::{c_int, c_uint};
+use nix::sched::CloneFlags;
+use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
+use nix::unistd::Pid;
+use std::ffi::{CStr, c_void};
+use std::fs::File;
+use std::num::NonZeroUsize;
+use std::os::fd::{AsRawFd, BorrowedFd};
+use std::ptr::{self, NonNull};
+use std::sync::atomic::AtomicU64;
+use syscalls::{Errno, Sysno, syscall};
+
+/// Waits for a stop or an end of a thread, or with a negative number of any thread in that process group.
+pub(super) fn wait(target: Pid) -> Result<(Pid, c_int), Errno> {
+    let mut status: c_int = 0;
+    loop {
+        // SAFETY: The call writes only `status`.
+        let result =
+            unsafe { syscall!(Sysno::wait4, target.as_raw(), &raw mut status, libc::__WALL, 0) };
+        match result {
+            Err(Errno::EINTR) => {}
+            Err(error) => return Err(error),
+            Ok(thread) => return Ok((Pid::from_raw(thread.try_into().unwrap_or(0)), status)),
+        }
+    }
+}
+
+/// Kills a child, unless its end has been reported: another process may have its number by then.
+pub(super) fn kill_child(child: Pid) {
+    let mut ignored = SignalInfo::default();
+    let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT | libc::__WALL;
+    // SAFETY: The first call writes one `siginfo_t`, which is the layout of `SignalInfo`. The second one uses no memory.
+    unsafe {
+        if syscall!(Sysno::waitid, libc::P_PID, child.as_raw(), &raw mut ignored, options, 0)
+            .is_ok()
+        {
+            _ = syscall!(Sysno::kill, child.as_raw(), libc::SIGKILL);
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+#[repr(u32)]
+pub(super) enum Until {
+    NextStop = libc::PTRACE_CONT,
+    EndOfCall = libc::PTRACE_SYSCALL,
+    NextInstruction = libc::PTRACE_SINGLESTEP,
+}
+
+/// Lets a stopped thread go on. If it has stopped for a signal, it gets `signal` instead, or none for 0.
+pub(super) fn resume(thread: Pid, until: Until, signal: c_int) -> Result<(), Errno> {
+    // SAFETY: These requests use no memory of this process.
+    unsafe { syscall!(Sysno::ptrace, until as c_uint, thread.as_raw(), 0, signal) }.map(drop)
+}
+
+pub(super) fn signal_info(thread: Pid) -> Result<SignalInfo, Errno> {
+    let mut info = SignalInfo::default();
+    // SAFETY: The call writes one `siginfo_t`.
+    unsafe { syscall!(Sysno::ptrace, libc::PTRACE_GETSIGINFO, thread.as_raw(), 0, &raw mut info) }?;
+    Ok(info)
+}
+
+pub(super) fn set_signal_info(thread: Pid, info: &SignalInfo) -> Result<(), Errno> {
+    let info = ptr::from_ref(info);
+    // SAFETY: The call reads one `siginfo_t`.
+    unsafe { syscall!(Sysno::ptrace, libc::PTRACE_SETSIGINFO, thread.as_raw(), 0, info) }.map(drop)
+}
+
+/// The steps of a new process before it runs its program. Each may be forbidden.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Preparation {
+    FixAddresses,
+    TrapTimeStamps,
+    Trace,
+    Execute,
+}
+
+/// Starts a program in a traced child, which stops before its first instruction and dies with this thread. Its only descriptor
+/// is 0, for `shared`. Its process group is its own, so that a terminal sends it no signals.
+pub(super) fn spawn(
+    program: BorrowedFd<'_>,
+    shared: BorrowedFd<'_>,
+    [arguments, environment]: [&[&CStr]; 2],
+    limits: &[(c_uint, u64)],
+) -> Result<Pid, (Preparation, Errno)> {
+    let pointers = |texts: &[&CStr]| {
+        let mut pointers = Vec::from_iter(texts.iter().map(|text| text.as_ptr()));
+        pointers.push(ptr::null());
+        pointers
+    };
+    let arguments = pointers(arguments);
+    let environment = pointers(environment);
+    let parent = std::process::id();
+    let prepare_and_execute = || -> Result<usize, (Preparation, Errno)> {
+        let during = |step| move |error| (step, error);
+        // SAFETY: The calls change only the child, which has its own descriptors. They read only the lists, which end with null,
+        // and values on its stack.
+        unsafe {
+            _ = syscall!(Sysno::prctl, libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+            if syscall!(Sysno::getppid) != Ok(parent as usize) {
+                return Err((Preparation::Execute, Errno::ESRCH));
+            }
+            _ = syscall!(Sysno::setpgid, 0, 0);
+            for (resource, limit) in limits {
+                _ = syscall!(Sysno::setrlimit, *resource, [*limit, *limit].as_ptr());
+            }
+            _ = syscall!(Sysno::dup2, shared.as_raw_fd(), 0);
+            _ = syscall!(Sysno::dup3, program.as_raw_fd(), 1, libc::O_CLOEXEC);
+            _ = syscall!(Sysno::close_range, 2, c_uint::MAX, 0);
+            _ = syscall!(Sysno::prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+            syscall!(Sysno::personality, libc::ADDR_NO_RANDOMIZE)
+                .map_err(during(Preparation::FixAddresses))?;
+            syscall!(Sysno::prctl, libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
+                .map_err(during(Preparation::TrapTimeStamps))?;
+            syscall!(Sysno::ptrace, libc::PTRACE_TRACEME, 0, 0, 0)
+                .map_err(during(Preparation::Trace))?;
+            // Linux stops the new program with this signal.
+            let trap: u64 = 1 << (libc::SIGTRAP - 1);
+            _ = syscall!(Sysno::rt_sigprocmask, libc::SIG_UNBLOCK, &raw const trap, 0, 8);
+            // A path would lie on the new stack, and its length would move all addresses there.
+            let empty = c"".as_ptr();
+            syscall!(
+                Sysno::execveat,
+                1,
+                empty,
+                arguments.as_ptr(),
+                environment.as_ptr(),
+                libc::AT_EMPTY_PATH
+            )
+            .map_err(during(Preparation::Execute))
+        }
+    };
+    let mut failure = None;
+    let child = Box::new(|| {
+        failure = prepare_and_execute().err();
+        1
+    });
+    let mut stack = vec![0; 64 << 10];
+    let all = u64::MAX;
+    let mut before = 0_u64;
+    // SAFETY: The child shares this memory, but this thread waits until it has ended or begun its program. It allocates
+    // nothing, its stack is far larger than it needs, and no handler can run in it. The masks have 8 bytes.
+    let started = unsafe {
+        _ = syscall!(Sysno::rt_sigprocmask, libc::SIG_SETMASK, &raw const all, &raw mut before, 8);
+        let flags = CloneFlags::CLONE_VM | CloneFlags::CLONE_VFORK;
+        let started = nix::sched::clone(child, &mut stack, flags, Some(libc::SIGCHLD));
+        _ = syscall!(Sysno::rt_sigprocmask, libc::SIG_SETMASK, &raw const before, 0, 8);
+        started
+    };
+    let child = started.map_err(|error| (Preparation::Execute, Errno::new(error as c_int)))?;
+    if let Some(failure) = failure {
+        _ = wait(child);
+        return Err(failure);
+    }
+    Ok(child)
+}
+
+/// Words of a file that traced processes map, too.
+pub(super) struct SharedWords(NonNull<c_void>);
+
+impl SharedWords {
+    const COUNT: usize = 3;
+    const BYTES: NonZeroUsize = NonZeroUsize::new(Self::COUNT * 8).unwrap();
+
+    /// The file must keep these bytes, or an access ends the process with `SIGBUS`.
+    pub(super) fn map(file: &File, offset: i64) -> nix::Result<Self> {
+        let protection = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
+        // SAFETY: Without an address, the mapping replaces nothing.
+        unsafe { mmap(None, Self::BYTES, protection, MapFlags::MAP_SHARED, file, offset) }.map(Self)
+    }
+
+    pub(super) const fn words(&self) -> &[AtomicU64; Self::COUNT] {
+        // SAFETY: The mapping is aligned, and lasts as long as `self`. Atomic words may have any value, and others may change them.
+        unsafe { self.0.cast().as_ref() }
+    }
+}
+
+impl Drop for SharedWords {
+    fn drop(&mut self) {
+        // SAFETY: No reference outlives `self`.
+        _ = unsafe { munmap(self.0, Self::BYTES.get()) };
+    }
+}
+
+// This code is only data here. It runs in traced programs.
+std::arch::global_asm!(
+    include_str!("vdso.s"),
+    CLOCK = const vdso::CLOCK_ADDRESS,
+    READING_NANOS = const vdso::READING_NANOS,
+    SLOT_BYTES = const vdso::SLOT_BYTES,
+    CODE_BYTES = const vdso::CODE_BYTES,
+    name = sym VDSO_CODE,
+    options(att_syntax),
+);
+
+// SAFETY: `vdso.s` defines this symbol with this size, in a section that never changes.
+unsafe extern "C" {
+    #[link_name = concat!("interregnum_vdso_", env!("CARGO_PKG_VERSION"))]
+    pub(super) safe static VDSO_CODE: [u8; vdso::CODE_BYTES];
+}
