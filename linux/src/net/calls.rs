@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 
 const MAX_SOCKETS: usize = 1 << 16;
 /// The default of `somaxconn`.
-const MAX_BACKLOG: usize = 4096;
+pub(crate) const MAX_BACKLOG: usize = 4096;
 
 impl Network {
     /// Does the work of `socket`, and returns a descriptor that has the bit [`SIMULATED`].
@@ -164,11 +164,39 @@ impl Network {
         }
     }
 
+    /// Does the work of `connect` with the family `AF_UNSPEC`: the socket forgets its peer.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the socket is not open.
+    pub fn dissolve(&mut self, descriptor: c_int) -> Result<(), Error> {
+        let socket = self.socket_mut(descriptor)?;
+        let Role::Udp(udp) = &mut socket.role else {
+            self.disconnect(descriptor);
+            return Ok(());
+        };
+        udp.peer = None;
+        self.release_chosen_address(descriptor);
+        let socket = self.socket_mut(descriptor)?;
+        if !socket.has_fixed_port {
+            socket.local.set_port(0);
+        }
+        Ok(())
+    }
+
     /// Resets the connections of a listener or a stream. The socket can then be used again.
     fn disconnect(&mut self, descriptor: c_int) {
         let Some(socket) = self.sockets.get_mut(&descriptor) else { return };
         let role = std::mem::replace(&mut socket.role, Role::UnusedTcp);
         socket.is_connecting = false;
+        self.release_chosen_address(descriptor);
+        self.close_connections(role, true);
+        self.changed.push_back(descriptor);
+    }
+
+    /// Gives up the parts of a socket's address that the program has not fixed.
+    fn release_chosen_address(&mut self, descriptor: c_int) {
+        let Some(socket) = self.sockets.get_mut(&descriptor) else { return };
         if !socket.has_fixed_ip {
             socket.local.set_ip(unspecified(socket.options.is_v6));
         }
@@ -176,8 +204,6 @@ impl Network {
             let port = socket.local.port();
             self.release_port(descriptor, port);
         }
-        self.close_connections(role, true);
-        self.changed.push_back(descriptor);
     }
 
     /// Does the work of `getsockname`.

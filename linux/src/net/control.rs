@@ -2,7 +2,7 @@
 
 use crate::net::Error;
 use crate::net::address::field;
-use crate::net::options::{Options, decode_number};
+use crate::net::options::{OptionName, Options, decode_number};
 use libc::*;
 use std::mem::offset_of;
 use std::net::IpAddr;
@@ -19,20 +19,15 @@ pub(crate) struct Sending {
 }
 
 impl Sending {
-    pub(crate) fn new(options: &Options, is_v4: bool, mut control: &[u8]) -> Result<Self, Error> {
+    pub(crate) fn new(options: &Options, is_v4: bool, control: &[u8]) -> Result<Self, Error> {
         let class = if is_v4 { (IPPROTO_IP, IP_TOS) } else { (IPPROTO_IPV6, IPV6_TCLASS) };
         let mut sending = Self {
             from: None,
             class: options.number(class).to_le_bytes()[0],
             segment_bytes: options.size((IPPROTO_UDP, UDP_SEGMENT)),
         };
-        while control.len() >= HEADER_BYTES {
-            let length = usize::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_len))?);
-            let level = c_int::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_level))?);
-            let kind = c_int::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_type))?);
-            let data = control.get(HEADER_BYTES..length).ok_or(EINVAL)?;
+        for ((level, kind), data) in decode_control(control)? {
             sending.apply(level, kind, data, is_v4)?;
-            control = control.get(length.next_multiple_of(ALIGNMENT)..).unwrap_or_default();
         }
         if sending.from.is_some_and(|ip| ip.is_unspecified()) {
             sending.from = None;
@@ -81,23 +76,41 @@ pub(crate) fn describe(options: &Options, to: IpAddr, class: u8) -> Vec<Vec<u8>>
             IpAddr::V4(ip) => ip.to_ipv6_mapped(),
             IpAddr::V6(ip) => ip,
         };
-        messages.push(encode(IPPROTO_IPV6, IPV6_PKTINFO, &[&ip.octets(), &interface]));
+        messages.push(encode_control(IPPROTO_IPV6, IPV6_PKTINFO, &[&ip.octets(), &interface]));
     }
     if let IpAddr::V4(ip) = to {
         if options.is_on((IPPROTO_IP, IP_PKTINFO)) {
             let fields: [&[u8]; 3] = [&interface, &ip.octets(), &ip.octets()];
-            messages.push(encode(IPPROTO_IP, IP_PKTINFO, &fields));
+            messages.push(encode_control(IPPROTO_IP, IP_PKTINFO, &fields));
         }
         if options.is_on((IPPROTO_IP, IP_RECVTOS)) {
-            messages.push(encode(IPPROTO_IP, IP_TOS, &[&[class]]));
+            messages.push(encode_control(IPPROTO_IP, IP_TOS, &[&[class]]));
         }
     } else if options.is_on((IPPROTO_IPV6, IPV6_RECVTCLASS)) {
-        messages.push(encode(IPPROTO_IPV6, IPV6_TCLASS, &[&c_int::from(class).to_ne_bytes()]));
+        messages.push(encode_control(
+            IPPROTO_IPV6,
+            IPV6_TCLASS,
+            &[&c_int::from(class).to_ne_bytes()],
+        ));
     }
     messages
 }
 
-fn encode(level: c_int, kind: c_int, fields: &[&[u8]]) -> Vec<u8> {
+/// Returns the level, the kind and the data of each message.
+pub(crate) fn decode_control(mut control: &[u8]) -> Result<Vec<(OptionName, &[u8])>, c_int> {
+    let mut messages = Vec::new();
+    while control.len() >= HEADER_BYTES {
+        let length = usize::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_len))?);
+        let level = c_int::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_level))?);
+        let kind = c_int::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_type))?);
+        messages.push(((level, kind), control.get(HEADER_BYTES..length).ok_or(EINVAL)?));
+        control = control.get(length.next_multiple_of(ALIGNMENT)..).unwrap_or_default();
+    }
+    Ok(messages)
+}
+
+/// Returns one message with its padding.
+pub(crate) fn encode_control(level: c_int, kind: c_int, fields: &[&[u8]]) -> Vec<u8> {
     let data = fields.concat();
     let length = HEADER_BYTES + data.len();
     let mut message = length.to_ne_bytes().to_vec();

@@ -49,3 +49,11 @@ pub use options::OptionName;
 pub use packet::{Id, Packet};
 pub use socket::Protocol;
 pub use transfer::{Inbound, Outbound};
+
+// Unix sockets have the same options and the same layout of control messages.
+#[cfg(target_arch = "x86_64")]
+pub(crate) use {
+    calls::MAX_BACKLOG,
+    control::{decode_control, encode_control},
+    options::Options,
+};

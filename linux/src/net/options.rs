@@ -3,6 +3,7 @@
 use crate::net::address::field;
 use crate::net::socket::{Protocol, Role};
 use crate::net::{Error, Network};
+use interregnum_core::Span;
 use libc::*;
 use std::collections::BTreeMap;
 
@@ -46,12 +47,15 @@ enum Form {
     },
     /// A structure of this size, which is all zeros by default.
     Structure(usize),
+    /// A `timeval`, where zero is the default and means never.
+    Timeout,
 }
 
 fn form_of(name: OptionName) -> Option<Form> {
     let number = |default, min, max| Form::Number { default, min, max };
     Some(match name {
         (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST | SO_OOBINLINE)
+        | (SOL_SOCKET, SO_PASSCRED)
         | (IPPROTO_TCP, TCP_NODELAY | TCP_CORK)
         | (IPPROTO_UDP, UDP_GRO)
         | (IPPROTO_IP, IP_PKTINFO | IP_RECVTOS | IP_FREEBIND | IP_TRANSPARENT)
@@ -61,7 +65,7 @@ fn form_of(name: OptionName) -> Option<Form> {
         (SOL_SOCKET, SO_SNDBUF) => Form::BufferSize { min: 4608 },
         (SOL_SOCKET, SO_RCVBUF) => Form::BufferSize { min: 2304 },
         (SOL_SOCKET, SO_LINGER) => Form::Structure(size_of::<linger>()),
-        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => Form::Structure(size_of::<timeval>()),
+        (SOL_SOCKET, SO_RCVTIMEO | SO_SNDTIMEO) => Form::Timeout,
         (SOL_SOCKET, SO_MARK | SO_PRIORITY) | (IPPROTO_IP, IP_TOS) => {
             number(0, c_int::MIN, c_int::MAX)
         }
@@ -88,6 +92,20 @@ pub(crate) fn decode_number(level: c_int, bytes: &[u8]) -> Result<c_int, c_int> 
         [byte] if level == IPPROTO_IP => Ok(c_int::from(*byte)),
         _ => field(bytes, 0).map(c_int::from_ne_bytes),
     }
+}
+
+/// Reads a `timeval`. Zero gives `None`, and a negative time allows no waiting.
+fn decode_timeout(bytes: &[u8]) -> Result<Option<Span>, c_int> {
+    let seconds = i64::from_ne_bytes(field(bytes, 0)?);
+    let micros = u64::from_ne_bytes(field(bytes, size_of::<time_t>())?);
+    if micros >= 1_000_000 {
+        return Err(EDOM);
+    }
+    Ok(match u64::try_from(seconds) {
+        Ok(0) if micros == 0 => None,
+        Ok(seconds) => Some(Span::secs(seconds) + Span::micros(micros)),
+        Err(_) => Some(Span::ZERO),
+    })
 }
 
 fn encode_number(number: c_int) -> Vec<u8> {
@@ -120,6 +138,12 @@ impl Options {
         self.number(name) != 0
     }
 
+    /// Returns the time of `SO_RCVTIMEO` or `SO_SNDTIMEO`, where `None` is never.
+    #[cfg(target_arch = "x86_64")]
+    pub(crate) fn timeout(&self, name: c_int) -> Option<Span> {
+        decode_timeout(self.values.get(&(SOL_SOCKET, name))?).ok()?
+    }
+
     /// Returns true if `SO_LINGER` is on with no time, so that a close resets the connection.
     pub(crate) fn closes_abruptly(&self) -> bool {
         let name = (SOL_SOCKET, SO_LINGER);
@@ -137,7 +161,7 @@ impl Options {
         }
     }
 
-    fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
+    pub(crate) fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
         let level = name.0;
         if !self.has_level(level) {
             return Err(ENOPROTOOPT.into());
@@ -165,12 +189,16 @@ impl Options {
                 encode_number(min.max(2 * wanted))
             }
             Some(Form::Structure(size)) => bytes.get(..size).ok_or(EINVAL)?.to_vec(),
+            Some(Form::Timeout) => {
+                decode_timeout(bytes)?;
+                bytes[..size_of::<timeval>()].to_vec()
+            }
         };
         self.values.insert(name, value);
         Ok(())
     }
 
-    fn value(&self, name: OptionName) -> Result<Vec<u8>, Error> {
+    pub(crate) fn value(&self, name: OptionName) -> Result<Vec<u8>, Error> {
         let (level, number) = name;
         if !self.has_level(level) {
             return Err(if self.is_v6 { ENOPROTOOPT } else { EOPNOTSUPP }.into());
@@ -180,6 +208,7 @@ impl Options {
         }
         match form_of(name) {
             Some(Form::Structure(size)) => Ok(vec![0; size]),
+            Some(Form::Timeout) => Ok(vec![0; size_of::<timeval>()]),
             Some(_) => Ok(encode_number(self.number(name))),
             None if name == BOUND_DEVICE => Ok(Vec::new()),
             None => Err(Error::Unsupported(format!(

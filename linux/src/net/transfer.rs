@@ -111,6 +111,19 @@ impl Network {
             Role::Udp(udp) => Ok(udp.queue.front().map_or(0, |(_, next)| next.bytes.0.len())),
         }
     }
+
+    /// Does the work of `SIOCOUTQ`: returns the number of written bytes that the other end has not acknowledged.
+    ///
+    /// # Errors
+    ///
+    /// Fails as on Linux.
+    pub fn unacknowledged_bytes(&self, descriptor: c_int) -> Result<usize, Error> {
+        match &self.socket(descriptor)?.role {
+            Role::UnusedTcp | Role::Udp(_) => Ok(0),
+            Role::Listener(_) => Err(EINVAL.into()),
+            Role::Stream(id) => Ok(self.connections[id].connection.unacknowledged_bytes()),
+        }
+    }
 }
 
 fn refuse_urgent_data(flags: c_int) -> Result<(), Error> {

@@ -228,6 +228,10 @@ impl Connection {
         self.incoming.readable.len()
     }
 
+    pub(crate) fn unacknowledged_bytes(&self) -> usize {
+        self.outgoing.held_bytes()
+    }
+
     /// Returns the number of bytes that a write can take.
     fn room(&self) -> usize {
         self.send_buffer_bytes.saturating_sub(self.outgoing.held_bytes())

@@ -1,0 +1,119 @@
+//! The calls that copy from one descriptor to another.
+
+use super::readiness::partial_result;
+use super::transfers::{CHUNK_BYTES, Envelope, MAX_FILE_BYTES};
+use super::{Object, ObjectId};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::sendfile, sendfile),
+    (Sysno::copy_file_range, copy_file_range),
+    // Linux says this about objects that cannot splice. Go and Rust then use `read` and `write`.
+    (Sysno::splice, |_, _| Err(EINVAL.into())),
+    (Sysno::tee, |_, _| Err(EINVAL.into())),
+    (Sysno::vmsplice, |_, _| Err(EINVAL.into())),
+];
+
+/// A file and a place in it.
+struct Cursor {
+    id: ObjectId,
+    /// The address of the program's offset, or 0 if the position of the file counts.
+    address: usize,
+    offset: u64,
+}
+
+impl Cursor {
+    fn new(kernel: &mut Kernel, call: &Call, id: ObjectId, address: usize) -> Outcome<Self> {
+        let mut offset = *position_of(kernel, id)?;
+        if address != 0 {
+            offset = u64::try_from(call.memory.read::<i64>(address)?).map_err(|_| EINVAL)?;
+        }
+        Ok(Self { id, address, offset })
+    }
+
+    fn advance(&mut self, kernel: &mut Kernel, call: &Call, count: usize) -> Outcome<()> {
+        self.offset += count as u64;
+        if self.address == 0 {
+            *position_of(kernel, self.id)? = self.offset;
+        }
+        Ok(call.memory.write_optional(self.address, &self.offset)?)
+    }
+}
+
+fn position_of(kernel: &mut Kernel, id: ObjectId) -> Outcome<&mut u64> {
+    match kernel.object_mut(id) {
+        _ => Err(EINVAL.into()),
+    }
+}
+
+fn require_access(kernel: &Kernel, input: ObjectId, output: ObjectId) -> Outcome<()> {
+    if kernel.description(input).is_readable() && kernel.description(output).is_writable() {
+        return Ok(());
+    }
+    Err(EBADF.into())
+}
+
+fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let output = kernel.object_of_call(call)?;
+    let input = kernel.object_id(call.process, call.int(1))?;
+    require_access(kernel, input, output)?;
+    let mut source = Cursor::new(kernel, call, input, call.word(2))?;
+    if kernel.description(output).flags & O_APPEND != 0 {
+        return Err(EINVAL.into());
+    }
+    if let Object::File(_) = kernel.object(output) {
+        let mut target = Cursor::new(kernel, call, output, 0)?;
+        return copy_between_files(kernel, call, &mut source, &mut target, call.word(3));
+    }
+    let length = call.word(3).min(MAX_FILE_BYTES);
+    while call.moved_bytes < length && !kernel.keeps_error_for_next_call(call, output) {
+        let room = CHUNK_BYTES.min(length - call.moved_bytes);
+        let bytes = match kernel.read_file(call, input, room, Some(source.offset)) {
+            Ok(bytes) if bytes.is_empty() => break,
+            Ok(bytes) => bytes,
+            Err(error) => return partial_result(call, error),
+        };
+        let count = match kernel.offer(call, output, &bytes, &Envelope::default()) {
+            Ok(count) => count,
+            Err(Stop::Code(EAGAIN)) => return kernel.wait_for_object(call, output, 0, SO_SNDTIMEO),
+            Err(error) => return partial_result(call, error),
+        };
+        source.advance(kernel, call, count)?;
+        call.moved_bytes += count;
+    }
+    Ok(call.moved_bytes)
+}
+
+fn copy_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let input = kernel.object_id(call.process, call.int(0))?;
+    let output = kernel.object_id(call.process, call.int(2))?;
+    if call.int(5) != 0 {
+        return Err(EINVAL.into());
+    }
+    let mut source = Cursor::new(kernel, call, input, call.word(1))?;
+    let mut target = Cursor::new(kernel, call, output, call.word(3))?;
+    require_access(kernel, input, output)?;
+    if kernel.description(output).flags & O_APPEND != 0 {
+        return Err(EBADF.into());
+    }
+    copy_between_files(kernel, call, &mut source, &mut target, call.word(4))
+}
+
+/// Moves the cursors only when the write is complete, so that an attempt after a sync has the same arguments.
+fn copy_between_files(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    source: &mut Cursor,
+    target: &mut Cursor,
+    length: usize,
+) -> Outcome {
+    let bytes =
+        kernel.read_file(call, source.id, length.min(MAX_FILE_BYTES), Some(source.offset))?;
+    let count = kernel.write_file(call, target.id, &bytes, Some(target.offset), 0)?;
+    source.advance(kernel, call, count)?;
+    target.advance(kernel, call, count)?;
+    Ok(count)
+}

@@ -1,0 +1,264 @@
+//! The descriptors of a process, and the calls that duplicate and close them.
+
+use super::{Object, ObjectId};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::tasks::Pid;
+use libc::*;
+use std::collections::{BTreeMap, BTreeSet};
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::close, close),
+    (Sysno::close_range, close_range),
+    (Sysno::dup, dup),
+    (Sysno::dup2, dup2),
+    (Sysno::dup3, dup3),
+];
+
+#[derive(Clone, Default)]
+pub(in crate::kernel) struct DescriptorTable {
+    open: BTreeMap<c_int, Descriptor>,
+    /// The number after the highest one that was ever open.
+    end: c_int,
+    /// The free numbers below `end`.
+    gaps: BTreeSet<c_int>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Descriptor {
+    pub(super) object: ObjectId,
+    pub(super) closes_on_exec: bool,
+}
+
+impl DescriptorTable {
+    fn first_free(&self, lowest: c_int) -> c_int {
+        self.gaps.range(lowest..).next().copied().unwrap_or(self.end.max(lowest))
+    }
+
+    fn insert(&mut self, number: c_int, descriptor: Descriptor) {
+        self.gaps.extend(self.end..number);
+        self.gaps.remove(&number);
+        self.end = self.end.max(number + 1);
+        self.open.insert(number, descriptor);
+    }
+
+    fn remove(&mut self, number: c_int) -> Option<Descriptor> {
+        let descriptor = self.open.remove(&number)?;
+        self.gaps.insert(number);
+        Some(descriptor)
+    }
+}
+
+impl Kernel {
+    /// Gives a new object the lowest free descriptor. `flags` are those of `open`, with `O_CLOEXEC`. If that fails, the object
+    /// is closed.
+    pub(in crate::kernel) fn install(
+        &mut self,
+        process: Pid,
+        object: Object,
+        flags: c_int,
+    ) -> Outcome {
+        let id = self.create_object(object, flags);
+        self.install_reference(process, id, flags)
+    }
+
+    /// Turns the reference to a new object into a descriptor, or else releases it.
+    pub(super) fn install_reference(
+        &mut self,
+        process: Pid,
+        id: ObjectId,
+        flags: c_int,
+    ) -> Outcome {
+        let result = match self.objects.require_room() {
+            Ok(()) => self.duplicate(process, id, flags & O_CLOEXEC != 0),
+            Err(error) => Err(error),
+        };
+        self.release_object(id);
+        result
+    }
+
+    /// Like [`Self::install_reference`] for two objects. The caller's array of two descriptors is at `address`.
+    pub(super) fn install_pair(
+        &mut self,
+        call: &Call,
+        pair: [ObjectId; 2],
+        flags: c_int,
+        address: usize,
+    ) -> Outcome {
+        let result = self.announce_pair(call, address);
+        if result.is_err() {
+            for id in pair {
+                self.release_object(id);
+            }
+            return result;
+        }
+        for id in pair {
+            self.install_reference(call.process, id, flags)?;
+        }
+        Ok(0)
+    }
+
+    fn announce_pair(&self, call: &Call, address: usize) -> Outcome {
+        self.objects.require_room()?;
+        let first = self.free_descriptor(call.process, 0)?;
+        let second = self.free_descriptor(call.process, first + 1)?;
+        call.memory.write(address, &[first, second])?;
+        Ok(0)
+    }
+
+    /// Fails with `EBADF` if the descriptor is not open.
+    pub(in crate::kernel) fn object_id(&self, process: Pid, number: c_int) -> Outcome<ObjectId> {
+        let descriptor = self.process(process).descriptors.open.get(&number).ok_or(EBADF)?;
+        Ok(descriptor.object)
+    }
+
+    pub(super) fn descriptor_mut(
+        &mut self,
+        process: Pid,
+        number: c_int,
+    ) -> Outcome<&mut Descriptor> {
+        Ok(self.process_mut(process).descriptors.open.get_mut(&number).ok_or(EBADF)?)
+    }
+
+    /// Gives an open object another descriptor, as `open` does for `/dev/stderr`.
+    pub(in crate::kernel) fn duplicate(
+        &mut self,
+        process: Pid,
+        id: ObjectId,
+        closes_on_exec: bool,
+    ) -> Outcome {
+        let number = self.free_descriptor(process, 0)?;
+        Ok(self.set_descriptor(process, number, Descriptor { object: id, closes_on_exec }))
+    }
+
+    /// Returns the first free descriptor from `lowest` on.
+    pub(super) fn free_descriptor(&self, process: Pid, lowest: c_int) -> Outcome<c_int> {
+        let number = self.process(process).descriptors.first_free(lowest);
+        if self.is_allowed_descriptor(process, number) { Ok(number) } else { Err(EMFILE.into()) }
+    }
+
+    pub(super) fn is_allowed_descriptor(&self, process: Pid, number: c_int) -> bool {
+        usize::try_from(number).is_ok_and(|number| number < self.process(process).max_descriptors())
+    }
+
+    /// Opens a descriptor, or replaces it. Returns its number as the result of a call.
+    pub(super) fn set_descriptor(&mut self, process: Pid, number: c_int, new: Descriptor) -> usize {
+        self.retain_object(new.object);
+        self.close_descriptor(process, number);
+        self.process_mut(process).descriptors.insert(number, new);
+        number.cast_unsigned() as usize
+    }
+
+    /// Returns the open descriptors in their order.
+    pub(in crate::kernel) fn open_descriptors(&self, process: Pid) -> Vec<c_int> {
+        self.process(process).descriptors.open.keys().copied().collect()
+    }
+
+    /// Returns the number after the highest descriptor that the process has ever had.
+    pub(super) fn end_of_descriptors(&self, process: Pid) -> c_int {
+        self.process(process).descriptors.end
+    }
+
+    /// Gives the first process an empty input and the console.
+    pub(in crate::kernel) fn open_standard_descriptors(&mut self, process: Pid) {
+        let [input, writer] = self.create_pipe(0);
+        let console = self.create_object(Object::Console, O_WRONLY);
+        for (number, object) in [(0, input), (1, console), (2, console)] {
+            self.set_descriptor(process, number, Descriptor { object, closes_on_exec: false });
+        }
+        for id in [input, writer, console] {
+            self.release_object(id);
+        }
+    }
+
+    /// Returns the descriptors for a child of this process.
+    pub(in crate::kernel) fn inherit_descriptors(&mut self, parent: Pid) -> DescriptorTable {
+        let table = self.process(parent).descriptors.clone();
+        for descriptor in table.open.values() {
+            self.retain_object(descriptor.object);
+        }
+        table
+    }
+
+    pub(in crate::kernel) fn close_on_exec(&mut self, process: Pid) {
+        for (number, descriptor) in self.process(process).descriptors.open.clone() {
+            if descriptor.closes_on_exec {
+                self.close_descriptor(process, number);
+            }
+        }
+    }
+
+    pub(in crate::kernel) fn close_all_descriptors(&mut self, process: Pid) {
+        for number in self.open_descriptors(process) {
+            self.close_descriptor(process, number);
+        }
+    }
+
+    /// Does nothing if the descriptor is not open.
+    fn close_descriptor(&mut self, process: Pid, number: c_int) {
+        let Some(descriptor) = self.process_mut(process).descriptors.remove(number) else { return };
+        if let Object::File(_) = self.object(descriptor.object) {
+            self.on_close_of_descriptor(process, descriptor.object);
+        }
+        self.release_object(descriptor.object);
+    }
+}
+
+fn close(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    kernel.object_id(call.process, call.int(0))?;
+    kernel.close_descriptor(call.process, call.int(0));
+    Ok(0)
+}
+
+fn close_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let first = call.unsigned(0);
+    let last = call.unsigned(1);
+    let flags = call.unsigned(2);
+    // All threads of a process share one table, so only a process with one thread can have a table to itself.
+    let is_alone = kernel.process(call.process).threads.len() == 1;
+    let known = CLOSE_RANGE_CLOEXEC | if is_alone { CLOSE_RANGE_UNSHARE } else { 0 };
+    if first > last || flags & !known != 0 {
+        return Err(EINVAL.into());
+    }
+    let first = c_int::try_from(first).unwrap_or(c_int::MAX);
+    let last = c_int::try_from(last).unwrap_or(c_int::MAX);
+    let open = kernel.process(call.process).descriptors.open.range(first..=last);
+    let numbers: Vec<c_int> = open.map(|(number, _)| *number).collect();
+    for number in numbers {
+        if flags & CLOSE_RANGE_CLOEXEC == 0 {
+            kernel.close_descriptor(call.process, number);
+        } else {
+            kernel.descriptor_mut(call.process, number)?.closes_on_exec = true;
+        }
+    }
+    Ok(0)
+}
+
+fn dup(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.object_id(call.process, call.int(0))?;
+    kernel.duplicate(call.process, id, false)
+}
+
+fn dup2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if call.int(0) == call.int(1) {
+        kernel.object_id(call.process, call.int(0))?;
+        return Ok(call.unsigned(0) as usize);
+    }
+    replace(kernel, call, false)
+}
+
+fn dup3(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if call.int(2) & !O_CLOEXEC != 0 || call.int(0) == call.int(1) {
+        return Err(EINVAL.into());
+    }
+    replace(kernel, call, call.int(2) != 0)
+}
+
+fn replace(kernel: &mut Kernel, call: &Call, closes_on_exec: bool) -> Outcome {
+    let object = kernel.object_id(call.process, call.int(0))?;
+    if !kernel.is_allowed_descriptor(call.process, call.int(1)) {
+        return Err(EBADF.into());
+    }
+    Ok(kernel.set_descriptor(call.process, call.int(1), Descriptor { object, closes_on_exec }))
+}

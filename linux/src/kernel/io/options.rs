@@ -1,0 +1,81 @@
+//! The options of sockets of all families.
+
+use super::{Object, ObjectId};
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::{Kernel, Output};
+use crate::net::Options;
+use crate::{Error, OptionName};
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] =
+    &[(Sysno::setsockopt, setsockopt), (Sysno::getsockopt, getsockopt)];
+
+/// No option that the simulation knows has a longer value.
+const MAX_VALUE_BYTES: usize = 256;
+
+/// A program that has set one of these would wait for messages that never come, or rely on encryption that does not happen.
+const REFUSED: [OptionName; 6] = [
+    (SOL_SOCKET, SO_ZEROCOPY),
+    (SOL_SOCKET, SO_TIMESTAMP),
+    (SOL_SOCKET, SO_TIMESTAMPNS),
+    (SOL_SOCKET, SO_TIMESTAMPING),
+    (IPPROTO_TCP, TCP_INQ),
+    (IPPROTO_TCP, TCP_ULP),
+];
+
+fn setsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.socket_of_call(call)?;
+    let name = (call.int(1), call.int(2));
+    let length = usize::try_from(call.int(4)).map_err(|_| EINVAL)?;
+    let value = call.memory.read_bytes(call.word(3), length.min(MAX_VALUE_BYTES))?;
+    let result = match kernel.object_mut(id) {
+        _ if REFUSED.contains(&name) => Err(ENOPROTOOPT.into()),
+        &mut Object::Internet(socket) => kernel.net.set_option(socket, name, &value),
+        Object::Unix(socket) if name.0 == SOL_SOCKET => socket.options.set(name, &value),
+        Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.options.set(name, &value),
+        Object::Netlink(_) => Err(ENOPROTOOPT.into()),
+        _ => Err(EOPNOTSUPP.into()),
+    };
+    kernel.without_unknown_option(result)?;
+    Ok(0)
+}
+
+fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.socket_of_call(call)?;
+    let name = (call.int(1), call.int(2));
+    let room = usize::try_from(call.memory.read::<c_int>(call.word(4))?).map_err(|_| EINVAL)?;
+    let result = match kernel.object_mut(id) {
+        &mut Object::Internet(socket) => kernel.net.option(socket, name),
+        Object::Unix(socket) if name.0 == SOL_SOCKET => socket.option(name),
+        Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.option(name),
+        Object::Netlink(_) => Err(ENOPROTOOPT.into()),
+        _ => Err(EOPNOTSUPP.into()),
+    };
+    let mut value = kernel.without_unknown_option(result)?;
+    value.truncate(room);
+    call.memory.write_bytes(call.word(3), &value)?;
+    call.memory.write(call.word(4), &u32::try_from(value.len()).unwrap_or(0))?;
+    Ok(0)
+}
+
+impl Kernel {
+    /// Returns `None` if the object is no socket.
+    pub(super) fn options_of(&self, id: ObjectId) -> Option<&Options> {
+        match self.object(id) {
+            Object::Internet(socket) => Some(&self.net.socket(*socket).ok()?.options),
+            Object::Unix(socket) => Some(&socket.options),
+            Object::Netlink(socket) => Some(&socket.options),
+            _ => None,
+        }
+    }
+
+    /// Answers for an option that is not simulated as a kernel that lacks it, because programs probe for options.
+    fn without_unknown_option<T>(&mut self, result: Result<T, Error>) -> Outcome<T> {
+        if let Err(Error::Unsupported(what)) = result {
+            self.outputs.push(Output::Note(format!("it {what}, and gets `ENOPROTOOPT`")));
+            return Err(ENOPROTOOPT.into());
+        }
+        Ok(result?)
+    }
+}

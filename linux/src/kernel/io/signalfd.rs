@@ -1,0 +1,89 @@
+//! `signalfd`, from which a thread reads its pending signals.
+
+use super::{Object, ObjectId};
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::tasks::{SignalInfo, SignalSet, Tid};
+use crate::kernel::{Kernel, USER};
+use libc::*;
+use std::mem::offset_of;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::signalfd, |kernel, call| signalfd(kernel, call, 0)),
+    (Sysno::signalfd4, |kernel, call| signalfd(kernel, call, call.int(3))),
+];
+
+const RECORD_BYTES: usize = size_of::<signalfd_siginfo>();
+const UNREADABLE_SIGNALS: u64 = 1 << (SIGKILL - 1) | 1 << (SIGSTOP - 1);
+
+fn signalfd(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
+    if call.word(2) != size_of::<u64>() {
+        return Err(EINVAL.into());
+    }
+    let wanted = SignalSet(call.memory.read::<u64>(call.word(1))? & !UNREADABLE_SIGNALS);
+    if flags & !(SFD_CLOEXEC | SFD_NONBLOCK) != 0 {
+        return Err(EINVAL.into());
+    }
+    if call.int(0) == -1 {
+        let id = kernel.create_object(Object::Signals(wanted), O_RDWR | flags);
+        kernel.objects.signal_readers.insert(id);
+        return kernel.install_reference(call.process, id, flags);
+    }
+    let id = kernel.object_id(call.process, call.int(0))?;
+    let Object::Signals(set) = kernel.object_mut(id) else { return Err(EINVAL.into()) };
+    *set = wanted;
+    kernel.notify(id, EPOLLIN);
+    Ok(call.unsigned(0) as usize)
+}
+
+impl Kernel {
+    /// Gives each `signalfd` an edge, because a signal has become pending. Processes can share one, so none has an owner. A thread
+    /// that looks sees only its own signals.
+    pub(in crate::kernel) fn notify_signal_descriptors(
+        &mut self,
+        _process: crate::kernel::tasks::Pid,
+    ) {
+        let readers: Vec<ObjectId> = self.objects.signal_readers.iter().copied().collect();
+        for id in readers {
+            self.notify(id, EPOLLIN);
+        }
+    }
+
+    pub(super) fn read_signals(
+        &mut self,
+        thread: Tid,
+        wanted: SignalSet,
+        room: usize,
+    ) -> Outcome<Vec<u8>> {
+        if room < RECORD_BYTES {
+            return Err(EINVAL.into());
+        }
+        let mut bytes = Vec::new();
+        while bytes.len() + RECORD_BYTES <= room
+            && let Some(info) = self.take_signal(thread, wanted)
+        {
+            bytes.extend(encode(info));
+        }
+        if bytes.is_empty() { Err(EAGAIN.into()) } else { Ok(bytes) }
+    }
+}
+
+fn encode(info: SignalInfo) -> [u8; RECORD_BYTES] {
+    let mut record = [0; RECORD_BYTES];
+    let mut put = |offset: usize, bytes: &[u8]| {
+        record[offset..offset + bytes.len()].copy_from_slice(bytes);
+    };
+    let value = info.value.to_le_bytes();
+    let short_value = &value[..size_of::<c_int>()];
+    put(offset_of!(signalfd_siginfo, ssi_signo), &info.signal.to_ne_bytes());
+    put(offset_of!(signalfd_siginfo, ssi_code), &info.code.to_ne_bytes());
+    put(offset_of!(signalfd_siginfo, ssi_pid), &info.sender.0.to_ne_bytes());
+    put(offset_of!(signalfd_siginfo, ssi_uid), &USER.to_ne_bytes());
+    if info.signal == SIGCHLD && info.code > 0 {
+        put(offset_of!(signalfd_siginfo, ssi_status), short_value);
+    } else {
+        put(offset_of!(signalfd_siginfo, ssi_int), short_value);
+        put(offset_of!(signalfd_siginfo, ssi_ptr), &value);
+    }
+    record
+}

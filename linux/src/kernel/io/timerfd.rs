@@ -1,0 +1,135 @@
+//! The timers of `timerfd`.
+
+use super::{Object, ObjectId};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::time::{self, Alarm, read_timespec};
+use interregnum_core::Span;
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::timerfd_create, timerfd_create),
+    (Sysno::timerfd_settime, timerfd_settime),
+    (Sysno::timerfd_gettime, timerfd_gettime),
+];
+
+#[derive(Clone, Copy)]
+pub(in crate::kernel) struct Timer {
+    /// The clock of absolute times.
+    clock: c_int,
+    /// The next expiry: a clock and its reading. Steps of the wall clock must not move a relative time, so that has another clock.
+    due: Option<(c_int, Span)>,
+    /// Zero if the timer expires only once.
+    interval: Span,
+    /// The expiries that no read has reported. While there are any, later ones are counted on demand and need no alarm.
+    expiry_count: u64,
+}
+
+impl Timer {
+    pub(super) const fn readiness(&self) -> c_int {
+        if self.expiry_count == 0 { 0 } else { EPOLLIN }
+    }
+}
+
+fn timerfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clock = call.int(0);
+    let flags = call.int(1);
+    let is_known_clock = matches!(clock, CLOCK_REALTIME | CLOCK_MONOTONIC | CLOCK_BOOTTIME);
+    if !is_known_clock || flags & !(TFD_CLOEXEC | TFD_NONBLOCK) != 0 {
+        return Err(EINVAL.into());
+    }
+    let timer = Timer { clock, due: None, interval: Span::ZERO, expiry_count: 0 };
+    kernel.install(call.process, Object::Timer(timer), O_RDWR | flags)
+}
+
+fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = call.int(1);
+    let interval = read_timespec(call.memory, call.word(2))?.ok_or(EFAULT)?;
+    let value = read_timespec(call.memory, call.word(2) + size_of::<timespec>())?.ok_or(EFAULT)?;
+    if flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) != 0 {
+        return Err(EINVAL.into());
+    }
+    let id = kernel.object_id(call.process, call.int(0))?;
+    let old_setting = kernel.setting_of_timer(id)?;
+    let clock = kernel.timer_mut(id)?.clock;
+    let due = if value == Span::ZERO {
+        None
+    } else if flags & TFD_TIMER_ABSTIME != 0 {
+        Some((clock, value))
+    } else {
+        Some((CLOCK_MONOTONIC, kernel.read_clock(CLOCK_MONOTONIC)? + value))
+    };
+    *kernel.timer_mut(id)? = Timer { clock, due, interval, expiry_count: 0 };
+    kernel.update_timer(id)?;
+    call.memory.write_optional(call.word(3), &old_setting)?;
+    Ok(0)
+}
+
+fn timerfd_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.object_id(call.process, call.int(0))?;
+    call.memory.write(call.word(1), &kernel.setting_of_timer(id)?)?;
+    Ok(0)
+}
+
+impl Kernel {
+    /// Handles an `Alarm::Object`.
+    pub(in crate::kernel) fn on_timer_of(&mut self, id: ObjectId) {
+        self.update_timer(id).expect("only an open timer with a known clock has an alarm");
+    }
+
+    pub(super) fn read_expiries(&mut self, id: ObjectId, room: usize) -> Outcome<Vec<u8>> {
+        if room < size_of::<u64>() {
+            return Err(EINVAL.into());
+        }
+        self.update_timer(id)?;
+        let count = std::mem::take(&mut self.timer_mut(id)?.expiry_count);
+        if count == 0 {
+            return Err(EAGAIN.into());
+        }
+        self.update_timer(id)?;
+        Ok(count.to_ne_bytes().to_vec())
+    }
+
+    pub(super) fn close_timer(&mut self, id: ObjectId) {
+        self.set_alarm(Alarm::Object(id), None);
+    }
+
+    fn timer_mut(&mut self, id: ObjectId) -> Outcome<&mut Timer> {
+        match self.object_mut(id) {
+            Object::Timer(timer) => Ok(timer),
+            _ => Err(EINVAL.into()),
+        }
+    }
+
+    /// Returns an `itimerspec`.
+    fn setting_of_timer(&mut self, id: ObjectId) -> Outcome<[[u64; 2]; 2]> {
+        let remaining = self.update_timer(id)?.unwrap_or(Span::ZERO);
+        Ok([time::timespec(self.timer_mut(id)?.interval), time::timespec(remaining)])
+    }
+
+    /// Counts the expiries until now, and sets the alarm. Returns the time until the next expiry.
+    fn update_timer(&mut self, id: ObjectId) -> Outcome<Option<Span>> {
+        let mut timer = *self.timer_mut(id)?;
+        let was_ready = timer.expiry_count > 0;
+        let mut remaining = None;
+        if let Some((clock, due)) = timer.due {
+            let now = self.read_clock(clock)?;
+            if now >= due {
+                let repeats = (now - due).as_nanos().checked_div(timer.interval.as_nanos());
+                let count = repeats.unwrap_or(0).saturating_add(1);
+                timer.expiry_count = timer.expiry_count.saturating_add(count);
+                timer.due = repeats.map(|_| (clock, due + timer.interval.times(count)));
+            }
+            remaining = timer.due.map(|(_, next)| next - now);
+        }
+        *self.timer_mut(id)? = timer;
+        let is_ready = timer.expiry_count > 0;
+        let alarm = if is_ready { None } else { remaining.map(|span| self.now().after(span)) };
+        self.set_alarm(Alarm::Object(id), alarm);
+        if is_ready && !was_ready {
+            self.notify(id, EPOLLIN);
+        }
+        Ok(remaining)
+    }
+}
