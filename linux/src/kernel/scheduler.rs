@@ -178,6 +178,8 @@ impl Kernel {
         self.list(description, &outcome);
         if !call.has_waited {
             self.spend_call_time();
+        } else if !matches!(outcome, Err(Stop::Wait(..))) {
+            self.release_object_of(id);
         }
         // A call can kill its own process.
         let Some(thread) = self.threads.get_mut(&id) else { return Ok(()) };
@@ -234,6 +236,7 @@ impl Kernel {
 
     fn interrupt(&mut self, call: &Call, restarts: bool) -> Result<(), Lost> {
         self.leave_futex(call.thread);
+        self.release_object_of(call.thread);
         let tracee = &mut self.thread_mut(call.thread).tracee;
         if call.moved_bytes > 0 {
             tracee.finish_call(Ok(call.moved_bytes));

@@ -179,6 +179,7 @@ impl Kernel {
 
     fn remove_thread(&mut self, id: Tid) -> Tracee {
         self.leave_futex(id);
+        self.release_object_of(id);
         self.release_robust_mutexes(id);
         self.unschedule(id);
         let thread = self.threads.remove(&id).expect("the thread exists");
