@@ -1,1 +1,164 @@
-//! Tests.
+//! Processes, threads, signals and clocks, and the limits of programs that misbehave.
+
+use crate::support::{failure_of, printed_by, same_as_on_linux};
+use std::collections::BTreeSet;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+#[test]
+fn clocks_and_sleeps_are_as_on_linux() {
+    same_as_on_linux("clocks");
+}
+
+#[test]
+fn facts_and_limits_are_as_on_linux() {
+    same_as_on_linux("computer");
+}
+
+#[test]
+fn futexes_are_as_on_linux() {
+    for probe in ["futexes", "locks", "shared-futex"] {
+        same_as_on_linux(probe);
+    }
+}
+
+#[test]
+fn processes_are_as_on_linux() {
+    for probe in ["children", "programs", "groups", "first-thread-ends"] {
+        same_as_on_linux(probe);
+    }
+}
+
+#[test]
+fn signals_are_as_on_linux() {
+    for probe in ["handlers", "masks", "interruptions", "timers", "faults"] {
+        same_as_on_linux(probe);
+    }
+}
+
+#[test]
+fn a_thread_that_spins_gives_way() {
+    same_as_on_linux("spins");
+}
+
+#[test]
+fn the_seed_decides_all_chances() {
+    let first = printed_by("chances", 1);
+    assert_eq!(first, printed_by("chances", 1));
+    let second = printed_by("chances", 2);
+    for start in ["hash", "canary"] {
+        let line = first.iter().find(|line| line.starts_with(start)).unwrap();
+        assert!(!second.contains(line), "{line}");
+    }
+}
+
+#[test]
+fn the_seed_chooses_the_order_of_threads() {
+    let orders = BTreeSet::from_iter((0..6).map(|seed| printed_by("race", seed)));
+    assert!(orders.len() > 3, "{orders:?}");
+    assert!(orders.contains(&printed_by("race", 0)));
+}
+
+#[test]
+fn a_program_that_polls_needs_ever_fewer_calls() {
+    let count: u32 = printed_by("polls", 0)[0].parse().unwrap();
+    assert!((10_000..30_000).contains(&count), "{count} calls in 200 ms");
+}
+
+#[test]
+fn a_program_sees_no_real_process() {
+    let lines = printed_by("signals-all", 0);
+    assert_eq!(lines[0], "0");
+    assert!(lines[1].contains("No such process"), "{lines:?}");
+}
+
+#[test]
+fn a_program_that_misbehaves_gets_a_clear_message() {
+    for (probe, words) in [
+        (
+            "unknown-call",
+            "runs `/program/probe`, which makes the system call `acct`, which is not simulated",
+        ),
+        ("loops", "repeats the same instructions without end"),
+        ("forks", "starts more than 256 processes"),
+        ("starts-threads", "starts more than 1024 threads"),
+    ] {
+        let message = failure_of(probe);
+        assert!(message.contains(words), "{message}");
+    }
+}
+
+#[test]
+fn a_call_of_32_bits_never_reaches_the_real_kernel() {
+    let message = failure_of("32-bits");
+    // Some kernels have no such calls, and raise a signal instead.
+    assert!(
+        message.contains("a system call of 32 bits") || message.contains("SIGSEGV"),
+        "{message}"
+    );
+}
+
+const INNER_PROBE: &str = "INTERREGNUM_TEST_PROBE";
+
+/// Runs a test again in a process of its own, with a probe for it.
+fn start_again(test: &str, probe: &str, step_seconds: &str) -> Child {
+    let mut command = Command::new(env::current_exe().unwrap());
+    command.args(["--exact", test, "--nocapture"]).env(INNER_PROBE, probe);
+    command.env("INTERREGNUM_STEP_SECONDS", step_seconds).stdout(Stdio::piped()).spawn().unwrap()
+}
+
+#[test]
+fn a_program_that_computes_without_end_meets_a_limit() {
+    if let Ok(probe) = env::var(INNER_PROBE) {
+        println!("{}", failure_of(&probe));
+    } else {
+        let inner = start_again(
+            "tasks::a_program_that_computes_without_end_meets_a_limit",
+            "computes",
+            "1",
+        );
+        let printed = String::from_utf8(inner.wait_with_output().unwrap().stdout).unwrap();
+        assert!(printed.contains("has computed for 1 s of processor time"), "{printed}");
+    }
+}
+
+/// Returns the state and the parent of a process.
+fn state_and_parent(id: &str) -> Option<(String, String)> {
+    let status = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+    let mut fields = status.rsplit_once(") ")?.1.split(' ');
+    Some((fields.next()?.to_owned(), fields.next()?.to_owned()))
+}
+
+fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_done() {
+        assert!(start.elapsed() < Duration::from_secs(30), "{what} takes too long");
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
+#[test]
+fn no_process_stays_when_the_test_is_killed() {
+    if let Ok(probe) = env::var(INNER_PROBE) {
+        failure_of(&probe);
+    } else {
+        let mut inner =
+            start_again("tasks::no_process_stays_when_the_test_is_killed", "stays", "30");
+        let mut children = Vec::new();
+        wait_until("the start of the program and its child", || {
+            let names = fs::read_dir("/proc").unwrap().map(|entry| entry.unwrap().file_name());
+            children = Vec::from_iter(names.filter_map(|name| name.into_string().ok()));
+            children.retain(|id| {
+                state_and_parent(id).is_some_and(|(_, parent)| parent == inner.id().to_string())
+            });
+            children.len() == 2
+        });
+        inner.kill().unwrap();
+        inner.wait().unwrap();
+        // Not every container has a process that collects orphans.
+        wait_until("their end", || {
+            children.iter().all(|id| state_and_parent(id).is_none_or(|(state, _)| state == "Z"))
+        });
+    }
+}

@@ -1,0 +1,98 @@
+//! Children, programs, scripts and groups.
+
+use super::{NOWHERE, in_child, show_change, sleep};
+use libc::*;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+pub(super) const PROBES: &[crate::Probe] =
+    &[("children", children), ("programs", programs), ("groups", groups)];
+
+fn pause_forever() -> i32 {
+    loop {
+        call!(SYS_pause);
+    }
+}
+
+fn children() {
+    let mut info: siginfo_t = unsafe { std::mem::zeroed() };
+    show!(SYS_wait4, -1, 0, 0, 0);
+    show!(SYS_wait4, -1, 0, 0x100, 0);
+    show!(SYS_waitid, P_ALL, 0, &mut info, 0, 0);
+    let parent = call!(SYS_getpid);
+    let child = in_child(|| if call!(SYS_getppid) == parent { 300 } else { 0 });
+    show!(SYS_waitid, P_PID, child, &mut info, WEXITED | WNOWAIT, 0);
+    println!("{} {} {}", unsafe { info.si_pid() } == child, info.si_code, unsafe {
+        info.si_status()
+    });
+    show!(SYS_kill, child, 0);
+    show_change(child, 0);
+    show!(SYS_kill, child, 0);
+
+    let child = in_child(pause_forever);
+    show!(SYS_wait4, child, 0, WNOHANG, 0);
+    show!(SYS_kill, child, SIGSTOP);
+    show_change(child, WUNTRACED);
+    show!(SYS_kill, child, SIGCONT);
+    show_change(child, WCONTINUED);
+    show!(SYS_kill, child, SIGTERM);
+    show_change(child, 0);
+    show_change(in_child(|| unsafe { (NOWHERE as *const i32).read_volatile() }), 0);
+    show_change(in_child(|| unsafe { abort() }), 0);
+
+    unsafe { signal(SIGCHLD, SIG_IGN) };
+    in_child(|| 0);
+    show!(SYS_wait4, -1, 0, 0, 0);
+}
+
+fn write_executable(path: &str, text: &str) {
+    std::fs::write(path, text).unwrap();
+    std::fs::set_permissions(path, PermissionsExt::from_mode(0o755)).unwrap();
+}
+
+fn programs() {
+    let no_texts = [0_usize];
+    write_executable("text", "no program");
+    write_executable("lonely", "#!/no/such/interpreter\n");
+    write_executable("loop", "#!./loop\n");
+    std::fs::write("data", "#!/bin/sh\n").unwrap();
+    for path in [c"missing", c"", c".", c"text", c"lonely", c"loop", c"data"] {
+        show!(SYS_execve, path, &[path.as_ptr().addr(), 0], &no_texts);
+    }
+    show!(SYS_execve, c"/bin/sh", NOWHERE, &no_texts);
+
+    write_executable(
+        "script",
+        "#! /bin/sh -e \necho \"$0 $1 $WORD\" | tr a-z A-Z\nsleep 0.01 & wait\nexit 7\n",
+    );
+    println!("{:?}", Command::new("./script").arg("one").env("WORD", "two").output());
+    println!("{:?}", Command::new("./missing").output().map_err(|error| error.kind()));
+    // A thread other than the first begins a program.
+    let child = in_child(|| {
+        std::thread::spawn(|| Command::new("/bin/sh").args(["-c", "exit 9"]).exec());
+        pause_forever()
+    });
+    show_change(child, 0);
+}
+
+fn groups() {
+    show!(SYS_getpgid, -5);
+    show!(SYS_setpgid, 0, -1);
+    let leader = in_child(pause_forever);
+    let member = in_child(pause_forever);
+    show!(SYS_setpgid, leader, 0);
+    show!(SYS_setpgid, member, leader);
+    println!("{}", call!(SYS_getpgid, member) == leader.into());
+    show!(SYS_kill, -leader, SIGKILL);
+    show_change(leader, 0);
+    show_change(member, 0);
+    let daemon = in_child(|| {
+        println!("{}", call!(SYS_setsid) == call!(SYS_getsid, 0));
+        show!(SYS_setsid);
+        show!(SYS_setpgid, 0, 0);
+        sleep(1);
+        0
+    });
+    show_change(daemon, 0);
+}
