@@ -33,7 +33,7 @@ const LAYERS: [(&str, &[&str]); 14] = [
             "interregnum-assertions",
         ],
     ),
-    ("interregnum-linux", &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-linux", &["interregnum-testkit", "interregnum-sim", "interregnum-core"]),
     (
         "interregnum-testkit",
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],

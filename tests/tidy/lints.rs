@@ -23,12 +23,19 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let inherited = Value::Table(toml::toml! { workspace = true });
     let mut with_unsafe = shared.clone();
     with_unsafe["rust"]["unsafe_code"] = "deny".into();
-    let may_be_unsafe = ["tokio/src/c_library/mod.rs", "tokio/tests/programs/escapes.rs"];
-    let others = rust_files_under("tokio").filter(|file| !may_be_unsafe.contains(&&*file.path));
+    let crates_with_unsafe = ["linux/Cargo.toml", "linux/tests/Cargo.toml", "tokio/Cargo.toml"];
+    let may_be_unsafe = [
+        "linux/src/tracer/raw.rs",
+        "linux/tests/probe/main.rs",
+        "tokio/src/c_library/mod.rs",
+        "tokio/tests/programs/escapes.rs",
+    ];
+    let candidates = rust_files_under("linux").chain(rust_files_under("tokio"));
+    let others = candidates.filter(|file| !may_be_unsafe.contains(&&*file.path));
     let mut problems = search(others, |line| has_word(line, "unsafe_code"));
     for File { path, .. } in files().iter().filter(|file| file.path.ends_with("Cargo.toml")) {
         let manifest = table(path);
-        let wanted = if path == "tokio/Cargo.toml" { &with_unsafe } else { &inherited };
+        let wanted = if crates_with_unsafe.contains(&&**path) { &with_unsafe } else { &inherited };
         if manifest.contains_key("package") && manifest.get("lints") != Some(wanted) {
             problems.push(format!("{path}: `[lints]` must be {wanted:?}"));
         }

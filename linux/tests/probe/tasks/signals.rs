@@ -127,7 +127,7 @@ fn interruptions() {
     });
     show!(SYS_read, pipe[0], &mut byte, 1);
     show_change(child, 0);
-    set_timer(50);
+    set_timer(500);
     sleep(10);
     set_timer(0);
 }
