@@ -20,6 +20,7 @@ use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, as_hex};
 use interregnum_sim::run::stored_text::{STOPPED_AT_BUDGET, node_number};
+use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::scenario::Scenario;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -167,10 +168,12 @@ impl Explanation {
     ) -> (Self, Vec<&'t TraceLine>) {
         let mut explanation = Self { seed: outcome.seed, ..Self::default() };
         let Some(violation) = &outcome.violation else { return (explanation, Vec::new()) };
+        let (what, printed) =
+            violation.what.split_once(LAST_LINES).unwrap_or((&violation.what, ""));
         let steps = Steps::of(trace);
         let latest_evidence =
             violation.evidence.iter().rev().take(2).map(|evidence| &*evidence.what);
-        let texts: Vec<_> = std::iter::once(&*violation.what).chain(latest_evidence).collect();
+        let texts: Vec<_> = std::iter::once(what).chain(latest_evidence).collect();
         let names = texts.iter().flat_map(|text| names_in(text)).collect();
         let narrator = Narrator { steps: &steps, names };
         let is_stall = outcome.observed == Observed::Stalled;
@@ -195,10 +198,11 @@ impl Explanation {
         let chosen = select(&steps, &origin);
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
-        explanation.sentence = sentence(&violation.what, &narrator.names);
+        explanation.sentence = sentence(what, &narrator.names);
         let faults = violation.faults.iter().map(|fault| sentence(fault, &narrator.names));
         explanation.faults = last_lines(faults.collect(), faults::MAX_FAULTS, "earlier fault");
         explanation.leads = evidence.rest(&chosen, MAX_LEADS);
+        explanation.leads.extend(printed.lines().skip(1).map(str::to_owned));
         let states = stall.iter().flat_map(|stall| narrator.standstill(outcome, violation, stall));
         explanation.leads.extend(states.map(|state| round_times(&state)));
         let panicked = failing.filter(|_| matches!(outcome.observed, Observed::Panicked(_)));

@@ -54,6 +54,10 @@ fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> Str
         .and_then(|loss| Some((loss.only.as_ref()?.class.as_deref()?, loss.ratio)));
     let what = match change {
         None if let Some(words) = describe_socket_fault(fault, whom) => words,
+        None if fault.is_sigterm() => {
+            let length = fault.lasts.map(|time| format!(", for {time}")).unwrap_or_default();
+            format!("SIGTERM on {whom}{length}")
+        }
         None if let Some((class, ratio)) =
             class.filter(|it| store::faults::ALL.contains(&it.0)) =>
         {

@@ -157,10 +157,10 @@ impl<'s, 't> Search<'s, 't> {
         // A new leader may lack what the former one told its clients.
         let mut latest_claims = BTreeMap::new();
         let is_new_claim = |index: &usize| {
-            let claim = all[*index]
-                .lines
-                .iter()
-                .find(|line| line.kind == Kind::Fact && line.logged().is_none());
+            let claim = all[*index].lines.iter().find(|line| {
+                let is_output = line.logged().or(line.program_action()).is_some();
+                line.kind == Kind::Fact && !is_output && !line.is_silent()
+            });
             claim.map(|line| variants(&line.what).next()).is_some_and(|claim| {
                 latest_claims.insert(all[*index].actor(), claim) != Some(claim)
             })

@@ -87,7 +87,10 @@ impl<'t> TraceStep<'t> {
 
     pub(super) fn changes_state(&self) -> bool {
         let is_new = |after: &StepEnd| self.before.is_none_or(|before| before.state != after.state);
-        self.after.is_some_and(is_new) || self.has(Kind::Written) || self.notes().next().is_some()
+        self.after.is_some_and(is_new)
+            || self.has(Kind::Written)
+            || self.notes().next().is_some()
+            || self.lines.iter().any(|line| line.program_action().is_some())
     }
 
     /// Returns true if a fault has caused the step, or a process has ended.

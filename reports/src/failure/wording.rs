@@ -52,6 +52,16 @@ fn is_sync(line: &&TracedEvent) -> bool {
     line.detail == Some(Detail::Disk(DiskResult::Synced))
 }
 
+/// Cuts the middle out of a long action of a real program. A printed line often begins with a time, and ends with its message.
+fn shortened_action(action: &str, max_chars: usize) -> String {
+    let mut characters = Vec::from_iter(action.chars().map(printable));
+    if characters.len() > max_chars {
+        let cut = max_chars / 4..characters.len() - max_chars * 3 / 4;
+        characters.splice(cut, ['…']);
+    }
+    characters.into_iter().collect()
+}
+
 impl Narrator<'_, '_> {
     pub(super) fn value(&self, text: &str) -> String {
         abridged(text, MAX_VALUE_CHARS, &self.names)
@@ -168,7 +178,8 @@ impl Narrator<'_, '_> {
     }
 
     pub(super) fn timer(&self, name: &str, left_ns: u64) -> String {
-        let name = if name == "()" { "its timer".to_owned() } else { self.value(name) };
+        let name =
+            if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) };
         format!("{name} for {}", Span::nanos(left_ns))
     }
 
@@ -190,7 +201,7 @@ impl Narrator<'_, '_> {
             }
             (Kind::Damaged, _) => return ("its disk is damaged at".into(), short(&line.what)),
             (Kind::Delivered | Kind::Noticed, _) => format!("gets {value} from {peer}"),
-            (Kind::Fired, _) if value == "()" => "its timer fires".to_owned(),
+            (Kind::Fired, _) if value == "()" || value.is_empty() => "its timer fires".to_owned(),
             (Kind::Fired, _) => format!("timer {value} fires"),
             (Kind::Called, _) => format!("{} calls {value}", client(line)),
             (Kind::Asked, _) => format!("calls {value} (has not arrived)"),
@@ -201,6 +212,9 @@ impl Narrator<'_, '_> {
             (_, Some(Detail::Disk(DiskResult::Read))) => format!("the read of {value} ends"),
             (Kind::DiskDone, _) => format!("the disk reports {}", short(&line.what)),
             (Kind::Misread, _) => format!("misreads {value}"),
+            (Kind::Fact, _) if let Some(action) = line.program_action() => {
+                shortened_action(action, max_chars)
+            }
             (Kind::Fact, _) => line
                 .logged()
                 .map_or(format!("claims {value}"), |it| format!("logs `{}`", short(it))),

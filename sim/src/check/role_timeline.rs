@@ -3,16 +3,18 @@
 use super::{Check, CopyableCheck, PropertyCounts, Report, RoleLane, View};
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
+use std::fmt::{self, Debug};
+use std::marker::PhantomData;
 
 /// Follows which process has a role.
 ///
 /// ```text
 /// Box::new(RoleTimeline::new("leader", |node: &Node| node.is_leader()))
 /// ```
-#[derive(Debug)]
-pub struct RoleTimeline<M> {
+pub struct RoleTimeline<M, F = fn(&M) -> bool> {
     lane: RoleLane,
-    has_role: fn(&M) -> bool,
+    has_role: F,
+    machine: PhantomData<fn(&M)>,
     /// The processes that have the role. A former leader may not know yet that it was replaced.
     holders: Vec<ProcessId>,
 }
@@ -21,23 +23,44 @@ impl<M: Machine> RoleTimeline<M> {
     /// Creates the timeline of the role `name`. `has_role` returns true for a process that believes that it has the role.
     #[must_use]
     pub fn new(name: &str, has_role: fn(&M) -> bool) -> Self {
-        Self { lane: RoleLane::new(name, "led"), has_role, holders: Vec::new() }
+        Self::with_closure(name, has_role)
     }
 }
 
-impl<M> Clone for RoleTimeline<M> {
+impl<M: Machine, F: Fn(&M) -> bool> RoleTimeline<M, F> {
+    /// Like [`RoleTimeline::new`], for a closure that captures values.
+    #[must_use]
+    pub fn with_closure(name: &str, has_role: F) -> Self {
+        let lane = RoleLane::new(name, "led");
+        Self { lane, has_role, machine: PhantomData, holders: Vec::new() }
+    }
+}
+
+impl<M, F: Clone> Clone for RoleTimeline<M, F> {
     fn clone(&self) -> Self {
-        let Self { lane, has_role, holders } = self;
-        Self { lane: lane.clone(), has_role: *has_role, holders: holders.clone() }
+        Self {
+            lane: self.lane.clone(),
+            has_role: self.has_role.clone(),
+            machine: PhantomData,
+            holders: self.holders.clone(),
+        }
+    }
+}
+
+impl<M, F> Debug for RoleTimeline<M, F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RoleTimeline").field("lane", &self.lane).finish_non_exhaustive()
     }
 }
 
 /// The timeline has no effect on verdicts, so it tells no states of a search apart.
-impl<M> StableHash for RoleTimeline<M> {
+impl<M, F> StableHash for RoleTimeline<M, F> {
     fn fold(&self, _: &mut FingerprintHasher) {}
 }
 
-impl<M: Machine> Check<M> for RoleTimeline<M> {
+impl<M: Machine, F: Fn(&M) -> bool + Clone + Send + Sync + 'static> Check<M>
+    for RoleTimeline<M, F>
+{
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
         Some(self)
     }

@@ -195,7 +195,12 @@ impl<S: System> SystemScenario<S> {
             return self.run_here(seed, fork, recorder, monitor);
         };
         let mut result = None;
-        let rehearse = || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
+        let unrecorded = || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
+        let rehearse = || match self.system.real_programs() {
+            // The run itself is refused again, and only that one prints and saves the logs.
+            Some(_) => drop(catch_unwind(AssertUnwindSafe(unrecorded))),
+            None => unrecorded(),
+        };
         let run = || result = Some(self.run_here(seed, fork, recorder.take(), monitor));
         system.isolate(seed, &rehearse, &mut as_silent_as_here(run));
         result.expect("`isolate` makes the run")

@@ -44,7 +44,9 @@ use crate::check::common::PANIC;
 use crate::check::{Check, Failure};
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Client;
-use crate::cluster::{ArrivedReply, Cluster, Connections, Driver as _, HostBug, PlantedHostBug};
+use crate::cluster::{
+    ArrivedReply, Cluster, Connections, Driver as _, HostBug, PlantedHostBug, RealPrograms,
+};
 use crate::run::latency::{Answer, shortest_outage_in};
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::observers::Observers;
@@ -68,6 +70,9 @@ const MAX_IN_FLIGHT: usize = 1 << 20;
 
 /// The number of events between two checks for cancellation.
 const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
+
+/// The time between two looks at real programs that are not ready yet.
+const READINESS_INTERVAL: Span = Span::millis(10);
 
 /// The state of one run.
 struct Run<'r, S: System> {
@@ -93,6 +98,8 @@ struct Run<'r, S: System> {
     is_workload_running: bool,
     /// The seed that replaces `seed` at [`ScheduledEvent::Reseed`].
     later_seed: u64,
+    /// `None` unless the run saves the logs and files of real programs.
+    evidence_collector: Option<&'r dyn RealPrograms<S::Process>>,
 }
 
 /// Runs `setup` with `seed` until the run ends or `monitor` cancels it. If there is a `recorder`, it receives the
@@ -111,6 +118,12 @@ pub(crate) fn run<'r, S: System>(
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
+    let folder = recorder.as_ref().and_then(|recorder| recorder.evidence_folder());
+    let mut collector = None;
+    if let (Some(programs), Some(folder)) = (system.real_programs(), folder) {
+        programs.collect_evidence(folder);
+        collector = Some(programs);
+    }
     let mut run = match Run::new(system, setup, seed, recorder, monitor) {
         Ok(run) => run,
         // `prepare` has already deployed this scenario without mistakes, so a second attempt fails only if the system
@@ -121,6 +134,7 @@ pub(crate) fn run<'r, S: System>(
         run.later_seed = later_seed;
         run.timeline.schedule(from, ScheduledEvent::Reseed);
     }
+    run.evidence_collector = collector;
     run.run_with(Run::run_events)
 }
 
@@ -220,6 +234,7 @@ impl<'r, S: System> Run<'r, S> {
             monitor,
             is_workload_running: false,
             later_seed: seed,
+            evidence_collector: None,
         })
     }
 
@@ -229,24 +244,23 @@ impl<'r, S: System> Run<'r, S> {
         run_events: impl FnOnce(&mut Self) -> Result<Observed, Cancelled>,
     ) -> Result<Outcome, Cancelled> {
         let result = catch_unwind(AssertUnwindSafe(|| run_events(&mut self)));
+        if let Some(programs) = self.evidence_collector {
+            programs.end_run(&self.cluster.disks_of_stopped_nodes());
+        }
         let observed = result.unwrap_or_else(|panic| Ok(self.handle_panic(panic)))?;
         Ok(self.outcome(observed))
     }
 
     /// Handles events in the order of their times until the calm phase is over, a property fails or a limit is reached.
     fn run_events(&mut self) -> Result<Observed, Cancelled> {
-        // A fault can wait for a change that has the same time, or aim at its nodes.
-        let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
-        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
-        for (fault_index, planned) in faults {
-            let begins_at = TrueTime::ZERO.after(planned.fault.at.0);
-            if begins_at < self.plan.calm_at {
-                self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));
-            }
+        if self.system.real_programs().is_some() {
+            self.cluster.start_cluster(&mut self.timeline);
+            self.await_programs();
+        } else {
+            self.schedule_plan();
+            self.cluster.start_cluster(&mut self.timeline);
+            self.with_clients(|workload, context| workload.begin(context));
         }
-        self.timeline.schedule(self.plan.calm_at, ScheduledEvent::Calm);
-        self.cluster.start_cluster(&mut self.timeline);
-        self.with_clients(|workload, context| workload.begin(context));
         let mut events_left = self.setup.scenario.max_events;
         while let Some(event) = self.timeline.next_event() {
             if self.timeline.observers.failure.is_some() {
@@ -284,6 +298,38 @@ impl<'r, S: System> Run<'r, S> {
             Some((failure, _)) if failure.is_liveness_failure() => Observed::Stalled,
             Some(_) => Observed::Violated,
         })
+    }
+
+    /// Schedules the faults and the calm phase. Their times count from now.
+    fn schedule_plan(&mut self) {
+        let start = self.timeline.time();
+        self.plan.starts_at = start;
+        self.plan.calm_at = start.after(self.plan.calm_at.since(TrueTime::ZERO));
+        if let Some(links) = &mut self.timeline.ordered_links {
+            links.calm_at = self.plan.calm_at;
+        }
+        // A fault can wait for a change that has the same time, or aim at its nodes.
+        let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
+        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
+        for (fault_index, planned) in faults {
+            let begins_at = start.after(planned.fault.at.0);
+            if begins_at < self.plan.calm_at {
+                self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));
+            }
+        }
+        self.timeline.schedule(self.plan.calm_at, ScheduledEvent::Calm);
+    }
+
+    /// Begins the faults and the clients if all real programs are ready, and otherwise looks again later.
+    #[cold]
+    fn await_programs(&mut self) {
+        if self.system.real_programs().is_none_or(|programs| programs.are_ready()) {
+            self.schedule_plan();
+            self.with_clients(|workload, context| workload.begin(context));
+        } else {
+            let next = self.timeline.time().after(READINESS_INTERVAL);
+            self.timeline.schedule(next, ScheduledEvent::AwaitPrograms);
+        }
     }
 
     /// Handles reached seams and power failures in the middle of a step. They concern the whole run, so the cluster
@@ -387,6 +433,7 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::Calm => self.begin_calm_phase(),
             ScheduledEvent::End => {}
             ScheduledEvent::Reseed => self.reseed(),
+            ScheduledEvent::AwaitPrograms => self.await_programs(),
         }
     }
 

@@ -16,6 +16,7 @@ use interregnum_core::{CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, V
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
+use std::path::Path;
 
 /// Receives the lines of a trace. Any `FnMut(TraceLine)` is a recorder that takes all lines.
 #[expect(unused_variables, reason = "default methods name their parameters")]
@@ -67,6 +68,11 @@ pub trait Recorder: Send {
 
     /// Takes the result of a step or a start. A process that has stopped in its step has none.
     fn take_step_end(&mut self, end: StepEnd) {}
+
+    /// Returns a folder if the run must save the logs and files of its real programs there.
+    fn evidence_folder(&self) -> Option<&Path> {
+        None
+    }
 
     /// Takes the events that the evidence of the failure names, in the order of the evidence.
     fn take_evidence(&mut self, events: &[Option<EventName>]) {}

@@ -6,6 +6,9 @@ use crate::scenario::{Fault, MemberChange};
 use interregnum_core::CallId;
 use std::ops::{Deref, Range};
 
+/// In the description of a failure, these words come before lines that a program has printed. Reports show those unchanged.
+pub const LAST_LINES: &str = "; its last lines:";
+
 /// A line of a trace, with the facts from which its text was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -34,10 +37,18 @@ impl TracedEvent {
         self.text.what.get(self.value.clone()).unwrap_or_default()
     }
 
-    /// Returns true for a message that prints as nothing, such as an acknowledgement of TCP. Readers need not see it.
+    /// Returns true for a message, timer or fact that prints as nothing, such as an acknowledgement of TCP. Readers need not
+    /// see it.
     #[must_use]
     pub fn is_silent(&self) -> bool {
-        matches!(self.kind, EventKind::Sent | EventKind::Delivered) && self.value.is_empty()
+        use EventKind::{Delivered, Fact, Fired, Sent};
+        matches!(self.kind, Sent | Delivered | Fired | Fact) && self.value.is_empty()
+    }
+
+    /// If this fact tells what a real program has done, and is no claim, returns words such as "exits with status 1".
+    #[must_use]
+    pub fn program_action(&self) -> Option<&str> {
+        if self.kind == EventKind::Fact { self.value().strip_prefix("program ") } else { None }
     }
 
     /// Returns the call that the event makes or answers.

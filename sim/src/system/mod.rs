@@ -19,7 +19,7 @@ mod workload;
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
 use crate::cluster::event::Event;
-use crate::cluster::{ConnectionNews, Deployment, OperatingSystem, Readiness};
+use crate::cluster::{ConnectionNews, Deployment, OperatingSystem, Readiness, RealPrograms};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
@@ -180,6 +180,16 @@ pub trait System: Send + Sync + 'static {
         &self,
     ) -> Option<Arc<dyn OperatingSystem<<Self::Process as Machine>::Message>>> {
         None
+    }
+
+    /// Returns the real programs that some machines stand for. They need [`Self::operating_system`], too.
+    fn real_programs(&self) -> Option<&dyn RealPrograms<Self::Process>> {
+        None
+    }
+
+    /// Returns the nodes of [`Self::real_programs`]. If there are any, random faults suit timeouts of about a second.
+    fn program_nodes(&self, setup: &Setup<'_, Self>) -> NodeSet {
+        NodeSet::EMPTY
     }
 
     /// Returns the correct time of wall clocks at the start of a run. `None` stands for 14 November 2023, 22:13:20 UTC.

@@ -1,5 +1,6 @@
 //! Faults of processes, and power failures of nodes.
 
+use super::Fault;
 use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -42,4 +43,22 @@ pub struct Pause {
     /// that time has passed. The fault then hits whole nodes.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub clock_stops: bool,
+}
+
+impl Fault {
+    /// The class of [`Self::sigterm`]. In a scenario, that fault is a `loss` that has this text in `only.class`.
+    pub const SIGTERM: &str = "sigterm";
+
+    /// Returns a fault that sends `SIGTERM` to the real programs of `target`, and `SIGKILL` to those that still run ten seconds
+    /// later. A program starts again when it has ended and the fault is over.
+    #[must_use]
+    pub fn sigterm(target: Target) -> Self {
+        Self::of_class(Self::SIGTERM, target, 100)
+    }
+
+    /// Returns true for a fault of [`Self::sigterm`].
+    #[must_use]
+    pub fn is_sigterm(&self) -> bool {
+        self.class_of_loss() == Some(Self::SIGTERM)
+    }
 }

@@ -40,16 +40,24 @@ impl SocketFault {
     /// connections, the starts of a node, or the calls of `accept`.
     #[must_use]
     pub fn on(self, target: Target, percent: u32) -> Fault {
-        let mut fault = Fault::loss(target, percent);
-        if let Some(loss) = &mut fault.loss {
-            let class = Some(self.class().to_owned());
-            loss.only = Some(MessageFilter { class, ..MessageFilter::default() });
-        }
-        fault
+        Fault::of_class(self.class(), target, percent)
     }
 }
 
 impl Fault {
+    pub(super) fn of_class(class: &str, target: Target, percent: u32) -> Self {
+        let mut fault = Self::loss(target, percent);
+        if let Some(loss) = &mut fault.loss {
+            let class = Some(class.to_owned());
+            loss.only = Some(MessageFilter { class, ..MessageFilter::default() });
+        }
+        fault
+    }
+
+    pub(super) fn class_of_loss(&self) -> Option<&str> {
+        self.loss.as_ref()?.only.as_ref()?.class.as_deref()
+    }
+
     /// Returns a fault that resets each TCP connection of `target` on which a packet arrives while the fault lasts.
     #[must_use]
     pub fn tcp_reset(target: Target) -> Self {
@@ -72,16 +80,16 @@ impl Fault {
     /// Returns the fault of sockets that this `loss` stands for.
     #[must_use]
     pub fn socket_fault(&self) -> Option<SocketFault> {
-        let filter = self.loss.as_ref()?.only.as_ref()?;
-        SocketFault::of_class(filter.class.as_deref()?)
+        SocketFault::of_class(self.class_of_loss()?)
     }
 
-    /// Returns the name under which reports count and show this fault: the class of a fault of sockets, and otherwise
-    /// [`Self::kind_name`].
+    /// Returns the name under which reports count and show this fault: the class of a fault of sockets or of
+    /// [`Self::sigterm`], and otherwise [`Self::kind_name`].
     #[must_use]
     pub fn label(&self) -> &'static str {
         match self.socket_fault() {
             Some(fault) => fault.class(),
+            None if self.is_sigterm() => Self::SIGTERM,
             None => self.kind_name(),
         }
     }

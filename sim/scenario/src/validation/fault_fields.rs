@@ -92,6 +92,19 @@ impl FaultFields<'_, '_> {
         }
     }
 
+    fn check_sigterm(&mut self, kind: FaultKind<'_>, only: &MessageFilter) {
+        match kind {
+            FaultKind::Loss(loss) if loss.ratio == Ratio::ONE => {}
+            FaultKind::Loss(_) => {
+                self.report("ratio", "each target gets the signal", Some("use `100%`"));
+            }
+            _ => self.report("only.class", "this class is a signal", Some("use `loss`")),
+        }
+        if only.peer.is_some() {
+            self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
+        }
+    }
+
     fn check_messages(&mut self, kind: FaultKind<'_>, ratio: Option<Ratio>, extra: Option<&Delay>) {
         if let Some(ratio) = ratio {
             self.check_ratio(ratio);
@@ -116,6 +129,9 @@ impl FaultFields<'_, '_> {
             }
             if let Some(fault) = SocketFault::of_class(class) {
                 self.check_socket_fault(fault, kind, only);
+            }
+            if class == Fault::SIGTERM {
+                self.check_sigterm(kind, only);
             }
             if only.links.is_some_and(|links| links != LinkKind::Nodes) {
                 let message = "messages on these links have no class";

@@ -38,6 +38,9 @@ impl<S: System> Run<'_, S> {
                 self.stop_processes(onset, Interruption::Power);
             }
             Partition(_) => self.cut_links(onset),
+            Loss(_) if self.plan.faults[onset.fault_index as usize].fault.is_sigterm() => {
+                self.send_sigterm(&onset)
+            }
             Loss(share) => self.add_link_fault(onset, LinkEffect::Loss(share.ratio)),
             Duplication(share) => self.add_link_fault(onset, LinkEffect::Duplication(share.ratio)),
             Delay(slow) => self.add_link_fault(onset, LinkEffect::Delay(delay(&slow.extra))),
@@ -109,6 +112,19 @@ impl<S: System> Run<'_, S> {
     fn stop_process(&mut self, process_index: usize, fault_index: u32, why: CrashCause) {
         if self.cluster.keep_down(process_index, fault_index, why, &mut self.timeline) {
             self.cluster.record_fault_effect(fault_index);
+        }
+    }
+
+    /// Asks the real programs among the targets to stop.
+    fn send_sigterm(&mut self, onset: &Onset<'_>) {
+        let Some(programs) = self.system.real_programs() else { return };
+        let nodes = self.system.program_nodes(self.setup);
+        let fault = onset.fault_index;
+        for &index in &onset.affected.process_indices {
+            let node = self.cluster.process_at(index).id.node;
+            if nodes.contains(node) && !self.cluster.spares(node, fault, Interruption::Crash) {
+                self.cluster.ask_to_stop(index, fault, programs.sigterm(), &mut self.timeline);
+            }
         }
     }
 

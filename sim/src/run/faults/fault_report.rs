@@ -115,8 +115,8 @@ impl FaultReport<'_> {
         let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.effects);
         let idle = faults.filter(|(_, effects)| effects.count == 0);
         let idle = idle.filter_map(|((planned, state), effects)| {
-            let (index, at) = (planned.file_index?, TrueTime::ZERO.after(planned.fault.at.0));
-            let reason = explain(&planned.fault, state, effects.miss, end);
+            let (index, at) = (planned.file_index?, self.plan.starts_at.after(planned.fault.at.0));
+            let reason = explain(&planned.fault, state, effects.miss, at >= end);
             Some((
                 index,
                 Caveat { at_ns: at.0, ..Untested::Fault { index, reason: &reason }.caveat() },

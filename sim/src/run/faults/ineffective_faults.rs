@@ -2,21 +2,23 @@
 
 use super::FaultState;
 use crate::cluster::Miss;
-use crate::cluster::clock::TrueTime;
 use crate::run::stored_text::AFTER_THE_END;
 use crate::scenario::{Fault, FaultKind, SocketFault};
 
 const HAD_STOPPED: &str = "its target had already stopped";
 
-/// Returns the reason that a run, which ended at `end`, recorded for a fault without an effect.
+/// Returns the reason that a run recorded for a fault without an effect.
 pub(super) fn explain(
     fault: &Fault,
     state: &FaultState,
     miss: Option<Miss>,
-    end: TrueTime,
+    is_after_end: bool,
 ) -> String {
     let reason = match (fault.fault_kind().filter(|_| state.has_begun()), &fault.when) {
         (Some(_), _) if let Some(fault) = fault.socket_fault() => describe_socket_fault(fault),
+        (Some(_), _) if fault.is_sigterm() && miss != Some(Miss::Needed) => {
+            "no real program of its target was running"
+        }
         (Some(kind), _) => match miss {
             // The process may have started again while the fault lasted.
             Some(Miss::NotRunning) if !kind.kind().stops_processes() => {
@@ -38,7 +40,7 @@ pub(super) fn explain(
             let field = if fault.reached_by.is_some() { "`reached_by`" } else { "its target" };
             return format!("{field} matched no process at {}, when the wait began", fault.at);
         }
-        _ if !state.has_no_target && TrueTime::ZERO.after(fault.at.0) >= end => AFTER_THE_END,
+        _ if !state.has_no_target && is_after_end => AFTER_THE_END,
         (_, Some(when)) if !state.has_no_target => {
             let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
             return format!("`{}` was not reached{times} while the fault waited", when.seam);

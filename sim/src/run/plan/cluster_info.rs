@@ -2,7 +2,7 @@
 
 use super::damage_budget::DamageBudget;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, MessageFilter, START_SEAM, SeamTrigger,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MessageFilter, START_SEAM, SeamTrigger,
     SocketFault, Target, seams_with,
 };
 use crate::system::{NodeKind, Setup, System, Tolerance};
@@ -35,6 +35,9 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) has_old_replies: bool,
     pub(super) service_faults: Vec<&'static str>,
     pub(super) socket_faults: Vec<SocketFault>,
+    /// The nodes that run real programs.
+    pub(super) program_nodes: NodeSet,
+    pub(super) has_sigterms: bool,
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -76,6 +79,7 @@ impl<'s> ClusterInfo<'s> {
         let (service_faults, socket_faults) = split_classes(system.service_faults());
         let is_of_messages = |it: &&str| {
             *it != MessageFilter::OLD_REPLIES
+                && *it != Fault::SIGTERM
                 && !service_faults.contains(it)
                 && SocketFault::of_class(it).is_none()
         };
@@ -99,6 +103,8 @@ impl<'s> ClusterInfo<'s> {
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
             socket_faults,
+            program_nodes: system.program_nodes(setup),
+            has_sigterms: system.service_faults().contains(&Fault::SIGTERM),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(S::SEAMS).into_iter().filter(is_frequent).collect(),
@@ -114,6 +120,10 @@ impl<'s> ClusterInfo<'s> {
         [SeamTrigger::SEND, SeamTrigger::REPLY].iter().all(|seam| self.seams.contains(seam))
     }
 
+    pub(super) const fn has_programs(&self) -> bool {
+        !self.program_nodes.is_empty()
+    }
+
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
         self.kinds.contains(&kind)
     }
@@ -126,6 +136,7 @@ fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<SocketFaul
     for class in classes {
         match SocketFault::of_class(class) {
             Some(fault) => socket_faults.push(fault),
+            None if *class == Fault::SIGTERM => {}
             None => service_faults.push(*class),
         }
     }

@@ -7,7 +7,7 @@ use litemap::LiteMap;
 
 #[derive(Debug)]
 pub(crate) struct OrderedLinks {
-    calm_at: TrueTime,
+    pub(crate) calm_at: TrueTime,
     /// The longest delay without faults.
     longest_delay: Span,
     /// The arrival of the last message, by the numbers of its sender and its receiver.

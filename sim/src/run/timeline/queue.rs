@@ -38,6 +38,8 @@ pub(crate) enum ScheduledEvent {
     End,
     /// All random generators are replaced by those of another seed.
     Reseed,
+    /// The run looks whether its real programs have become ready.
+    AwaitPrograms,
 }
 
 /// Two `u16` packed into a `u32`. So every event has at most one field, and is passed in two registers.

@@ -7,6 +7,7 @@
 pub(super) mod changes;
 mod kinds;
 mod outputs;
+pub(super) mod programs;
 mod script;
 pub(super) mod services;
 
@@ -80,6 +81,11 @@ pub(super) fn random_faults(
         episode(&mut script);
         names.insert(*name);
         count += 1;
+        if cluster.has_programs() {
+            // Real servers would otherwise never finish a start or an election.
+            let recovery = script.long();
+            script.wait(recovery);
+        }
         // Episodes come in series, because some bugs need one to begin where another has ended.
         if script.percent(25) {
             script.now = script.now.max(cluster.chaos_length.mul_div_floor(count, MAX_EPISODES));
@@ -87,10 +93,12 @@ pub(super) fn random_faults(
     }
     (script.now, script.longest) =
         (cluster.chaos_length.mul_div_floor(1, 4), cluster.round_trip.times(16));
-    for _ in (0..MAX_EPISODES).filter(|_| cluster.chaos_length >= MIN_FAULTS.0) {
-        if script.faults.iter().filter(|fault| fault.when.is_none()).count() < MIN_FAULTS.1 {
-            kinds::handover(&mut script);
-            names.insert(EPISODES[0].0);
+    if cluster.chaos_length >= MIN_FAULTS.0 && !cluster.has_programs() {
+        for _ in 0..MAX_EPISODES {
+            if script.faults.iter().filter(|fault| fault.when.is_none()).count() < MIN_FAULTS.1 {
+                kinds::handover(&mut script);
+                names.insert(EPISODES[0].0);
+            }
         }
     }
     Some((script.faults, format!("({})", Vec::from_iter(names).join("; "))))
@@ -103,7 +111,11 @@ fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
     let slowest = rng.log_uniform(unit.times(128), cluster.chaos_length.mul_div_floor(1, 8));
     let times =
         [cluster.round_trip.times(16), unit.times(64), unit.times(64), unit.times(128), slowest];
-    let time = rng.choose(&times).copied().unwrap_or(slowest);
+    let time = if cluster.has_programs() {
+        programs::random_longest_time(rng).max(slowest)
+    } else {
+        rng.choose(&times).copied().unwrap_or(slowest)
+    };
     time.min(cluster.chaos_length.mul_div_floor(1, 4)).max(cluster.round_trip)
 }
 
@@ -170,6 +182,8 @@ mod tests {
             has_old_replies: true,
             service_faults: Vec::new(),
             socket_faults: Vec::new(),
+            program_nodes: NodeSet::EMPTY,
+            has_sigterms: false,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),

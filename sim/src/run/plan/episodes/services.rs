@@ -1,6 +1,7 @@
 //! The faults that machines ask for: those of a service such as an object store, and those of sockets. Also the episode for
 //! the users of a service.
 
+use super::programs::add_sigterms;
 use super::script::{Script, of_class, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
@@ -34,6 +35,9 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             add_socket_fault(&mut script, *fault);
         }
     }
+    if cluster.has_sigterms {
+        add_sigterms(&mut script);
+    }
     script.faults
 }
 
@@ -47,7 +51,9 @@ fn add_socket_fault(script: &mut Script<'_>, fault: SocketFault) {
         return;
     }
     if fault == SocketFault::TcpReset && script.percent(40) {
-        let percent = script.one_of([3, 10, 30]);
+        // Real servers send many packets, and need seconds to connect again.
+        let shares = if script.cluster.has_programs() { [1, 1, 3] } else { [3, 10, 30] };
+        let percent = script.one_of(shares);
         script.faults.push(Box::new(fault.on(Target::All, percent).lasting(whole_run)));
         return;
     }
