@@ -8,7 +8,7 @@ use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::run::WALL_CLOCK_READ;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
-use interregnum_sim::scenario::{ChaosKind, Members, Scenario, SocketFault};
+use interregnum_sim::scenario::{ChaosKind, Fault, Members, Scenario, SocketFault};
 use std::collections::BTreeMap;
 
 /// The sort of closure that an invariant has.
@@ -188,6 +188,9 @@ impl<'t> Coverage<'t> {
             if can_act || count.is_some() {
                 kinds.add(format!("{fault:?}"), count);
             }
+        }
+        if let Some(count) = self.effects.get(Fault::SIGTERM) {
+            kinds.add("Sigterm".to_owned(), Some(*count));
         }
         kinds
     }

@@ -35,13 +35,20 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Adds random faults of sockets to the other random faults, for nodes that run programs. [`SocketFault::ALL`] has all
-    /// of them. None is drawn by default, but [`Self::faults`] can list them without this call.
+    /// of them. [`Self::faults`] can list them without this call. By default none is drawn, except for
+    /// [`SocketFault::TcpReset`] in a test with real programs.
     ///
     /// [`SocketFault::NewAddress`] acts at restarts, so it needs crashes or power failures besides.
     pub fn socket_faults(mut self, faults: impl IntoIterator<Item: Borrow<SocketFault>>) -> Self {
         for fault in faults {
             self.requests.socket_faults.insert(*fault.borrow());
         }
+        self
+    }
+
+    /// Adds random restarts of real programs by [`Fault::sigterm`] to the other random faults.
+    pub fn random_sigterms(mut self) -> Self {
+        self.requests.has_random_sigterms = true;
         self
     }
 
@@ -81,7 +88,8 @@ impl<M: Machine> Simulation<M> {
         self
     }
 
-    /// Sets the time of the faults. It should be many times the protocol's longest timeout.
+    /// Sets the time of the faults. It should be many times the protocol's longest timeout. Random faults last 5 s by default,
+    /// and 20 s in a test with real programs.
     pub fn lasting(mut self, time: Span) -> Self {
         self.requests.lasting = Some(time);
         self

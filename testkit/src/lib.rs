@@ -9,6 +9,7 @@
 //! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | `programs` | what differs if nodes run real programs |
 //! | [`store`] | an object store as a service |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
 //! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
@@ -24,6 +25,7 @@ mod explanation;
 mod failures;
 mod faults;
 mod kinds;
+mod programs;
 mod reply_checks;
 mod requests;
 mod resolution;
@@ -35,6 +37,7 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
+pub use programs::ProgramSupport;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;
 

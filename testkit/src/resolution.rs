@@ -4,7 +4,9 @@ use crate::requests::Draft;
 use crate::simulation::Simulation;
 use crate::store;
 use interregnum_core::Machine;
-use interregnum_sim::scenario::{ChaosKind, MessageFilter, Scenario, SocketFault, suggest_name};
+use interregnum_sim::scenario::{
+    ChaosKind, Fault, MessageFilter, Scenario, SocketFault, suggest_name,
+};
 use interregnum_sim::system::NodeKind;
 use std::collections::BTreeSet;
 
@@ -88,12 +90,22 @@ impl<M: Machine> Simulation<M> {
         }
         classes.extend(self.service_classes());
         classes.extend(self.possible_socket_faults().iter().map(|fault| fault.class()));
+        if self.programs.is_some() {
+            classes.push(Fault::SIGTERM);
+        }
         classes
     }
 
     fn drawn_classes(&self) -> Vec<&'static str> {
         let mut classes = self.service_classes().to_vec();
-        classes.extend(self.requests.socket_faults.iter().map(|fault| fault.class()));
+        let mut socket_faults = self.requests.socket_faults.clone();
+        if self.programs.is_some() && self.requests.random_faults.is_none() {
+            socket_faults.insert(SocketFault::TcpReset);
+        }
+        classes.extend(socket_faults.iter().map(|fault| fault.class()));
+        if self.requests.has_random_sigterms {
+            classes.push(Fault::SIGTERM);
+        }
         classes
     }
 
@@ -147,6 +159,11 @@ impl<M: Machine> Simulation<M> {
                      Remove the call."
                 ));
             }
+        }
+        if self.requests.has_random_sigterms && self.programs.is_none() {
+            return Err(
+                "`random_sigterms` needs nodes that run real programs. Remove the call.".to_owned()
+            );
         }
         for (name, count) in &self.needed_nodes {
             let size = self.node_kinds.find(name)?.nodes.len();

@@ -2,6 +2,7 @@
 
 use crate::condition::Condition;
 use crate::coverage::Closure;
+use crate::programs::ProgramNodes;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
 use crate::resolution::Resolved;
@@ -27,7 +28,7 @@ type NewConfig<M> =
 type NewCheck<M> =
     Box<dyn Fn(&Simulation<M>, &Setup<'_, Simulation<M>>) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
-type Role<M> = (&'static str, fn(&M) -> bool);
+type Role<M> = (&'static str, Arc<dyn Fn(&M) -> bool + Send + Sync>);
 
 /// The functions of [`Simulation::members`].
 pub(crate) struct MemberFunctions<M: Machine> {
@@ -145,6 +146,8 @@ pub struct Simulation<M: Machine> {
     /// `None` if the first failure ends the test.
     pub(crate) known_failures: Option<Vec<&'static str>>,
     pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
+    /// `None` unless some nodes run real programs.
+    pub(crate) programs: Option<ProgramNodes<M>>,
     /// `None` unless `service_faults` was called.
     pub(crate) named_service_faults: Option<Vec<&'static str>>,
     pub(crate) has_store: bool,
@@ -212,6 +215,7 @@ impl<M: Machine> Simulation<M> {
             connection_news: None,
             known_failures: None,
             operating_system: None,
+            programs: None,
             named_service_faults: None,
             has_store: false,
             wall_clock_start: None,
@@ -272,11 +276,19 @@ impl<M: Machine> Simulation<M> {
     ///
     /// # Panics
     /// If a kind of nodes has the same name.
-    pub fn role(mut self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
+    pub fn role(self, name: &'static str, has_role: fn(&M) -> bool) -> Self {
+        self.with_role(name, has_role)
+    }
+
+    pub(crate) fn with_role(
+        mut self,
+        name: &'static str,
+        has_role: impl Fn(&M) -> bool + Copy + Send + Sync + 'static,
+    ) -> Self {
         let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
         assert!(!is_kind, "two kinds or roles have the name `{name}`");
-        self.roles.push((name, has_role));
-        self.check(move || RoleTimeline::new(name, has_role))
+        self.roles.push((name, Arc::new(has_role)));
+        self.check(move || RoleTimeline::with_closure(name, has_role))
     }
 
     #[track_caller]
@@ -287,7 +299,11 @@ impl<M: Machine> Simulation<M> {
 
     /// Names the bugs that the machine has behind `Context::has_bug`. The test requires that each one is caught.
     pub fn planted_bugs(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
-        self.bug_names.extend(names);
+        for name in names {
+            if !self.bug_names.contains(&name) {
+                self.bug_names.push(name);
+            }
+        }
         self
     }
 }
@@ -432,7 +448,7 @@ impl<M: Machine> Simulation<M> {
         self.with_check(move || new_rule().into_check())
     }
 
-    fn with_check(
+    pub(crate) fn with_check(
         mut self,
         new_check: impl Fn() -> Box<dyn Check<M>> + Send + Sync + 'static,
     ) -> Self {
@@ -444,7 +460,7 @@ impl<M: Machine> Simulation<M> {
         self
     }
 
-    fn with_condition<C: Condition>(mut self, name: &str) -> Self {
+    pub(crate) fn with_condition<C: Condition>(mut self, name: &str) -> Self {
         let closure =
             if C::says_if_it_applies() { Closure::SaysIfItApplies } else { Closure::Plain };
         self.closures.insert(name.to_owned(), closure);
@@ -458,7 +474,7 @@ impl<M: Machine> Simulation<M> {
         self
     }
 
-    fn with_property(
+    pub(crate) fn with_property(
         mut self,
         kind: PropertyKind,
         name: &str,
@@ -486,8 +502,8 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Gives each node of the first kind one client that sits at that node, such as the user of a client library. Spares have
-    /// one, too. Its calls are never lost, delayed or repeated. Without a reply, it makes its next call after a second;
-    /// see [`Self::client_times`].
+    /// one, too. Its calls are never lost, delayed or repeated. Without a reply, it makes its next call after a second,
+    /// or after three in a test with real programs; see [`Self::client_times`].
     pub fn local_clients(self, call: impl Fn(Turn) -> M::Call + Send + Sync + 'static) -> Self {
         Self { local_clients: Some(Arc::new(call)), ..self }
     }

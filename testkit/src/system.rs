@@ -1,9 +1,10 @@
 //! A [`Simulation`] as a system of the simulator.
 
 use crate::clients::{LocalClients, Turns};
+use crate::programs;
 use crate::simulation::Simulation;
 use interregnum_core::WallTime;
-use interregnum_sim::cluster::{OperatingSystem, Readiness};
+use interregnum_sim::cluster::{OperatingSystem, Readiness, RealPrograms};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
 use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
@@ -47,6 +48,14 @@ impl<M: Machine> System for Simulation<M> {
 
     fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
         self.operating_system.clone()
+    }
+
+    fn real_programs(&self) -> Option<&dyn RealPrograms<M>> {
+        Some(&*self.programs.as_ref()?.support)
+    }
+
+    fn program_nodes(&self, setup: &Setup<'_, Self>) -> NodeSet {
+        self.nodes_with_programs(setup.scenario.cluster.nodes)
     }
 
     fn wall_clock_start(&self) -> Option<WallTime> {
@@ -119,7 +128,9 @@ impl<M: Machine> System for Simulation<M> {
             nodes: self.first_kind(setup).len().try_into().unwrap_or(u8::MAX),
             pause: self.client_pause,
             answer,
-            timeout: self.client_timeout.unwrap_or(if self.local_clients.is_some() {
+            timeout: self.client_timeout.unwrap_or(if self.programs.is_some() {
+                programs::CLIENT_TIMEOUT
+            } else if self.local_clients.is_some() {
                 Span::secs(1)
             } else {
                 answer.times(4)
@@ -187,7 +198,7 @@ impl<M: Machine> System for Simulation<M> {
             let kind = self.node_kinds.iter().filter(|(name, _)| *name == role);
             return kind.flat_map(|(_, nodes)| nodes.iter()).map(ProcessId::main).collect();
         };
-        view.processes().filter(|process| view.machine(*process).is_some_and(has_role)).collect()
+        view.processes().filter(|process| view.machine(*process).is_some_and(&**has_role)).collect()
     }
 
     fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
@@ -220,6 +231,9 @@ impl<M: Machine> Membership<M> for Simulation<M> {
 impl<M: Machine> Simulation<M> {
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
+        if self.programs.is_some() {
+            return programs::MIN_CALM_TIME;
+        }
         Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })
     }
 

@@ -2,7 +2,7 @@
 
 use crate::Simulation;
 use crate::coverage::{Closure, Coverage};
-use crate::explanation::explain;
+use crate::explanation::{explain, explain_refusal};
 use crate::failures::{Failures, known_as};
 use crate::requests::Requests;
 use interregnum_core::Machine;
@@ -69,6 +69,8 @@ impl<M: Machine> Simulation<M> {
     /// | `INTERREGNUM_BUG` | plants only this bug, so that its failure is explained; a test with only other bugs fails |
     /// | `INTERREGNUM_BUG=none` | runs only the sound version |
     /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
+    /// | `INTERREGNUM_LOG` | prints the logs of programs in the first run |
+    /// | `INTERREGNUM_CALLS=1` | saves the system calls of real programs beside their logs, after a failure |
     ///
     /// # Panics
     /// - If two calls of the test contradict each other.
@@ -104,6 +106,7 @@ impl<M: Machine> Simulation<M> {
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);
         let socket_faults = self.possible_socket_faults();
+        let has_programs = self.programs.is_some();
         let registry = Registry::new().with(register(self));
         let system = registry.iter().next().ok_or("the test has no system")?;
         let pool = start_threads()?;
@@ -116,6 +119,7 @@ impl<M: Machine> Simulation<M> {
             known,
             closures,
             socket_faults,
+            has_programs,
         };
         test.run(scenario, budget.scaled()?)
     }
@@ -184,6 +188,7 @@ struct Test<'t> {
     closures: BTreeMap<String, Closure>,
     /// The faults of sockets that the nodes carry out.
     socket_faults: &'static [SocketFault],
+    has_programs: bool,
 }
 
 impl Test<'_> {
@@ -348,7 +353,11 @@ impl Test<'_> {
             }
             if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        ended.map(|_| found).map_err(|error| error.to_string())
+        match ended {
+            Ok(_) => Ok(found),
+            Err(refusal) if self.has_programs => Err(explain_refusal(loaded, &refusal)),
+            Err(error) => Err(error.to_string()),
+        }
     }
 
     fn require_no_failure(
@@ -384,9 +393,9 @@ impl Test<'_> {
             return Ok((coverage, failures));
         }
         let explained = failures.new.iter().take(MAX_EXPLAINED);
-        let mut parts = Vec::from_iter(
-            explained.map(|(_, first, _)| explain(self.system, loaded, first, failures.known)),
-        );
+        let mut parts = Vec::from_iter(explained.map(|(_, first, _)| {
+            explain(self.system, loaded, first, failures.known, self.has_programs)
+        }));
         parts.extend(
             self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),
         );

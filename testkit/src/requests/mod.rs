@@ -23,6 +23,9 @@ pub(crate) struct Requests {
     pub(crate) further_faults: Option<Vec<ChaosKind>>,
     /// Empty until its method is called.
     pub(crate) socket_faults: BTreeSet<SocketFault>,
+    pub(crate) has_random_sigterms: bool,
+    /// The time of random faults without a call of `lasting`, if it is not the usual one.
+    pub(crate) default_chaos_time: Option<Span>,
     pub(crate) clocks: Option<ClockErrors>,
     pub(crate) spares: Option<u8>,
     pub(crate) random_changes: Option<u8>,
@@ -65,8 +68,8 @@ impl Draft {
 /// The fields that one method sets. To apply a setting twice changes nothing.
 #[derive(Clone, Copy)]
 enum Setting {
-    /// The name of the method, and whether there are random faults.
-    Chaos(&'static str, bool),
+    /// The name of the method, and the default time of the random faults if there are any.
+    Chaos(&'static str, Option<Span>),
     Lasting(Span),
     Clocks(ClockErrors),
     Spares(u8),
@@ -91,8 +94,8 @@ impl Setting {
 
     fn apply(self, scenario: &mut Scenario) {
         match self {
-            Self::Chaos(_, true) => _ = scenario.chaos.get_or_insert_with(default_chaos),
-            Self::Chaos(_, false) => scenario.chaos = None,
+            Self::Chaos(_, Some(time)) => _ = scenario.chaos.get_or_insert(default_chaos(time)),
+            Self::Chaos(_, None) => scenario.chaos = None,
             Self::Lasting(time) => {
                 scenario.duration = Some(Duration(time));
                 if let Some(chaos) = &mut scenario.chaos {
@@ -118,9 +121,9 @@ impl Setting {
     }
 }
 
-const fn default_chaos() -> Chaos {
+const fn default_chaos(time: Span) -> Chaos {
     Chaos {
-        lasts: Duration(DEFAULT_CHAOS_TIME),
+        lasts: Duration(time),
         limits: ChaosLimits::Tolerated,
         settings: ChaosSettings::Fixed,
         kinds: None,
@@ -141,7 +144,7 @@ impl Requests {
         let mut scenario = Scenario::new(name);
         scenario.cluster.nodes = founders.saturating_add(self.spares.unwrap_or(0));
         if self.faults.is_none() {
-            scenario.chaos = Some(default_chaos());
+            scenario.chaos = Some(default_chaos(self.chaos_time()));
         }
         if self.spares.is_some() && self.changes.is_none() {
             scenario.edit_members(|members| members.random = DEFAULT_RANDOM_CHANGES);
@@ -184,14 +187,20 @@ impl Requests {
         changes
     }
 
+    fn chaos_time(&self) -> Span {
+        self.default_chaos_time.unwrap_or(DEFAULT_CHAOS_TIME)
+    }
+
     fn settings(&self) -> Vec<Setting> {
         let has_further = self.further_faults.as_ref().is_some_and(|kinds| !kinds.is_empty());
+        let time = Some(self.chaos_time());
         let chaos = match (&self.random_faults, &self.further_faults) {
-            _ if !self.socket_faults.is_empty() => Some(Setting::Chaos("socket_faults", true)),
+            _ if !self.socket_faults.is_empty() => Some(Setting::Chaos("socket_faults", time)),
+            _ if self.has_random_sigterms => Some(Setting::Chaos("random_sigterms", time)),
             (Some(kinds), _) if !has_further => {
-                Some(Setting::Chaos("random_faults", !kinds.is_empty()))
+                Some(Setting::Chaos("random_faults", if kinds.is_empty() { None } else { time }))
             }
-            (_, Some(_)) => Some(Setting::Chaos("further_faults", true)),
+            (_, Some(_)) => Some(Setting::Chaos("further_faults", time)),
             (_, None) => None,
         };
         let all = [
@@ -219,7 +228,7 @@ impl Requests {
 
     fn apply(&self, mut scenario: Scenario, settings: &[Setting]) -> Draft {
         if self.edits.iter().any(Edit::is_inside_chaos) {
-            scenario.chaos.get_or_insert_with(default_chaos);
+            scenario.chaos.get_or_insert(default_chaos(self.chaos_time()));
         }
         for setting in settings {
             setting.apply(&mut scenario);
@@ -243,7 +252,7 @@ impl Requests {
         let mut json = edit::to_json(&draft.scenario);
         // `random_faults([])` has removed the other fields of `chaos`. That contradiction is found afterwards.
         if json["chaos"].is_null() && self.edits.iter().any(Edit::is_inside_chaos) {
-            json["chaos"] = serde_json::json!(default_chaos());
+            json["chaos"] = serde_json::json!(default_chaos(self.chaos_time()));
         }
         for edit in &self.edits {
             if let Some(method) = edit.listing_method()

@@ -1,0 +1,132 @@
+//! Tests whose nodes run real programs: their defaults, and the methods on which `interregnum-linux` builds.
+
+use crate::condition::{Condition, Evaluation, evaluate};
+use crate::simulation::Simulation;
+use crate::state_checks::with_memory;
+use interregnum_core::{Machine, NodeSet, Span};
+use interregnum_sim::check::{Check, EventName, PropertyCounts, PropertyKind, Report, View};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::cluster::{OperatingSystem, RealPrograms};
+use std::fmt::Debug;
+use std::sync::Arc;
+
+/// These times suit servers whose timeouts are about a second.
+const CHAOS_TIME: Span = Span::secs(20);
+pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
+pub(crate) const MIN_CALM_TIME: Span = Span::secs(3);
+
+/// Everything that a test needs to know about the machines of real programs. `interregnum-linux` implements it.
+pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {
+    /// Returns the operating system for a test that has none yet.
+    fn operating_system() -> Arc<dyn OperatingSystem<M::Message>>;
+
+    /// Returns the check that watches all programs of a run.
+    fn check() -> Box<dyn Check<M>>;
+
+    /// Returns true if the machine is a program that has this role now.
+    fn has_role(machine: &M, role: &str) -> bool;
+}
+
+pub(crate) struct ProgramNodes<M: Machine> {
+    pub(crate) support: Box<dyn RealPrograms<M>>,
+    /// Empty in a test without kinds.
+    kinds: Vec<&'static str>,
+    roles: Vec<&'static str>,
+}
+
+/// # Real programs
+///
+/// `interregnum-linux` calls these methods.
+impl<M: Machine> Simulation<M> {
+    /// Says that the nodes of a kind run real programs, or all nodes in a test without kinds. Several kinds may have a role.
+    pub fn with_programs<P: ProgramSupport<M>>(
+        mut self,
+        support: P,
+        kind: Option<&'static str>,
+        roles: impl IntoIterator<Item = &'static str>,
+    ) -> Self {
+        let mut programs = match self.programs.take() {
+            Some(programs) => programs,
+            None => {
+                self.operating_system.get_or_insert_with(P::operating_system);
+                self.requests.default_chaos_time = Some(CHAOS_TIME);
+                self = self.with_check(P::check);
+                ProgramNodes { support: Box::new(support), kinds: Vec::new(), roles: Vec::new() }
+            }
+        };
+        programs.kinds.extend(kind);
+        for role in roles {
+            if !programs.roles.contains(&role) {
+                programs.roles.push(role);
+                self = self.with_role(role, move |machine| P::has_role(machine, role));
+            }
+        }
+        Self { programs: Some(programs), ..self }
+    }
+
+    /// Requires that `holds` is true for each fact from which `select` takes a value. It gets a memory and that value.
+    pub fn fact_invariant<V: 'static, T: Clone + Debug + Send + Sync + 'static, C: Condition>(
+        self,
+        name: &str,
+        select: fn(&M::Fact) -> Option<&V>,
+        memory: T,
+        holds: impl Fn(&mut T, &V) -> C + Send + Sync + 'static,
+    ) -> Self {
+        let holds = Arc::new(holds);
+        let demand = "must hold for all that nodes report";
+        self.with_condition::<C>(name).with_property(
+            PropertyKind::Invariant,
+            name,
+            demand,
+            move |property, _, _| {
+                Box::new(FactInvariant::<M, V, T, _> {
+                    counts: PropertyCounts::new(property),
+                    select,
+                    memory: memory.clone(),
+                    holds: Arc::clone(&holds),
+                })
+            },
+        )
+    }
+
+    pub(crate) fn nodes_with_programs(&self, node_count: u8) -> NodeSet {
+        let Some(programs) = &self.programs else { return NodeSet::EMPTY };
+        if programs.kinds.is_empty() {
+            return NodeSet::first(node_count);
+        }
+        programs.kinds.iter().flat_map(|kind| self.node_kinds.nodes(kind).iter()).collect()
+    }
+}
+
+struct FactInvariant<M: Machine, V, T, F> {
+    counts: PropertyCounts,
+    select: fn(&M::Fact) -> Option<&V>,
+    memory: T,
+    holds: Arc<F>,
+}
+
+impl<M: Machine, V, T: Debug + Send, C: Condition, F> Check<M> for FactInvariant<M, V, T, F>
+where
+    F: Fn(&mut T, &V) -> C + Send + Sync,
+{
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Fact])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let Event::Fact { process, fact } = *event else { return };
+        let Some(value) = (self.select)(fact) else { return };
+        let now = view.now();
+        let Evaluation { applies, violation } = evaluate(|| (self.holds)(&mut self.memory, value));
+        self.counts.exercised_if(applies, now);
+        if let Some(reason) = violation {
+            let failure = self.counts.violation(format!("for an output of {process}, {reason}"));
+            let failure = failure.because_of(EventName::of(event, now), format!("its {fact:?}"));
+            report.fail(with_memory(failure, &self.memory, now));
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.counts.clone()]
+    }
+}
