@@ -2,15 +2,32 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
+mod computers;
 #[cfg(target_arch = "x86_64")]
 mod kernel;
 mod limits;
+mod message;
 mod net;
+#[cfg(target_arch = "x86_64")]
+mod node;
+mod printed_run;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
 
+pub use computers::Computers;
 pub use limits::step_seconds;
+pub use message::Message;
 pub use net::{
     Error, Hosts, Id, Inbound, Network, OptionName, Outbound, Packet, Protocol, SIMULATED,
     decode_address, earlier, encode_address, hosts,
 };
+#[cfg(target_arch = "x86_64")]
+pub use node::{Line, Process, Program, ProgramKinds, ProgramLines, ProgramOfEachNode};
+pub use printed_run::PrintedRun;
+
+/// All names that a test of real programs needs, in one `use`.
+#[cfg(target_arch = "x86_64")]
+pub mod prelude {
+    pub use crate::{Line, Process, Program, ProgramKinds, ProgramLines};
+    pub use interregnum_testkit::prelude::*;
+}

@@ -3,11 +3,11 @@
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
-use crate::kernel::KernelsOfRun;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, log_records, logs, panics, world};
 use interregnum_core::Life;
+use interregnum_linux::{Computers, Message, PrintedRun};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,8 +23,7 @@ const DEFAULT_STEP_SECONDS: u64 = 30;
 pub(crate) struct Linux {
     test: String,
     rehearsal: Once,
-    /// True until the first run after the rehearsal begins, if `INTERREGNUM_LOG` is set.
-    prints_next_run: AtomicBool,
+    printed_run: PrintedRun,
     /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
     runs_destructors: AtomicBool,
 }
@@ -34,7 +33,7 @@ impl Linux {
         Self {
             test: thread::current().name().unwrap_or("main").to_owned(),
             rehearsal: Once::new(),
-            prints_next_run: AtomicBool::new(logs::is_printing_requested()),
+            printed_run: PrintedRun::of_present_test(),
             runs_destructors: AtomicBool::new(true),
         }
     }
@@ -46,6 +45,7 @@ impl Linux {
             run::replace(Some(own_run));
             world::RUN_SEED.set(Some(seed));
             logs::subscribe_thread();
+            PrintedRun::mark_thread(prints_logs);
             work();
         };
         let runs_destructors = self.runs_destructors.load(Ordering::Relaxed);
@@ -57,16 +57,6 @@ impl Linux {
         }
         if let Err(panic) = result {
             panic::resume_unwind(panic);
-        }
-    }
-
-    fn print_heading(&self, seed: u64) {
-        let test = &self.test;
-        eprintln!(
-            "The test `{test}` prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed."
-        );
-        if !log_records::install_logger() {
-            eprintln!("The process has its own logger, which gets the records of the crate `log`.");
         }
     }
 
@@ -112,15 +102,16 @@ fn watch_steps(run: &Run) -> impl FnMut() {
 
 impl OperatingSystem<Packet> for Linux {
     fn exit_notice(&self, _: Life) -> Packet {
-        Packet(Content::Exited)
+        Packet(Content::Linux(Message::Exited))
     }
 
     fn kernels(&self) -> Option<&dyn Kernels<Packet>> {
-        Some(&KernelsOfRun)
+        Some(&Computers)
     }
 
     fn refusal(&self, packet: &Packet) -> Option<Packet> {
-        packet.0.refusal().map(Packet)
+        let Content::Linux(message) = &packet.0 else { return None };
+        Some(Packet(Content::Linux(message.refusal()?)))
     }
 
     fn socket_faults(&self) -> &'static [SocketFault] {
@@ -141,10 +132,9 @@ impl OperatingSystem<Packet> for Linux {
             rehearse();
         };
         self.rehearsal.call_once_force(|_| self.in_new_thread(seed, false, rehearse));
-        // Later runs repeat this one, reduce its failure, or have other seeds, and their lines would mix.
-        let prints_logs = self.prints_next_run.swap(false, Ordering::Relaxed);
-        if prints_logs {
-            self.print_heading(seed);
+        let prints_logs = self.printed_run.claim(seed);
+        if prints_logs && !log_records::install_logger() {
+            eprintln!("The process has its own logger, which gets the records of the crate `log`.");
         }
         self.in_new_thread(seed, prints_logs, run);
     }

@@ -11,7 +11,7 @@
 //! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
 //! | `threads`, `panics`, `logs`, `log_records` | the threads of programs, their panics, their `tracing` events, and the records of `log` |
 //! | `c_library` | the replaced functions, and all unsafe code |
-//! | `world`, `packet`, `kernel` | what those functions reach; the sockets are those of `interregnum-linux` |
+//! | `world`, `packet` | what those functions reach; the sockets are those of `interregnum-linux` |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
@@ -19,7 +19,6 @@ mod c_library;
 mod cleanup;
 mod disk;
 mod isolation;
-mod kernel;
 mod lasting;
 mod log_records;
 mod logs;

@@ -35,11 +35,6 @@ pub(crate) fn subscribe_thread() {
     std::mem::forget(tracing::dispatcher::set_default(dispatch()));
 }
 
-/// Returns true if `INTERREGNUM_LOG` is set.
-pub(crate) fn is_printing_requested() -> bool {
-    PRINTED.is_some()
-}
-
 /// Adds an event to the present step, and prints it, if the run has a reader. `describe` appends a space and the text.
 pub(crate) fn show(level: Level, describe: impl FnOnce(&mut String)) {
     let is_read = |world: &mut world::World| {

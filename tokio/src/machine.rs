@@ -3,12 +3,12 @@
 use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{c_library, cleanup, kernel, log_records, panics, run, threads};
+use crate::{c_library, cleanup, log_records, panics, run, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
-use interregnum_linux::{Hosts, Id, earlier};
+use interregnum_linux::{Computers, Hosts, Id, Message, earlier};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
 use std::collections::{BTreeMap, VecDeque};
@@ -155,8 +155,8 @@ impl Process {
                     self.run(|| drop(waiting.send(Erased::new(answer))));
                 }
             }
-            Content::Ip(packet) => self.world().net.receive_packet(from, &packet),
-            Content::Exited => {}
+            Content::Linux(Message::Ip(packet)) => self.world().net.receive_packet(from, &packet),
+            Content::Linux(_) => {}
         }
     }
 
@@ -185,7 +185,7 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         if let Some(world) = &self.world {
-            kernel::keep(&world.net);
+            Computers::keep_network(&world.net);
         }
         match self.world.take() {
             Some(world) => cleanup::keep_until_end_of_run(self.runtime.take(), world),
@@ -210,7 +210,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         let hosts = Hosts::new(cx.me().node, preview.nodes, program.kinds.clone());
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
         let mut world = World {
-            net: kernel::network_for(hosts, cx.life(), cx.now()),
+            net: Computers::take_network(hosts, cx.life(), cx.now()),
             preview,
             rng: SeededRng::new(seed, RandomSource::Workload),
             splits_writes: seed.is_multiple_of(8),
@@ -258,7 +258,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         world.net.foresee_faults(&world.preview);
         world.step = Step::default();
         match input {
-            Input::Message { from, message: Packet(Content::Ip(packet)) }
+            Input::Message { from, message: Packet(Content::Linux(Message::Ip(packet))) }
                 if world.net.resets_connection(from.node, &packet, cx) => {}
             Input::Message { from, message } => self.process.receive(from.node, message.0),
             Input::Call { id, call } => {

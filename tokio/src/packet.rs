@@ -3,7 +3,7 @@
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::StoreMessage;
 use interregnum_core::{Contains, StableHash};
-use interregnum_linux::Id;
+use interregnum_linux::{Id, Message};
 use std::fmt::{self, Debug};
 
 /// A message between tokio programs.
@@ -12,20 +12,24 @@ pub struct Packet(pub(crate) Content);
 
 #[derive(Clone, StableHash)]
 pub(crate) enum Content {
-    Ip(interregnum_linux::Packet),
-    /// The process has ended. Only its own kernel gets this.
-    Exited,
+    Linux(Message),
     /// A value for the mailbox with this name. With an id, the sender waits for a response.
     Request(&'static str, Option<Id>, Erased),
     Response(Id, Erased),
     Store(Box<StoreMessage>),
 }
 
-impl Content {
-    /// Returns the answer of a computer on which no program runs.
-    pub(crate) fn refusal(&self) -> Option<Self> {
-        let Self::Ip(packet) = self else { return None };
-        packet.refusal().map(Self::Ip)
+impl Contains<Message> for Packet {
+    fn lower(message: Message) -> Self {
+        Self(Content::Linux(message))
+    }
+
+    fn into_lower(self) -> Result<Message, Self> {
+        if let Content::Linux(message) = self.0 { Ok(message) } else { Err(self) }
+    }
+
+    fn as_lower(&self) -> Option<&Message> {
+        if let Content::Linux(message) = &self.0 { Some(message) } else { None }
     }
 }
 
@@ -46,8 +50,7 @@ impl Contains<StoreMessage> for Packet {
 impl Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Content::Ip(packet) => packet.fmt(f),
-            Content::Exited => Ok(()),
+            Content::Linux(message) => message.fmt(f),
             Content::Store(message) => message.fmt(f),
             Content::Request(.., value) | Content::Response(_, value) => value.fmt(f),
         }

@@ -10,7 +10,7 @@ use crate::run::Run;
 use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, CallId, LocalTime, NodeId, Preview, Span};
-use interregnum_linux::{Error, Id, Network, Outbound, Protocol};
+use interregnum_linux::{Error, Id, Message, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;
@@ -198,7 +198,7 @@ impl World {
         }
         self.outputs.extend(self.net.take_notes().map(Output::Note));
         for (to, packet) in self.net.take_packets() {
-            self.outputs.push(Output::Send(to, Content::Ip(packet)));
+            self.outputs.push(Output::Send(to, Content::Linux(Message::Ip(packet))));
         }
         // These explain the packets that the network has dropped.
         self.outputs.extend(self.net.take_notes().map(Output::Note));

@@ -1,0 +1,36 @@
+//! The messages of nodes that have sockets.
+
+use crate::Packet;
+use interregnum_core::StableHash;
+use std::fmt::{self, Debug};
+
+/// A message for the kernel of a node.
+#[derive(Clone, StableHash)]
+#[non_exhaustive]
+pub enum Message {
+    /// A packet from a node.
+    Ip(Packet),
+    /// The process of the node has ended.
+    Exited,
+    /// A fault asks the program of the node to stop.
+    Sigterm,
+}
+
+impl Message {
+    /// Returns the answer of a computer on which no program runs.
+    #[must_use]
+    pub fn refusal(&self) -> Option<Self> {
+        let Self::Ip(packet) = self else { return None };
+        packet.refusal().map(Self::Ip)
+    }
+}
+
+impl Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ip(packet) => packet.fmt(f),
+            Self::Exited => Ok(()),
+            Self::Sigterm => f.write_str("SIGTERM"),
+        }
+    }
+}

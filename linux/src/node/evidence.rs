@@ -1,0 +1,89 @@
+//! The folder in which a failed run leaves the log, the files and the system calls of each node.
+
+use super::lines::escaped;
+use crate::kernel::files::Files;
+use interregnum_core::Span;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+pub(super) const LOG: &str = "log.txt";
+pub(super) const CALLS: &str = "calls.txt";
+
+pub(super) struct Evidence {
+    folder: PathBuf,
+    pub(super) lists_calls: bool,
+    /// True once a machine that is dropped holds the last state of its node's files.
+    pub(super) is_run_over: bool,
+    lists: BTreeMap<PathBuf, BufWriter<File>>,
+    /// True after the first error, which is the only one that is shown.
+    has_failed: bool,
+}
+
+impl Evidence {
+    pub(super) fn new(folder: &Path) -> Self {
+        let calls = std::env::var_os("INTERREGNUM_CALLS").unwrap_or_default();
+        Self {
+            folder: folder.to_owned(),
+            lists_calls: !calls.is_empty() && calls != "0",
+            is_run_over: false,
+            lists: BTreeMap::new(),
+            has_failed: false,
+        }
+    }
+
+    /// Adds a line to [`LOG`] or [`CALLS`].
+    pub(super) fn append(&mut self, host: &str, list: &str, at: Span, text: &str) {
+        let result = self.open(host, list).and_then(|file| {
+            let micros = at.as_nanos() / 1000;
+            let text = escaped(text, usize::MAX);
+            writeln!(file, "{:>4}.{:06} {text}", micros / 1_000_000, micros % 1_000_000)
+        });
+        self.warn_of(result);
+    }
+
+    fn open(&mut self, host: &str, list: &str) -> io::Result<&mut BufWriter<File>> {
+        let folder = self.folder_of(host);
+        match self.lists.entry(folder.join(list)) {
+            Entry::Occupied(known) => Ok(known.into_mut()),
+            Entry::Vacant(new) => {
+                fs::create_dir_all(folder)?;
+                let file = File::create(new.key())?;
+                Ok(new.insert(BufWriter::new(file)))
+            }
+        }
+    }
+
+    pub(super) fn save_files(&mut self, host: &str, files: &Files) {
+        let folder = self.folder_of(host).join("files");
+        // The machine of a node that has crashed in the last step may have saved its own view already.
+        let _ = fs::remove_dir_all(&folder);
+        self.warn_of(fs::create_dir_all(&folder).and_then(|()| files.save(&folder)));
+    }
+
+    pub(super) fn end_run(&mut self) {
+        self.is_run_over = true;
+        for mut list in std::mem::take(&mut self.lists).into_values() {
+            self.warn_of(list.flush());
+        }
+    }
+
+    /// The name of a kind may have any characters.
+    fn folder_of(&self, host: &str) -> PathBuf {
+        self.folder.join(host.replace('/', "-"))
+    }
+
+    pub(super) fn warn_of(&mut self, result: io::Result<()>) {
+        if let Err(error) = result
+            && !self.has_failed
+        {
+            self.has_failed = true;
+            eprintln!(
+                "warning: the logs and files in {} are incomplete: {error}",
+                self.folder.display()
+            );
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! The values that the machine of a program gives to the simulator.
+//!
+//! Each printed line is a fact. So it has its place among the packets and writes of a step, and a crash before it drops it.
+
+use super::lines::{Line, escaped};
+use crate::kernel::files::{Record, Ticket};
+use interregnum_core::{DiskImage, Fingerprint, SlotContent, StableHash};
+use std::fmt::{self, Debug};
+
+/// The most characters of a line in traces and messages. Logs and properties get all of it.
+pub(super) const MAX_SHOWN_CHARS: usize = 500;
+
+/// Something that a program has done.
+#[derive(Clone, StableHash)]
+pub struct Fact(pub(super) Action);
+
+/// The texts continue the name of the program, as in "exits with status 1".
+#[derive(Clone, StableHash)]
+pub(super) enum Action {
+    Printed(Line),
+    /// The digest of all system calls so far. It is only for the fingerprint of the run.
+    Called(Fingerprint),
+    Ended(String),
+    Failed(String),
+}
+
+/// Reports tell a fact that begins with "program" in its own words, and leave out an empty one.
+impl Debug for Fact {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Action::Printed(line) => {
+                write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
+            }
+            Action::Called(_) => Ok(()),
+            Action::Ended(what) | Action::Failed(what) => write!(f, "program {what}"),
+        }
+    }
+}
+
+/// The one timer of a kernel. It prints as nothing, because real servers wake up thousands of times without any effect.
+#[derive(Clone, PartialEq, Eq, StableHash)]
+pub struct Wake;
+
+impl Debug for Wake {
+    fn fmt(&self, _: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Ok(())
+    }
+}
+
+/// A part of the files on the simulated disk.
+#[derive(Clone, StableHash)]
+pub struct FileRecord(pub(super) Record);
+
+impl Debug for FileRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// The name of a sync.
+#[derive(Clone, StableHash)]
+pub struct FileTicket(pub(super) Ticket);
+
+impl Debug for FileTicket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Returns a disk with the records that `open` finds inside those of a machine.
+pub(super) fn unwrap_disk<R>(
+    disk: &DiskImage<R>,
+    open: impl Fn(&R) -> Option<&FileRecord>,
+) -> DiskImage<Record> {
+    let mut unwrapped = DiskImage::default();
+    for (place, content) in disk.iter() {
+        let content = match content {
+            SlotContent::Empty => SlotContent::Empty,
+            SlotContent::Intact { home, record } => match open(record) {
+                Some(record) => SlotContent::Intact { home: *home, record: record.0.clone() },
+                None => SlotContent::Damaged,
+            },
+            SlotContent::Damaged => SlotContent::Damaged,
+            SlotContent::Unreadable => SlotContent::Unreadable,
+        };
+        unwrapped.set(place, content);
+    }
+    unwrapped
+}

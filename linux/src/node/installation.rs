@@ -1,0 +1,145 @@
+//! The programs of a node once their binaries are found, and what each life begins with.
+
+use super::location::Location;
+use super::program::{FirstFile, Occasion, Program, path_in_node};
+use super::template::host_name;
+use crate::Hosts;
+use crate::kernel::Launch;
+use crate::kernel::files::{HOME, Layout};
+use interregnum_core::{Life, NodeId, NodeSet};
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+
+const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// The configuration of a [`Process`](super::Process).
+pub struct Config {
+    pub(super) installation: Installation,
+    pub(super) kinds: Vec<(&'static str, NodeSet)>,
+}
+
+impl Debug for Config {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Program")
+    }
+}
+
+impl Config {
+    /// Panics if a placeholder names an unknown kind or host. Only a whole test knows those.
+    pub(super) fn new(
+        installation: &Installation,
+        node: NodeId,
+        kinds: Vec<(&'static str, NodeSet)>,
+    ) -> Self {
+        let all = kinds.iter().flat_map(|(_, nodes)| nodes.iter()).collect();
+        let hosts = Hosts::new(node, all, kinds.clone());
+        for version in installation.versions() {
+            if let Err(mistake) = version.launch(&hosts, 0).and(version.layout(&hosts)) {
+                panic!("in the program `{}`, {mistake}", version.program.name.display());
+            }
+        }
+        Self { installation: installation.clone(), kinds }
+    }
+}
+
+/// A program and its replacements. The first one is the program itself.
+#[derive(Clone)]
+pub(super) struct Installation(Vec<Arc<Version>>);
+
+pub(super) struct Version {
+    pub(super) occasion: Occasion,
+    pub(super) program: Program,
+    /// The path of the program in the node.
+    path: String,
+}
+
+impl Installation {
+    pub(super) fn of(program: Program) -> Result<Self, String> {
+        let mut installation = Self(Vec::new());
+        installation.add(Occasion::default(), program)?;
+        Ok(installation)
+    }
+
+    fn add(&mut self, occasion: Occasion, mut program: Program) -> Result<(), String> {
+        let replacements = std::mem::take(&mut program.replacements);
+        for real in program.mounts.values_mut() {
+            let describe = |error| format!("`{}` cannot be mounted: {error}", real.display());
+            *real = real.canonicalize().map_err(describe)?;
+        }
+        let mut path = path_in_node(&program.name);
+        if !program.files.contains_key(&path) {
+            let location = Location::find(&program.name)?;
+            program.mounts.extend(location.mount);
+            path = location.path;
+        }
+        self.0.push(Arc::new(Version { occasion, program, path }));
+        for (inner, replacement) in replacements {
+            let both = Occasion {
+                planted_bug: inner.planted_bug.or(occasion.planted_bug),
+                first_life: inner.first_life.max(occasion.first_life),
+            };
+            self.add(both, replacement)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn versions(&self) -> &[Arc<Version>] {
+        &self.0
+    }
+
+    pub(super) fn version_in(&self, life: Life, planted_bug: Option<&str>) -> Arc<Version> {
+        let applies = |version: &&Arc<Version>| {
+            let occasion = version.occasion;
+            occasion.first_life <= life.0
+                && (occasion.planted_bug.is_none() || occasion.planted_bug == planted_bug)
+        };
+        let version = self.0.iter().filter(applies).max_by_key(|version| version.occasion);
+        Arc::clone(version.unwrap_or(&self.0[0]))
+    }
+}
+
+impl Version {
+    pub(super) fn launch(&self, hosts: &Hosts, seed: u64) -> Result<Launch, String> {
+        let mut command = vec![self.path.clone()];
+        for argument in &self.program.arguments {
+            command.push(argument.fill(hosts, hosts.own)?);
+        }
+        let host_name = host_name(hosts, hosts.own);
+        let mut variables = BTreeMap::from([
+            ("PATH", self.search_path()),
+            ("HOME", HOME.to_owned()),
+            ("USER", "node".to_owned()),
+            ("HOSTNAME", host_name.clone()),
+            ("LANG", "C.UTF-8".to_owned()),
+            ("TZ", "UTC".to_owned()),
+        ]);
+        for (name, value) in &self.program.environment {
+            variables.insert(name, value.fill(hosts, hosts.own)?);
+        }
+        let environment = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let processors = self.program.processors;
+        Ok(Launch { command, environment, host_name, processors, seed, lists_calls: false })
+    }
+
+    /// Puts the folder of the program first if it is no usual one, because scripts call the tools beside them.
+    fn search_path(&self) -> String {
+        let (folder, _) = self.path.rsplit_once('/').unwrap_or_default();
+        if folder.is_empty() || SYSTEM_PATH.split(':').any(|usual| usual == folder) {
+            return SYSTEM_PATH.to_owned();
+        }
+        format!("{folder}:{SYSTEM_PATH}")
+    }
+
+    pub(super) fn layout(&self, hosts: &Hosts) -> Result<Layout, String> {
+        let mut first_files = Vec::new();
+        for (path, file) in &self.program.files {
+            let bytes = match file {
+                FirstFile::Text(text) => text.fill(hosts, hosts.own)?.into_bytes(),
+                FirstFile::Raw(bytes) => bytes.to_vec(),
+            };
+            first_files.push((path.clone(), bytes));
+        }
+        Ok(Layout { first_files, mounts: Vec::from_iter(self.program.mounts.clone()) })
+    }
+}

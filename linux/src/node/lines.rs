@@ -1,0 +1,77 @@
+//! The lines that programs print.
+
+use interregnum_core::{FingerprintHasher, Life, NodeId, Span, StableHash};
+use std::sync::Arc;
+
+/// A line of the standard output or the standard error of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Line {
+    /// The node that has printed it.
+    pub node: NodeId,
+    /// The life of that node, from 1.
+    pub life: Life,
+    /// The true time since the start of the run.
+    pub at: Span,
+    text: Arc<str>,
+}
+
+impl Line {
+    pub(super) fn new(node: NodeId, life: Life, at: Span, bytes: &[u8]) -> Self {
+        let bytes = bytes.strip_suffix(b"\r").unwrap_or(bytes);
+        Self { node, life, at, text: String::from_utf8_lossy(bytes).into() }
+    }
+
+    /// Returns the text without the end of the line. Bytes that are no UTF-8 are replaced by `�`.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+}
+
+impl StableHash for Line {
+    fn fold(&self, into: &mut FingerprintHasher) {
+        into.add_bytes(self.text.as_bytes());
+    }
+}
+
+/// Collects printed bytes until their line is whole.
+#[derive(Default)]
+pub(super) struct OpenLine(Vec<u8>);
+
+impl OpenLine {
+    /// Returns the lines that these bytes complete.
+    pub(super) fn append(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
+        let mut lines = Vec::new();
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.0.extend(piece);
+            if self.0.pop_if(|last| *last == b'\n').is_some() {
+                lines.push(std::mem::take(&mut self.0));
+            }
+        }
+        lines
+    }
+
+    /// Returns the last line of a program, if that has no end.
+    pub(super) fn close(&mut self) -> Option<Vec<u8>> {
+        Some(std::mem::take(&mut self.0)).filter(|rest| !rest.is_empty())
+    }
+}
+
+/// Returns text that cannot control a terminal, with at most `max_chars` characters of the original.
+pub(super) fn escaped(text: &str, max_chars: usize) -> String {
+    let mut shown = String::new();
+    for (count, character) in text.chars().enumerate() {
+        let changes_direction =
+            matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if count == max_chars {
+            shown.push('…');
+            break;
+        } else if (character.is_control() && character != '\t') || changes_direction {
+            shown.extend(character.escape_default());
+        } else {
+            shown.push(character);
+        }
+    }
+    shown
+}

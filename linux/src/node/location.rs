@@ -1,0 +1,114 @@
+//! Finds the binary of a program, and chooses the path at which its node sees it.
+
+use crate::kernel::files::HOME;
+use std::env;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+const SYSTEM_FOLDERS: [&str; 4] = ["/usr", "/bin", "/sbin", "/opt"];
+/// The place of a program whose real path could differ from one checkout to the next.
+const PROGRAM_FOLDER: &str = "/program";
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Location {
+    /// The path of the program in the node.
+    pub(super) path: String,
+    /// A path in the node, and the real file or folder that must be there.
+    pub(super) mount: Option<(String, PathBuf)>,
+}
+
+impl Location {
+    pub(super) fn find(name: &Path) -> Result<Self, String> {
+        let shown = name.display();
+        let real = if name.components().count() == 1 {
+            search(name).ok_or_else(|| {
+                format!(
+                    "the program `{shown}` is neither in PATH, nor in /usr/sbin, nor among the \
+                     files of its node. Install it, or give its path"
+                )
+            })?
+        } else {
+            name.to_owned()
+        };
+        let describe = |error| format!("the program `{shown}` cannot be used: {error}");
+        real.metadata().map_err(describe)?;
+        if !is_executable(&real) {
+            return Err(format!("the program `{shown}` is no executable file"));
+        }
+        let absolute = std::path::absolute(&real).map_err(describe)?;
+        let is_movable = real.is_relative() || is_in_project(&absolute);
+        let mut location = Self::choose(&absolute, is_movable)
+            .ok_or_else(|| format!("the path of the program `{shown}` is not valid UTF-8"))?;
+        if let Some((_, mounted)) = &mut location.mount {
+            *mounted = mounted.canonicalize().map_err(describe)?;
+        }
+        Ok(location)
+    }
+
+    /// A movable program gets a path that does not depend on its real one.
+    fn choose(real: &Path, is_movable: bool) -> Option<Self> {
+        if !is_movable && SYSTEM_FOLDERS.iter().any(|folder| real.starts_with(folder)) {
+            return Some(Self { path: real.to_str()?.to_owned(), mount: None });
+        }
+        let name = real.file_name()?.to_str()?;
+        let folder = real.parent()?;
+        if !folder.ends_with("bin") {
+            let path = format!("{PROGRAM_FOLDER}/{name}");
+            return Some(Self { path: path.clone(), mount: Some((path, real.to_owned())) });
+        }
+        // Such a program finds its libraries beside `bin`, and may have that path built in.
+        let prefix = folder.parent()?;
+        let hides_own_files = prefix.components().count() <= 2 || prefix == Path::new(HOME);
+        let seen = if is_movable || hides_own_files { PROGRAM_FOLDER } else { prefix.to_str()? };
+        let mount = Some((seen.to_owned(), prefix.to_owned()));
+        Some(Self { path: format!("{seen}/bin/{name}"), mount })
+    }
+}
+
+fn search(name: &Path) -> Option<PathBuf> {
+    let mut folders = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
+    folders.extend(["/usr/sbin", "/sbin"].map(PathBuf::from));
+    folders.into_iter().map(|folder| folder.join(name)).find(|path| is_executable(path))
+}
+
+fn is_executable(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+}
+
+/// Returns true for a path in the test's package or in cargo's folder of builds. A checkout may be under `/usr` or `/opt`.
+fn is_in_project(path: &Path) -> bool {
+    let test = env::current_exe().unwrap_or_default();
+    let builds = test.parent().filter(|folder| folder.ends_with("deps")).and_then(Path::parent);
+    let package = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    let mut folders = builds.into_iter().chain(package.as_deref());
+    // A container may have its project at the root.
+    folders.any(|folder| folder.parent().is_some() && path.starts_with(folder))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_installed_programs_keep_their_paths() {
+        for (real, is_movable, path, mounted) in [
+            ("/usr/bin/etcd", false, "/usr/bin/etcd", None),
+            ("/opt/db/server", false, "/opt/db/server", None),
+            ("/srv/conda/bin/db", false, "/srv/conda/bin/db", Some(("/srv/conda", "/srv/conda"))),
+            ("/tmp/bin/db", false, "/program/bin/db", Some(("/program", "/tmp"))),
+            ("/home/node/bin/db", false, "/program/bin/db", Some(("/program", "/home/node"))),
+            (
+                "/srv/app/jdk/bin/java",
+                true,
+                "/program/bin/java",
+                Some(("/program", "/srv/app/jdk")),
+            ),
+            ("/srv/app/db", false, "/program/db", Some(("/program/db", "/srv/app/db"))),
+            ("/usr/src/app/db", true, "/program/db", Some(("/program/db", "/usr/src/app/db"))),
+        ] {
+            let mount = mounted.map(|(seen, real)| (seen.to_owned(), PathBuf::from(real)));
+            let expected = Location { path: path.to_owned(), mount };
+            assert_eq!(Location::choose(Path::new(real), is_movable), Some(expected));
+        }
+    }
+}

@@ -1,0 +1,393 @@
+//! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
+
+use super::evidence::CALLS;
+use super::facts::{Action, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
+use super::installation::{Config, Version};
+use super::lines::{Line, OpenLine};
+use super::run::{with_history, with_run};
+use super::supervisor::log;
+use crate::kernel::files::{DiskChange, Files};
+use crate::kernel::{Ending, Kernel, Output};
+use crate::{Computers, Hosts, Message, earlier};
+use interregnum_core::*;
+use interregnum_sim::run::panics::refuse_run;
+use nix::sys::signal::Signal;
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug};
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+/// The time from the start of a run within which each program must be ready.
+const MAX_START_TIME: Span = Span::secs(60);
+/// The time from `SIGTERM` to `SIGKILL`, as with `docker stop`.
+const GRACE: Span = Span::secs(10);
+/// The time for which a program that has ended by itself stays down. It limits the lives of one that always ends at once.
+const RESTART_DELAY: Span = Span::secs(1);
+/// The shortest time for which a program stays down after `SIGTERM`.
+const MIN_DOWN_TIME: Span = Span::millis(1);
+
+/// One life of a node that runs a real [`Program`](super::Program).
+pub struct Process {
+    kernel: Kernel,
+    version: Arc<Version>,
+    host: String,
+    /// The true time of the present step.
+    elapsed: Span,
+    lines: Vec<Line>,
+    open_line: OpenLine,
+    is_ready: bool,
+    roles: BTreeSet<&'static str>,
+    phase: Phase,
+    /// The time of the machine's timer. It is moved only to an earlier time, because most timeouts are put off again and again.
+    armed: Option<LocalTime>,
+    reported_digest: Option<Fingerprint>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Running,
+    /// The program has got `SIGTERM`, and is killed at this time.
+    Stopping(LocalTime),
+    /// The program has ended, and its kernel only completes its connections.
+    Finished,
+    /// The node has halted, or the run has failed.
+    Over,
+}
+
+impl Process {
+    /// Returns the node's host name, such as `db-0`.
+    #[must_use]
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
+    /// Returns the lines that this life has printed. To see each line of all lives once, use
+    /// [`line_invariant`](super::ProgramLines::line_invariant).
+    #[must_use]
+    pub fn lines(&self) -> &[Line] {
+        &self.lines
+    }
+
+    /// Returns true if this life has printed the line of [`ready_when_prints`](super::Program::ready_when_prints), or needs none.
+    #[must_use]
+    pub const fn is_ready(&self) -> bool {
+        self.is_ready
+    }
+
+    /// Returns true if the node has this [`role`](super::Program::role) now.
+    #[must_use]
+    pub fn has_role(&self, name: &str) -> bool {
+        self.roles.contains(name)
+    }
+
+    /// Returns true if the program has ended as [`may_finish`](super::Program::may_finish) allows.
+    #[must_use]
+    pub fn has_finished(&self) -> bool {
+        self.phase == Phase::Finished
+    }
+}
+
+#[machine]
+impl Machine for Process {
+    type Config = Config;
+    type Message = Message;
+    type Timer = Wake;
+    type Record = FileRecord;
+    type Ticket = FileTicket;
+    type Fact = Fact;
+
+    fn boot(config: &Config, disk: &DiskImage<FileRecord>, cx: &mut Context<'_, Self>) -> Self {
+        let preview = cx.preview();
+        let node = cx.me().node;
+        let life = cx.life();
+        let version = config.installation.version_in(life, preview.planted_bug);
+        if let Some(bug) = version.occasion.planted_bug {
+            cx.has_bug(bug);
+        }
+        let (host, kernel) = match start_kernel(config, &version, disk, cx) {
+            Ok(started) => started,
+            Err(what) => refuse(node, preview.elapsed, &what),
+        };
+        if life.0 > 1 {
+            // A fault may have ended before the restart that the previous life has asked for.
+            cx.watchdog(None);
+        }
+        let mut process = Self {
+            kernel,
+            host,
+            elapsed: preview.elapsed,
+            lines: Vec::new(),
+            open_line: OpenLine::default(),
+            is_ready: false,
+            roles: BTreeSet::new(),
+            phase: Phase::Running,
+            armed: None,
+            reported_digest: None,
+            version,
+        };
+        if process.version.program.ready.is_none() {
+            process.become_ready();
+        }
+        process.run(cx);
+        process
+    }
+
+    fn step(&mut self, _: &Config, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        if self.phase == Phase::Over {
+            return;
+        }
+        let preview = cx.preview();
+        self.elapsed = preview.elapsed;
+        self.kernel.set_time(cx.now(), cx.wall());
+        self.kernel.net.foresee_faults(&preview);
+        match input {
+            Input::Message { from, message: Message::Ip(packet) } => {
+                let is_lost = self.kernel.net.resets_connection(from.node, &packet, cx);
+                if !is_lost {
+                    self.kernel.net.receive_packet(from.node, &packet);
+                }
+            }
+            Input::Message { message: Message::Sigterm, .. } => self.on_sigterm(cx),
+            Input::Timer(Wake) => self.armed = None,
+            Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
+                self.kernel.end_sync(ticket.0, DiskOutcome::Failed(error));
+            }
+            Input::Disk { ticket, .. } => self.kernel.end_sync(ticket.0, DiskOutcome::Synced),
+            _ => {}
+        }
+        self.run(cx);
+    }
+}
+
+/// Returns the host name and the kernel of a life. An error continues the name of the node.
+fn start_kernel(
+    config: &Config,
+    version: &Version,
+    disk: &DiskImage<FileRecord>,
+    cx: &mut Context<'_, Process>,
+) -> Result<(String, Kernel), String> {
+    let preview = cx.preview();
+    let node = cx.me().node;
+    let life = cx.life();
+    let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
+    let hosts = Hosts::new(node, preview.nodes, config.kinds.clone());
+    let mut net = Computers::take_network(hosts, life, cx.now());
+    // This also gives the nodes their present addresses.
+    net.foresee_faults(&preview);
+    let mut launch = version.launch(&net.hosts, seed).expect("the configuration was checked");
+    let layout = version.layout(&net.hosts).expect("the configuration was checked");
+    let host = launch.host_name.clone();
+    with_run(|run| {
+        run.begin_life(node, &host, life, &layout);
+        launch.lists_calls = run.evidence.as_ref().is_some_and(|evidence| evidence.lists_calls);
+    });
+    log(
+        node,
+        preview.elapsed,
+        &format!("--- starts life {}: {}", life.0, launch.command.join(" ")),
+    );
+    let disk = unwrap_disk(disk, |record| Some(record));
+    let files = Files::recover(&layout, &disk, Computers::take_leftovers(node), life, seed)?;
+    Ok((host, Kernel::start(launch, net, files, cx.now(), cx.wall())?))
+}
+
+fn refuse(node: NodeId, at: Span, what: &str) -> ! {
+    log(node, at, &format!("--- {what}"));
+    refuse_run(with_history(node, |history| history.describe(node, what)))
+}
+
+impl Process {
+    const fn node(&self) -> NodeId {
+        self.kernel.net.hosts.own
+    }
+
+    fn on_sigterm(&mut self, cx: &mut Context<'_, Self>) {
+        log(self.node(), self.elapsed, "--- gets SIGTERM");
+        match self.phase {
+            Phase::Running => {
+                self.phase = Phase::Stopping(cx.now().after(GRACE));
+                self.kernel.signal_from_outside(libc::SIGTERM);
+            }
+            Phase::Finished => self.restart_after(MIN_DOWN_TIME, cx),
+            Phase::Stopping(_) | Phase::Over => {}
+        }
+    }
+
+    /// Runs the threads, and passes on what they do.
+    fn run(&mut self, cx: &mut Context<'_, Self>) {
+        let start_time_left = self.check_deadlines(cx);
+        if self.phase == Phase::Over {
+            return;
+        }
+        self.kernel.run();
+        self.kernel.net.report_faults(cx);
+        for output in std::mem::take(&mut self.kernel.outputs) {
+            self.pass_on(output, cx);
+        }
+        let digest = self.kernel.digest.fingerprint();
+        if self.reported_digest.replace(digest) != Some(digest) {
+            cx.fact(Fact(Action::Called(digest)));
+        }
+        let now = cx.now();
+        let mut next = earlier(self.kernel.next_timer(), start_time_left.map(|it| now.after(it)));
+        if let Phase::Stopping(kill_at) = self.phase {
+            next = earlier(next, Some(kill_at));
+        }
+        if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
+            self.armed = Some(next);
+            cx.arm(Wake, Window::exactly(next.since(now).max(Span::micros(1))));
+        }
+    }
+
+    /// Ends a start or a stop that takes too long. Returns the time that is left for the first start, unless that is over.
+    fn check_deadlines(&mut self, cx: &mut Context<'_, Self>) -> Option<Span> {
+        if let Phase::Stopping(kill_at) = self.phase
+            && cx.now() >= kill_at
+        {
+            cx.fact(Fact(Action::Ended(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
+            self.restart_after(MIN_DOWN_TIME, cx);
+        }
+        if self.is_ready || !with_history(self.node(), |history| history.is_awaited) {
+            return None;
+        }
+        if self.elapsed < MAX_START_TIME {
+            return Some(MAX_START_TIME - self.elapsed);
+        }
+        let pattern = self.version.program.ready.as_ref()?;
+        self.fail(
+            format!("is not ready after {MAX_START_TIME}, because no line has `{pattern}`"),
+            cx,
+        );
+        None
+    }
+
+    fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
+        match output {
+            Output::Packet(to, packet) => cx.send(ProcessId::main(to), Message::Ip(packet)),
+            Output::Disk(DiskChange::Write(at, records)) => {
+                cx.write_range(at, records.into_iter().map(FileRecord));
+            }
+            Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
+            Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, FileTicket(ticket)),
+            Output::Printed(bytes) => {
+                if let Err(what) = with_history(self.node(), |it| it.count_output(&bytes)) {
+                    refuse(self.node(), self.elapsed, &what);
+                }
+                for line in self.open_line.append(&bytes) {
+                    self.on_line(&line, cx);
+                }
+            }
+            Output::Note(text) => cx.note(format_args!("{text}")),
+            Output::Call(text) => with_run(|run| {
+                if let Some(evidence) = &mut run.evidence {
+                    evidence.append(&self.host, CALLS, self.elapsed, &text);
+                }
+            }),
+            Output::Ended(ending) => {
+                self.close_line(cx);
+                self.on_end(ending, cx);
+            }
+            Output::Refused(what) => {
+                self.close_line(cx);
+                refuse(self.node(), self.elapsed, &what);
+            }
+        }
+    }
+
+    fn close_line(&mut self, cx: &mut Context<'_, Self>) {
+        if let Some(line) = self.open_line.close() {
+            self.on_line(&line, cx);
+        }
+    }
+
+    fn on_line(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        let line = Line::new(self.node(), cx.life(), self.elapsed, bytes);
+        let program = &self.version.program;
+        for role in &program.roles {
+            let has_role = self.roles.contains(role.name);
+            if has_role || role.begins.is_match(line.text()) {
+                if role.ends.is_match(line.text()) {
+                    self.roles.remove(role.name);
+                } else {
+                    self.roles.insert(role.name);
+                }
+            }
+        }
+        if !self.is_ready && program.ready.as_ref().is_some_and(|it| it.is_match(line.text())) {
+            self.become_ready();
+        }
+        with_history(self.node(), |history| history.remember(line.clone()));
+        self.lines.push(line.clone());
+        cx.fact(Fact(Action::Printed(line)));
+    }
+
+    fn become_ready(&mut self) {
+        self.is_ready = true;
+        with_history(self.node(), |history| history.is_awaited = false);
+    }
+
+    fn on_end(&mut self, ending: Ending, cx: &mut Context<'_, Self>) {
+        let what = match ending {
+            Ending::Exited(status) => format!("exits with status {status}"),
+            Ending::Killed(number) => match Signal::try_from(number) {
+                Ok(signal) => format!("is killed by {signal}"),
+                Err(_) => format!("is killed by signal {number}"),
+            },
+        };
+        let program = &self.version.program;
+        // Servers differ in the status with which they obey.
+        let has_obeyed = matches!(self.phase, Phase::Stopping(_))
+            && matches!(ending, Ending::Exited(_) | Ending::Killed(libc::SIGTERM));
+        let has_finished = program.may_finish && ending == Ending::Exited(0);
+        if !has_obeyed && !has_finished && !program.is_restarted {
+            return self.fail(what, cx);
+        }
+        cx.fact(Fact(Action::Ended(what)));
+        self.roles.clear();
+        if has_obeyed {
+            self.restart_after(MIN_DOWN_TIME, cx);
+        } else if has_finished {
+            self.phase = Phase::Finished;
+        } else {
+            self.restart_after(RESTART_DELAY, cx);
+        }
+    }
+
+    fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {
+        self.close_line(cx);
+        self.phase = Phase::Over;
+        cx.fact(Fact(Action::Failed(what)));
+    }
+
+    /// Ends this life. The next one begins after this time, unless a fault keeps the node down for longer.
+    fn restart_after(&mut self, delay: Span, cx: &mut Context<'_, Self>) {
+        self.phase = Phase::Over;
+        cx.watchdog(Some(delay));
+        cx.halt("its program has ended");
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        with_run(|run| {
+            // A refusal drops the machine of its step before the run learns of its end.
+            if let Some(evidence) = &mut run.evidence
+                && (evidence.is_run_over || std::thread::panicking())
+            {
+                evidence.save_files(&self.host, &self.kernel.files);
+            }
+        });
+        Computers::keep_network(&self.kernel.net);
+        Computers::keep_leftovers(self.node(), self.kernel.files.take_leftovers());
+    }
+}
+
+impl Debug for Process {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Process")
+            .field("host", &format_args!("{}", self.host))
+            .field("ready", &self.is_ready)
+            .field("roles", &self.roles)
+            .finish()
+    }
+}

@@ -1,0 +1,27 @@
+//! A real program as a node of a test: everything between the kernel and the user.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `program`, `simulation` | what tests call |
+//! | `template`, `location`, `installation` | turn the description of a program into the start of one life |
+//! | `machine` | the steps of a kernel, and the end of its program |
+//! | `lines`, `facts` | what a program prints, and what its machine reports |
+//! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
+//! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
+
+mod evidence;
+mod facts;
+mod installation;
+mod lines;
+mod location;
+mod machine;
+mod program;
+mod run;
+mod simulation;
+mod supervisor;
+mod template;
+
+pub use lines::Line;
+pub use machine::Process;
+pub use program::{Program, ProgramOfEachNode};
+pub use simulation::{ProgramKinds, ProgramLines};

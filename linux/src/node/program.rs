@@ -1,0 +1,246 @@
+//! The description of a program.
+
+use super::template::Template;
+use crate::kernel::files::HOME;
+use regex_lite::Regex;
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+/// An unchanged Linux program with its arguments, environment and first files. It runs in `/home/node`.
+///
+/// Arguments, values of the environment, and texts of files can name nodes:
+///
+/// | placeholder | stands for |
+/// | --- | --- |
+/// | `{host}`, `{address}` | the node's host name and address, such as `db-0` and `10.0.2.1` |
+/// | `{index}`, `{number}` | its place in its kind, from 0 and from 1 |
+/// | `{address of db-0}` | that of another node; this works for all four |
+/// | `{each db ,:{host}:2380}` | the text after the first `:` for each node of the kind `db`, joined by the text before it |
+///
+/// All other braces stay as they are, as in JSON or in `${name}`. A near miss such as `{adress}` is an error.
+///
+/// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, and the variables of [`Self::env`].
+/// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
+///
+/// # Panics
+/// The methods panic if a placeholder or a regular expression has a mistake.
+///
+/// ```
+/// use interregnum_linux::prelude::*;
+///
+/// let etcd = Program::new("etcd")
+///     .args(["--name", "{host}", "--listen-peer-urls", "http://{address}:2380"])
+///     .arg("--initial-cluster={each db ,:{host}=http://{address}:2380}")
+///     .ready_when_prints("ready to serve")
+///     .role("leader", "became leader", "became (follower|candidate)");
+/// ```
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Program {
+    pub(super) name: PathBuf,
+    pub(super) arguments: Vec<Template>,
+    pub(super) environment: BTreeMap<String, Template>,
+    /// By their absolute paths.
+    pub(super) files: BTreeMap<String, FirstFile>,
+    /// The real paths, by those that the node sees.
+    pub(super) mounts: BTreeMap<String, PathBuf>,
+    pub(super) processors: u8,
+    pub(super) ready: Option<Regex>,
+    pub(super) roles: Vec<Role>,
+    pub(super) is_restarted: bool,
+    pub(super) may_finish: bool,
+    pub(super) replacements: Vec<(Occasion, Program)>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum FirstFile {
+    Text(Template),
+    Raw(Arc<[u8]>),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Role {
+    pub(super) name: &'static str,
+    pub(super) begins: Regex,
+    pub(super) ends: Regex,
+}
+
+/// The lives in which a program runs. Of several that apply, the greatest one counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Occasion {
+    pub(super) planted_bug: Option<&'static str>,
+    pub(super) first_life: u32,
+}
+
+impl Program {
+    /// Begins with the name of a program in `PATH` or `/usr/sbin`, a real path such as `env!("CARGO_BIN_EXE_server")`, or the
+    /// path of a script that [`Self::file`] adds. The test panics at once if the program is missing.
+    ///
+    /// A program under `/usr`, `/bin`, `/sbin` or `/opt` keeps its path. So does one in another folder named `bin`, and the node
+    /// can read the folder above that. All others, and those in the test's own project, are in `/program`.
+    pub fn new(name: impl Into<PathBuf>) -> Self {
+        Self {
+            name: name.into(),
+            arguments: Vec::new(),
+            environment: BTreeMap::new(),
+            files: BTreeMap::new(),
+            mounts: BTreeMap::new(),
+            processors: 1,
+            ready: None,
+            roles: Vec::new(),
+            is_restarted: false,
+            may_finish: false,
+            replacements: Vec::new(),
+        }
+    }
+
+    /// Adds an argument. It stays one argument, even if it has spaces.
+    #[track_caller]
+    pub fn arg(mut self, argument: impl AsRef<str>) -> Self {
+        let argument = argument.as_ref();
+        assert!(!argument.contains('\0'), "the argument {argument:?} contains a zero byte");
+        self.arguments.push(parse(&format!("the argument `{argument}`"), argument));
+        self
+    }
+
+    /// Adds several arguments.
+    #[track_caller]
+    pub fn args(mut self, arguments: impl IntoIterator<Item: AsRef<str>>) -> Self {
+        for argument in arguments {
+            self = self.arg(argument);
+        }
+        self
+    }
+
+    /// Sets a variable of the environment.
+    #[track_caller]
+    pub fn env(mut self, name: &str, value: impl AsRef<str>) -> Self {
+        let value = value.as_ref();
+        assert!(
+            !name.is_empty() && !name.contains(['=', '\0']),
+            "{name:?} is no name of a variable"
+        );
+        assert!(!value.contains('\0'), "the variable `{name}` contains a zero byte");
+        self.environment.insert(name.to_owned(), parse(&format!("the variable `{name}`"), value));
+        self
+    }
+
+    /// Adds a file that is on the disk before the first life. The program can change and remove it. A relative path begins
+    /// in `/home/node`, and a text that begins with `#!` is executable.
+    #[track_caller]
+    pub fn file(mut self, path: &str, text: impl AsRef<str>) -> Self {
+        let text = parse(&format!("the file `{path}`"), text.as_ref());
+        self.files.insert(path_in_node(Path::new(path)), FirstFile::Text(text));
+        self
+    }
+
+    /// Like [`Self::file`], for bytes without placeholders.
+    pub fn raw_file(mut self, path: &str, bytes: impl AsRef<[u8]>) -> Self {
+        self.files.insert(path_in_node(Path::new(path)), FirstFile::Raw(bytes.as_ref().into()));
+        self
+    }
+
+    /// Lets the node read a real file or folder at the path `seen`. It cannot change them.
+    pub fn mount(mut self, real: impl Into<PathBuf>, seen: &str) -> Self {
+        self.mounts.insert(path_in_node(Path::new(seen)), real.into());
+        self
+    }
+
+    /// Sets the number of processors that the program is told about, which is 1 by default. Many runtimes start a thread for
+    /// each. Only one thread runs at a time in any case.
+    #[track_caller]
+    pub fn processors(self, count: u8) -> Self {
+        assert!((1..=64).contains(&count), "`processors` got {count}, expected 1 to 64");
+        Self { processors: count, ..self }
+    }
+
+    /// Says that a node is ready when it prints a line in which this regular expression is found. Clients begin when all nodes
+    /// have been ready, and the times of all faults count from then. A node that is not ready after 60 s fails the run.
+    #[track_caller]
+    pub fn ready_when_prints(self, pattern: &str) -> Self {
+        Self { ready: Some(compile(pattern)), ..self }
+    }
+
+    /// Names a role such as `leader`, which faults can target and pages show. A node has it from a line in which the regular
+    /// expression `begins` is found, until one with `ends` or the end of its life. If a line has both, the role ends.
+    #[track_caller]
+    pub fn role(mut self, name: &'static str, begins: &str, ends: &str) -> Self {
+        self.roles.retain(|role| role.name != name);
+        self.roles.push(Role { name, begins: compile(begins), ends: compile(ends) });
+        self
+    }
+
+    /// Starts the program again one second after an exit or a fatal signal, as a supervisor would. That is then no failure.
+    pub fn restarted(self) -> Self {
+        Self { is_restarted: true, ..self }
+    }
+
+    /// Lets the program end with the status 0. It then runs again only after a fault has restarted its node.
+    pub fn may_finish(self) -> Self {
+        Self { may_finish: true, ..self }
+    }
+
+    /// Runs another program from this life of the node on, with the same disk. The first life is 1, and each restart begins
+    /// the next one, whatever its cause. `program` inherits nothing, so it needs its own arguments, files and patterns.
+    #[track_caller]
+    pub fn upgraded_in_life(mut self, life: u32, program: Self) -> Self {
+        assert!(life >= 2, "`upgraded_in_life` got {life}, but the first restart begins life 2");
+        self.replacements.push((Occasion { planted_bug: None, first_life: life }, program));
+        self
+    }
+
+    /// Plants a bug: in the runs with this bug, `program` takes the place of this one. The test requires that a property
+    /// catches it.
+    pub fn planted_bug(mut self, name: &'static str, program: Self) -> Self {
+        self.replacements.push((Occasion { planted_bug: Some(name), first_life: 0 }, program));
+        self
+    }
+}
+
+/// One [`Program`] for all nodes of a kind, or a closure that returns the program for each index, from 0.
+pub trait ProgramOfEachNode {
+    /// Returns the program of the node with this index in its kind.
+    fn program_of(&self, index: u8) -> Program;
+}
+
+impl ProgramOfEachNode for Program {
+    fn program_of(&self, _: u8) -> Program {
+        self.clone()
+    }
+}
+
+impl<F: Fn(u8) -> Program> ProgramOfEachNode for F {
+    fn program_of(&self, index: u8) -> Program {
+        self(index)
+    }
+}
+
+#[track_caller]
+fn parse(place: &str, text: &str) -> Template {
+    match Template::parse(text) {
+        Ok(template) => template,
+        Err(mistake) => panic!("in {place}, {mistake}"),
+    }
+}
+
+#[track_caller]
+fn compile(pattern: &str) -> Regex {
+    match Regex::new(pattern) {
+        Ok(regex) => regex,
+        Err(mistake) => panic!("`{pattern}` is no regular expression: {mistake}"),
+    }
+}
+
+/// Returns an absolute path without `.` and `..`.
+pub(super) fn path_in_node(path: &Path) -> String {
+    let mut absolute = PathBuf::from(HOME);
+    for component in path.components() {
+        match component {
+            Component::CurDir => {}
+            Component::ParentDir => drop(absolute.pop()),
+            _ => absolute.push(component),
+        }
+    }
+    absolute.to_string_lossy().into_owned()
+}

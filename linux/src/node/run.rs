@@ -1,0 +1,96 @@
+//! What the run in the present thread knows about each program. It outlasts crashes and power failures.
+
+use super::evidence::Evidence;
+use super::facts::MAX_SHOWN_CHARS;
+use super::lines::{Line, escaped};
+use crate::kernel::files::Layout;
+use interregnum_core::{Life, NodeId};
+use interregnum_sim::run::traced::LAST_LINES;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The most output of one node in a run.
+const MAX_MEBIBYTES: usize = 32;
+const MAX_LINES: usize = 250_000;
+/// The number of lines in the message of a failure.
+const SHOWN_LINES: usize = 12;
+
+thread_local! {
+    /// Each run has a thread of its own.
+    static RUN: RefCell<Run> = RefCell::default();
+}
+
+#[derive(Default)]
+pub(super) struct Run {
+    pub(super) nodes: BTreeMap<NodeId, History>,
+    /// `None` unless the run is repeated for its logs and files.
+    pub(super) evidence: Option<Evidence>,
+}
+
+pub(super) struct History {
+    pub(super) host: String,
+    /// True until the node is ready for the first time.
+    pub(super) is_awaited: bool,
+    /// The number and the layout of the latest life.
+    pub(super) latest_life: (Life, Layout),
+    printed_bytes: usize,
+    line_count: usize,
+    last_lines: VecDeque<Line>,
+}
+
+pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {
+    RUN.with_borrow_mut(work)
+}
+
+pub(super) fn with_history<T>(node: NodeId, work: impl FnOnce(&mut History) -> T) -> T {
+    with_run(|run| work(run.nodes.get_mut(&node).expect("each life announces itself first")))
+}
+
+impl Run {
+    pub(super) fn begin_life(&mut self, node: NodeId, host: &str, life: Life, layout: &Layout) {
+        let history = self.nodes.entry(node).or_insert_with(|| History {
+            host: host.to_owned(),
+            is_awaited: true,
+            latest_life: (life, Layout::default()),
+            printed_bytes: 0,
+            line_count: 0,
+            last_lines: VecDeque::new(),
+        });
+        history.latest_life = (life, layout.clone());
+    }
+}
+
+impl History {
+    /// Counts output before it is split into lines. The error continues the name of the node.
+    pub(super) fn count_output(&mut self, bytes: &[u8]) -> Result<(), String> {
+        self.printed_bytes += bytes.len();
+        self.line_count += bytes.iter().filter(|byte| **byte == b'\n').count();
+        if self.printed_bytes <= MAX_MEBIBYTES << 20 && self.line_count <= MAX_LINES {
+            return Ok(());
+        }
+        Err(format!(
+            "prints more than {MAX_MEBIBYTES} MiB or {MAX_LINES} lines in one run, which is the limit \
+             for a node. It may be in a loop; otherwise lower the level of its log"
+        ))
+    }
+
+    pub(super) fn remember(&mut self, line: Line) {
+        if self.last_lines.len() == SHOWN_LINES {
+            self.last_lines.pop_front();
+        }
+        self.last_lines.push_back(line);
+    }
+
+    /// Returns a sentence about the node, followed by its last lines.
+    pub(super) fn describe(&self, node: NodeId, what: &str) -> String {
+        let mut text = format!("{node} ({}) {what}", self.host);
+        if !self.last_lines.is_empty() {
+            text += LAST_LINES;
+        }
+        for line in &self.last_lines {
+            let shown = escaped(line.text(), MAX_SHOWN_CHARS);
+            text += &format!("\n{:>9} {node} | {shown}", line.at.to_string());
+        }
+        text
+    }
+}

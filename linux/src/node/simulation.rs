@@ -1,0 +1,275 @@
+//! Makes a [`Simulation`] of real programs.
+
+use super::evidence::Evidence;
+use super::facts::{Action, Fact, FileRecord, unwrap_disk};
+use super::installation::{Config, Installation};
+use super::lines::Line;
+use super::machine::Process;
+use super::program::ProgramOfEachNode;
+use super::run::with_run;
+use super::supervisor::Supervisor;
+use crate::kernel::files::Files;
+use crate::{Computers, Message, PrintedRun};
+use interregnum_core::{Contains, DiskImage, Life, Machine, Mixed, NodeId};
+use interregnum_sim::check::Check;
+use interregnum_sim::cluster::{Kernels, OperatingSystem, RealPrograms};
+use interregnum_sim::scenario::SocketFault;
+use interregnum_testkit::{Condition, NodeKinds, ProgramSupport, Simulation};
+use std::fmt::Debug;
+use std::path::Path;
+use std::sync::Arc;
+use std::{io, panic, thread};
+
+/// The kind of all nodes in a test without kinds.
+const ONLY_KIND: &str = "node";
+/// That of a main thread.
+const STACK_BYTES: usize = 8 << 20;
+
+impl Process {
+    /// Begins a test in which all nodes run real programs. Their kind is `node`, so the first one has the host name `node-0`.
+    ///
+    /// # Panics
+    /// If a program is missing.
+    #[track_caller]
+    pub fn nodes(count: u8, programs: impl ProgramOfEachNode) -> Simulation<Self> {
+        let installed = Kind::install(count, &programs);
+        let kind = installed.clone();
+        let config = move |node: NodeId, founders| {
+            Config::new(kind.at(node.index()), node, vec![(ONLY_KIND, founders)])
+        };
+        installed.add_to(Simulation::new(count, config), None)
+    }
+
+    /// Begins a test with several kinds of real programs. [`ProgramKinds`] adds the others. A test with clients on tokio
+    /// begins with those instead.
+    ///
+    /// # Panics
+    /// If a program is missing.
+    #[track_caller]
+    pub fn of_kind(
+        name: &'static str,
+        count: u8,
+        programs: impl ProgramOfEachNode,
+    ) -> Simulation<Mixed<Self>> {
+        let installed = Kind::install(count, &programs);
+        let test = Simulation::<Self>::of_kind(name, count, installed.configuration(name));
+        installed.add_to(test, Some(name))
+    }
+}
+
+/// Adds real programs to a test that begins with `Tokio::of_kind` or [`Process::of_kind`].
+pub trait ProgramKinds {
+    /// Like [`Simulation::kind`]. The name of a kind is also a host name for its nodes, and `name-0` for the first one.
+    ///
+    /// # Panics
+    /// If a program is missing.
+    #[track_caller]
+    fn program_kind(self, name: &'static str, count: u8, programs: impl ProgramOfEachNode) -> Self;
+}
+
+impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M>> {
+    fn program_kind(self, name: &'static str, count: u8, programs: impl ProgramOfEachNode) -> Self {
+        let installed = Kind::install(count, &programs);
+        let test = self.kind::<Process>(name, count, installed.configuration(name));
+        installed.add_to(test, Some(name))
+    }
+}
+
+/// Adds properties of the lines that real programs print.
+pub trait ProgramLines {
+    /// Requires that `holds` is true for each line. It gets a memory, and each line of all nodes and lives once, in the order of
+    /// their times. A line that would have come after a crash is not among them.
+    fn line_invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
+        self,
+        name: &str,
+        memory: T,
+        holds: impl Fn(&mut T, &Line) -> C + Send + Sync + 'static,
+    ) -> Self;
+}
+
+impl<M: RunsPrograms> ProgramLines for Simulation<M> {
+    fn line_invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
+        self,
+        name: &str,
+        memory: T,
+        holds: impl Fn(&mut T, &Line) -> C + Send + Sync + 'static,
+    ) -> Self {
+        self.fact_invariant(name, line_in::<M>, memory, holds)
+    }
+}
+
+fn line_in<M: RunsPrograms>(fact: &M::Fact) -> Option<&Line> {
+    match M::as_fact(fact)? {
+        Fact(Action::Printed(line)) => Some(line),
+        _ => None,
+    }
+}
+
+/// The programs of the nodes of one kind, in their order. It is never empty.
+#[derive(Clone)]
+struct Kind(Vec<Installation>);
+
+impl Kind {
+    #[track_caller]
+    fn install(count: u8, programs: &impl ProgramOfEachNode) -> Self {
+        let mut installations = Vec::new();
+        for index in 0..count.max(1) {
+            match Installation::of(programs.program_of(index)) {
+                Ok(installation) => installations.push(installation),
+                Err(mistake) => panic!("{mistake}"),
+            }
+        }
+        Self(installations)
+    }
+
+    /// Further nodes, which `any_size` allows, run the program of the last one.
+    fn at(&self, index: usize) -> &Installation {
+        &self.0[index.min(self.0.len() - 1)]
+    }
+
+    fn configuration(&self, name: &'static str) -> impl Fn(NodeId, &NodeKinds) -> Config + use<> {
+        let kind = self.clone();
+        move |node, kinds| {
+            let index = kinds.nodes(name).iter().take_while(|other| *other != node).count();
+            Config::new(kind.at(index), node, kinds.iter().collect())
+        }
+    }
+
+    fn add_to<M: RunsPrograms>(
+        &self,
+        test: Simulation<M>,
+        name: Option<&'static str>,
+    ) -> Simulation<M> {
+        let mut roles = Vec::new();
+        let mut bugs = Vec::new();
+        for version in self.0.iter().flat_map(Installation::versions) {
+            roles.extend(version.program.roles.iter().map(|role| role.name));
+            bugs.extend(version.occasion.planted_bug);
+        }
+        test.with_programs(Support, name, roles).planted_bugs(bugs)
+    }
+}
+
+/// The machine of a test whose nodes may be real programs.
+pub trait RunsPrograms: Machine<Message: Contains<Message>> {
+    /// Returns `None` for a node of another kind, as do the other functions.
+    fn as_process(&self) -> Option<&Process>;
+    /// Returns the fact of a program.
+    fn as_fact(fact: &Self::Fact) -> Option<&Fact>;
+    /// Returns the record of a program.
+    fn as_record(record: &Self::Record) -> Option<&FileRecord>;
+}
+
+impl RunsPrograms for Process {
+    fn as_process(&self) -> Option<&Process> {
+        Some(self)
+    }
+
+    fn as_fact(fact: &Fact) -> Option<&Fact> {
+        Some(fact)
+    }
+
+    fn as_record(record: &FileRecord) -> Option<&FileRecord> {
+        Some(record)
+    }
+}
+
+impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
+    fn as_process(&self) -> Option<&Process> {
+        self.get()
+    }
+
+    fn as_fact(fact: &Self::Fact) -> Option<&Fact> {
+        fact.get()
+    }
+
+    fn as_record(record: &Self::Record) -> Option<&FileRecord> {
+        record.get()
+    }
+}
+
+#[derive(Debug)]
+struct Support;
+
+impl<M: RunsPrograms> ProgramSupport<M> for Support {
+    fn operating_system() -> Arc<dyn OperatingSystem<M::Message>> {
+        Arc::new(Linux(PrintedRun::of_present_test()))
+    }
+
+    fn check() -> Box<dyn Check<M>> {
+        Box::new(Supervisor::new())
+    }
+
+    fn has_role(machine: &M, role: &str) -> bool {
+        machine.as_process().is_some_and(|process| process.has_role(role))
+    }
+}
+
+impl<M: RunsPrograms> RealPrograms<M> for Support {
+    fn collect_evidence(&self, folder: &Path) {
+        with_run(|run| run.evidence = Some(Evidence::new(folder)));
+    }
+
+    fn are_ready(&self) -> bool {
+        with_run(|run| run.nodes.values().all(|history| !history.is_awaited))
+    }
+
+    fn sigterm(&self) -> M::Message {
+        Contains::lower(Message::Sigterm)
+    }
+
+    fn end_run(&self, disks: &[(NodeId, DiskImage<M::Record>)]) {
+        with_run(|run| {
+            let Some(evidence) = &mut run.evidence else { return };
+            evidence.end_run();
+            for (node, disk) in disks {
+                let Some(history) = run.nodes.get(node) else { continue };
+                let (life, layout) = &history.latest_life;
+                let disk = unwrap_disk(disk, M::as_record);
+                let leftovers = Computers::take_leftovers(*node);
+                match Files::recover(layout, &disk, leftovers, Life(life.0 + 1), 0) {
+                    Ok(files) => evidence.save_files(&history.host, &files),
+                    Err(what) => evidence.warn_of(Err(io::Error::other(format!("{node} {what}")))),
+                }
+            }
+        });
+    }
+}
+
+/// The operating system of a test without tokio nodes.
+#[derive(Debug)]
+struct Linux(PrintedRun);
+
+impl<M: Contains<Message>> OperatingSystem<M> for Linux {
+    fn exit_notice(&self, _: Life) -> M {
+        M::lower(Message::Exited)
+    }
+
+    fn refusal(&self, message: &M) -> Option<M> {
+        message.as_lower()?.refusal().map(M::lower)
+    }
+
+    fn kernels(&self) -> Option<&dyn Kernels<M>> {
+        Some(&Computers)
+    }
+
+    fn socket_faults(&self) -> &'static [SocketFault] {
+        SocketFault::ALL
+    }
+
+    /// Programs share nothing with the test's process, so no rehearsal is needed.
+    fn isolate(&self, seed: u64, _: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {
+        let is_printed = self.0.claim(seed);
+        let work = move || {
+            PrintedRun::mark_thread(is_printed);
+            run();
+        };
+        let result = thread::scope(|scope| {
+            let builder = thread::Builder::new().stack_size(STACK_BYTES);
+            builder.spawn_scoped(scope, work).expect("a thread starts").join()
+        });
+        if let Err(panic) = result {
+            panic::resume_unwind(panic);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! The check that watches all programs of a run. It sees only what has taken effect, so it also writes their logs.
+
+use super::evidence::LOG;
+use super::facts::{Action, Fact};
+use super::lines::escaped;
+use super::run::{with_history, with_run};
+use super::simulation::RunsPrograms;
+use crate::PrintedRun;
+use interregnum_core::{NodeId, Span};
+use interregnum_sim::check::{Check, Property, PropertyCounts, Report, View};
+use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
+
+static PROGRAMS_RUN: Property = Property::invariant(
+    "programs run",
+    "each program becomes ready, and does not end",
+    "`restarted` and `may_finish` allow a program to end",
+);
+
+pub(super) struct Supervisor(PropertyCounts);
+
+impl Supervisor {
+    pub(super) const fn new() -> Self {
+        Self(PropertyCounts::new(&PROGRAMS_RUN))
+    }
+}
+
+impl<M: RunsPrograms> Check<M> for Supervisor {
+    fn interest(&self) -> EventKinds {
+        use EventKind::{Crashed, Fact, Paused, Resumed};
+        EventKinds::of(&[Fact, Crashed, Paused, Resumed])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let Some(process) = event.process() else { return };
+        let node = process.node;
+        let now = view.now();
+        let log = |text: &str| log(node, Span::nanos(now.0), text);
+        match *event {
+            Event::Crashed { why: CrashCause::Power, .. } => log("--- loses power"),
+            Event::Crashed { .. } => log("--- crashes"),
+            Event::Paused { .. } => log("--- is paused"),
+            Event::Resumed { .. } => log("--- resumes"),
+            Event::Fact { fact, .. } => {
+                let Some(Fact(action)) = M::as_fact(fact) else { return };
+                self.0.exercised(now);
+                match action {
+                    Action::Called(_) => {}
+                    Action::Printed(line) => log(line.text()),
+                    Action::Ended(what) => log(&format!("--- {what}")),
+                    Action::Failed(what) => {
+                        log(&format!("--- {what}"));
+                        let description = with_history(node, |it| it.describe(node, what));
+                        let mut failure = self.0.violation(description);
+                        failure.nodes.insert(node);
+                        report.fail(failure);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.0.clone()]
+    }
+}
+
+/// Passes a line on to its readers, if the node runs a program.
+pub(super) fn log(node: NodeId, at: Span, text: &str) {
+    with_run(|run| {
+        let Some(history) = run.nodes.get(&node) else { return };
+        if let Some(evidence) = &mut run.evidence {
+            evidence.append(&history.host, LOG, at, text);
+        }
+        if PrintedRun::is_in_this_thread() {
+            eprintln!(
+                "{:>9} {node} {} {}",
+                at.to_string(),
+                history.host,
+                escaped(text, usize::MAX)
+            );
+        }
+    });
+}
