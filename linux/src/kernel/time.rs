@@ -80,6 +80,7 @@ impl Kernel {
     /// Begins a step. This also sets the time of the network.
     pub(crate) fn set_time(&mut self, now: LocalTime, wall: WallTime) {
         self.net.set_time(now);
+        self.files.begin_step();
         self.time.now = self.time.now.max(now);
         self.time.limit = now.after(MAX_LEAD);
         let wall_lead = wall.0.wrapping_sub_unsigned(now.0);

@@ -1,51 +1,77 @@
-//! The files of a node.
+//! The files of a node: its own ones, the real ones that it may read, and those that the kernel makes up.
 
-use super::Kernel;
-use super::call::{Call, Handler, Outcome};
-use super::io::ObjectId;
-use super::tasks::Pid;
-use interregnum_core::{DiskImage, DiskOutcome, DiskPlace, DiskSlot, Life, StableHash, Volume};
-use libc::c_int;
-use std::path::PathBuf;
+mod attributes;
+mod fixed;
+mod folders;
+mod layout;
+mod locks;
+mod mappings;
+mod names;
+mod open;
+mod paths;
+mod processes;
+mod real;
+mod saving;
+mod status;
+mod store;
+mod syncs;
+mod transfers;
+mod tree;
+
+pub(crate) use layout::{HOME, Layout};
+pub(super) use open::{Executable, OpenFile};
+pub(super) use paths::ProcessFiles;
+pub(crate) use store::{DiskChange, Record, Ticket};
+
+use super::call::{Handler, Stop};
+use super::tasks::Tid;
+use super::{Kernel, Output};
+use interregnum_core::{DiskImage, DiskPlace, Life};
+use locks::Locks;
+use mappings::Mirror;
+use std::collections::BTreeMap;
+use store::{FileId, Full, Store};
+use syncs::SyncWait;
 use syscalls::Sysno;
+use tree::Tree;
 
 /// The handlers, in one list for each file.
-pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[];
+pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
+    attributes::CALLS,
+    folders::CALLS,
+    locks::CALLS,
+    mappings::CALLS,
+    names::CALLS,
+    open::CALLS,
+    status::CALLS,
+    syncs::CALLS,
+    transfers::CALLS,
+];
 
-/// The working folder of the first process, and the home of the user.
-pub(crate) const HOME: &str = "/home/node";
-
-/// The content of a slot of the simulated disk.
-#[derive(Clone, Debug, StableHash)]
-pub(crate) struct Record;
-
-/// The name of a sync.
-#[derive(Clone, Debug, StableHash)]
-pub(crate) struct Ticket;
-
-pub(crate) enum DiskChange {
-    Write(DiskPlace, Vec<Record>),
-    Erase(Volume, std::ops::Range<DiskSlot>),
-    Sync(Volume, Ticket),
+pub(crate) struct Files {
+    store: Store,
+    tree: Tree,
+    locks: Locks,
+    mirrors: BTreeMap<FileId, Mirror>,
+    sync_waits: BTreeMap<Tid, SyncWait>,
+    /// The records of the present step.
+    latest_writes: Vec<(DiskPlace, Record)>,
+    /// True if some of these come from a shared mapping.
+    has_mapped_writes: bool,
+    /// It tells programs whether the computer has started again.
+    boot_id: u64,
 }
-
-/// What a node has besides the content of its disk. It may differ between lives.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Layout {
-    /// Each has an absolute path. They count as durable before the first life, and the program can change and remove them.
-    /// A file that begins with `#!` is executable.
-    pub(crate) first_files: Vec<(String, Vec<u8>)>,
-    /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
-    pub(crate) mounts: Vec<(String, PathBuf)>,
-}
-
-pub(crate) struct Files;
 
 /// What the real kernel would keep when all processes of a node crash, but the simulated disk does not have yet.
 #[derive(Default)]
-pub(crate) struct Leftovers;
+pub(crate) struct Leftovers {
+    writes: Vec<(DiskPlace, Record)>,
+    /// `None` if the computer has just started.
+    boot_id: Option<u64>,
+}
 
 impl Files {
+    /// Returns the files that a life begins with. An error continues the name of the node.
     pub(crate) fn recover(
         layout: &Layout,
         image: &DiskImage<Record>,
@@ -53,85 +79,74 @@ impl Files {
         life: Life,
         seed: u64,
     ) -> Result<Self, String> {
-        unimplemented!()
+        let (first_files, tree) = layout.build()?;
+        let mut files = Self {
+            store: first_files.recover(image, &leftovers.writes, life, seed)?,
+            tree,
+            locks: Locks::default(),
+            mirrors: BTreeMap::new(),
+            sync_waits: BTreeMap::new(),
+            latest_writes: Vec::new(),
+            has_mapped_writes: !leftovers.writes.is_empty(),
+            boot_id: leftovers.boot_id.unwrap_or(seed),
+        };
+        if leftovers.boot_id.is_none() {
+            files.empty_volatile_folders();
+        }
+        Ok(files)
     }
+
+    /// Forgets the records of the previous step, because no crash has cut it short.
+    pub(super) fn begin_step(&mut self) {
+        if !self.latest_writes.is_empty() {
+            self.latest_writes.clear();
+            self.has_mapped_writes = false;
+        }
+    }
+
     /// The machine calls this when it is dropped, and passes the result to the next life unless the power fails.
+    ///
+    /// A crash may drop the last outputs of a step, but nothing tells when a shared mapping was changed. So if one was, the
+    /// files get their state from the end of the step.
     pub(crate) fn take_leftovers(&mut self) -> Leftovers {
-        unimplemented!()
+        self.absorb_all_mappings();
+        self.take_changes();
+        let mut leftovers = Leftovers { writes: Vec::new(), boot_id: Some(self.boot_id) };
+        if self.has_mapped_writes {
+            leftovers.writes.clone_from(&self.latest_writes);
+        }
+        leftovers
     }
-    /// Writes the node's own files into a real folder, for the user.
-    pub(crate) fn save(&self, folder: &std::path::Path) -> std::io::Result<()> {
-        unimplemented!()
+
+    fn take_changes(&mut self) -> Vec<DiskChange> {
+        let changes = self.store.take_changes();
+        for change in &changes {
+            if let DiskChange::Write(first, records) = change {
+                let places = (0..).map(|count| first.offset(count));
+                self.latest_writes.extend(places.zip(records.iter().cloned()));
+            }
+        }
+        changes
     }
-}
-
-/// The working folder and the `umask`. A child gets a copy.
-#[derive(Clone, Default)]
-pub(super) struct ProcessFiles;
-
-pub(super) struct OpenFile;
-
-/// A file that a process may execute.
-pub(super) struct Executable {
-    /// The path as the node sees it, without symbolic links.
-    pub(super) path: String,
-    /// A real file with its content, open only for reading.
-    pub(super) file: std::fs::File,
 }
 
 impl Kernel {
-    /// Takes the result of a `DiskChange::Sync`.
-    pub(crate) fn end_sync(&mut self, ticket: Ticket, outcome: DiskOutcome<Record>) {
-        unimplemented!()
+    /// Changes the files at the present time, and passes the changes to the disk.
+    fn change_files<T>(&mut self, change: impl FnOnce(&mut Files) -> T) -> T {
+        self.files.store.now = self.wall();
+        let result = change(&mut self.files);
+        self.outputs.extend(self.files.take_changes().into_iter().map(Output::Disk));
+        result
     }
-    /// Reads at most `room` bytes at the offset, or at the position of the object.
-    pub(super) fn read_file(
-        &mut self,
-        call: &mut Call,
-        id: ObjectId,
-        room: usize,
-        offset: Option<u64>,
-    ) -> Outcome<Vec<u8>> {
-        unimplemented!()
+}
+
+impl From<Full> for Stop {
+    fn from(_: Full) -> Self {
+        Self::Code(libc::ENOSPC)
     }
-    /// Writes at the offset, or at the position of the object. `flags` are those of `pwritev2`. It may wait for a sync.
-    pub(super) fn write_file(
-        &mut self,
-        call: &mut Call,
-        id: ObjectId,
-        bytes: &[u8],
-        offset: Option<u64>,
-        flags: c_int,
-    ) -> Outcome {
-        unimplemented!()
-    }
-    /// Carries out a command of `fcntl` other than those for duplicates and flags, such as `F_SETLK`.
-    pub(super) fn control_file(&mut self, call: &mut Call, id: ObjectId) -> Outcome {
-        unimplemented!()
-    }
-    /// Releases the record locks that a process has on a file of which it closes any descriptor.
-    pub(super) fn on_close_of_descriptor(&mut self, process: Pid, id: ObjectId) {
-        unimplemented!()
-    }
-    /// Closes a file whose last descriptor is gone.
-    pub(super) fn close_file(&mut self, id: ObjectId, file: OpenFile) {
-        unimplemented!()
-    }
-    /// Creates the file of a Unix socket for `bind`, and returns its inode.
-    pub(super) fn create_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> {
-        unimplemented!()
-    }
-    /// Returns the inode of a Unix socket's file for `connect`.
-    pub(super) fn find_socket_file(&mut self, process: Pid, path: &[u8]) -> Outcome<u64> {
-        unimplemented!()
-    }
-    /// Finds a file for `execveat`. `folder` may be `AT_FDCWD`, and an empty path stands for that descriptor itself.
-    pub(super) fn open_executable(
-        &mut self,
-        process: Pid,
-        folder: c_int,
-        path: &[u8],
-    ) -> Outcome<Executable> {
-        unimplemented!()
-    }
+}
+
+/// Returns the error for a failure of the real computer, which must not reach a program.
+fn real_failure(action: &str, error: impl std::fmt::Display) -> Stop {
+    Stop::Unsupported(format!("cannot {action} on this computer: {error}"))
 }

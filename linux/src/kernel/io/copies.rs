@@ -45,6 +45,7 @@ impl Cursor {
 
 fn position_of(kernel: &mut Kernel, id: ObjectId) -> Outcome<&mut u64> {
     match kernel.object_mut(id) {
+        Object::File(file) => Ok(&mut file.position),
         _ => Err(EINVAL.into()),
     }
 }

@@ -133,7 +133,7 @@ impl Kernel {
     }
 
     /// Returns the first free descriptor from `lowest` on.
-    pub(super) fn free_descriptor(&self, process: Pid, lowest: c_int) -> Outcome<c_int> {
+    pub(in crate::kernel) fn free_descriptor(&self, process: Pid, lowest: c_int) -> Outcome<c_int> {
         let number = self.process(process).descriptors.first_free(lowest);
         if self.is_allowed_descriptor(process, number) { Ok(number) } else { Err(EMFILE.into()) }
     }

@@ -72,11 +72,11 @@ pub(in crate::kernel) struct Description {
 }
 
 impl Description {
-    pub(super) const fn is_readable(&self) -> bool {
+    pub(in crate::kernel) const fn is_readable(&self) -> bool {
         matches!(self.flags & (O_ACCMODE | O_PATH), O_RDONLY | O_RDWR)
     }
 
-    pub(super) const fn is_writable(&self) -> bool {
+    pub(in crate::kernel) const fn is_writable(&self) -> bool {
         matches!(self.flags & (O_ACCMODE | O_PATH), O_WRONLY | O_RDWR)
     }
 }

@@ -1,0 +1,162 @@
+//! The tree that a node has before it changes anything.
+
+use super::Files;
+use super::fixed::FIXED_FILES;
+use super::store::{FileId, FirstFiles, Kind};
+use super::tree::{Node, Tree};
+use std::path::{Path, PathBuf};
+
+/// The working folder of the first process, and the home of the user.
+pub(crate) const HOME: &str = "/home/node";
+
+/// The real folders that each node can read, as far as they exist.
+pub(super) const SYSTEM_FOLDERS: [&str; 9] =
+    ["bin", "etc", "lib", "lib32", "lib64", "libx32", "opt", "sbin", "usr"];
+const EMPTY_FOLDERS: [&str; 7] =
+    ["/data", "/srv", "/tmp", "/var/cache", "/var/lib", "/var/log", "/var/tmp"];
+/// Linux keeps these in memory, so a power failure empties them.
+const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
+
+/// What a node has besides the content of its disk. It may differ between lives.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Layout {
+    /// Each has an absolute path. They count as durable before the first life, and the program can change and remove them.
+    /// A file that begins with `#!` is executable.
+    pub(crate) first_files: Vec<(String, Vec<u8>)>,
+    /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
+    pub(crate) mounts: Vec<(String, PathBuf)>,
+}
+
+struct Builder {
+    files: FirstFiles,
+    tree: Tree,
+}
+
+impl Layout {
+    /// An error continues the name of the node.
+    pub(super) fn build(&self) -> Result<(FirstFiles, Tree), String> {
+        let mut builder = Builder { files: FirstFiles::new(), tree: Tree::new() };
+        builder.add_system()?;
+        // A mount may lie inside one with a shorter path.
+        let mut mounts: Vec<_> = self.mounts.iter().collect();
+        mounts.sort_by_key(|(path, _)| path.len());
+        for (path, real) in mounts {
+            let (folder, name) = builder.place(path)?;
+            let found = builder.tree.real.mount(Node::Own(folder), name, path, real);
+            let entry =
+                found.map_err(|error| format!("cannot read `{}`: {error}", real.display()))?;
+            builder.attach(folder, name, Node::Real(entry));
+        }
+        for (path, bytes) in &self.first_files {
+            let (folder, name) = builder.place(path)?;
+            let mode = if bytes.starts_with(b"#!") { 0o755 } else { 0o644 };
+            let file = builder.files.add(folder, name, Kind::Regular, mode);
+            let file = file.ok_or_else(|| {
+                format!("cannot have the file `{path}`, because that is a folder")
+            })?;
+            builder.files.fill(file, bytes);
+            // Programs often replace their configuration through a temporary file beside it.
+            builder.tree.read_only.remove(&folder);
+        }
+        Ok((builder.files, builder.tree))
+    }
+}
+
+impl Builder {
+    fn add_system(&mut self) -> Result<(), String> {
+        for name in SYSTEM_FOLDERS {
+            let path = Path::new("/").join(name);
+            if let Some(entry) = self.tree.real.add_system_folder(name.as_bytes(), path) {
+                self.attach(FileId::ROOT, name.as_bytes(), Node::Real(entry));
+            }
+        }
+        for (index, fixed) in FIXED_FILES.iter().enumerate() {
+            let (folder, name) = self.place(fixed.path)?;
+            self.attach(folder, name, Node::Fixed(index));
+        }
+        for path in ["/dev", "/proc", "/sys"] {
+            let folder = self.folder(path)?;
+            self.tree.read_only.insert(folder);
+        }
+        for path in EMPTY_FOLDERS {
+            self.folder(path)?;
+        }
+        for path in VOLATILE_FOLDERS {
+            let folder = self.folder(path)?;
+            self.tree.volatile.push(folder);
+        }
+        self.tree.home = self.folder(HOME)?;
+        self.tree.processes = self.folder("/proc")?;
+        Ok(())
+    }
+
+    fn attach(&mut self, folder: FileId, name: &[u8], node: Node) {
+        self.tree.attached.entry(folder).or_default().insert(name.into(), node);
+        if let Node::Real(entry) = node
+            && self.tree.real.entry(entry).is_folder()
+            && let Some(own) = self.files.find(folder, name)
+        {
+            self.tree.covered.insert(own, entry);
+        }
+    }
+
+    /// Creates the folders that lead to a path, and returns the last of them with the name in it.
+    fn place<'p>(&mut self, path: &'p str) -> Result<(FileId, &'p [u8]), String> {
+        let (folder, name) = path.trim_end_matches('/').rsplit_once('/').unwrap_or_default();
+        if !path.starts_with('/') || name.is_empty() || path.split('/').any(|name| name == "..") {
+            return Err(format!(
+                "cannot have a file at `{path}`; use an absolute path without `..`"
+            ));
+        }
+        Ok((self.folder(folder)?, name.as_bytes()))
+    }
+
+    /// Creates own folders. Where the node has a real folder, the own one shows its content.
+    fn folder(&mut self, path: &str) -> Result<FileId, String> {
+        let mut folder = FileId::ROOT;
+        for name in path.split('/').filter(|name| !matches!(*name, "" | ".")).map(str::as_bytes) {
+            let parent = folder;
+            if let Some(Node::Fixed(index)) = self.tree.find_beneath(parent, name)
+                && let Some(target) = FIXED_FILES[index].link_target()
+            {
+                folder = self.folder(target)?;
+                continue;
+            }
+            let is_new = self.files.find(parent, name).is_none();
+            let added = self.files.add(parent, name, Kind::Folder, 0o755);
+            folder = added.ok_or_else(|| {
+                format!("cannot have the folder `{path}`, because a file is in the way")
+            })?;
+            if is_new
+                && let Some(Node::Real(entry)) = self.tree.find_beneath(parent, name)
+                && let Some(real) = self.tree.real.as_folder(entry)
+            {
+                self.tree.covered.insert(folder, real);
+                self.tree.read_only.insert(folder);
+            }
+        }
+        Ok(folder)
+    }
+}
+
+impl Files {
+    /// Removes all that programs have created in the folders that Linux keeps in memory.
+    pub(super) fn empty_volatile_folders(&mut self) {
+        let mut unvisited = self.tree.volatile.clone();
+        let mut doomed = Vec::new();
+        unvisited.retain(|folder| self.store.exists(*folder));
+        while let Some(folder) = unvisited.pop() {
+            for (name, file) in &self.store.inode(folder).entries {
+                unvisited.push(*file);
+                if !file.is_first_file() {
+                    doomed.push((folder, name.clone()));
+                }
+            }
+        }
+        for (folder, name) in doomed.into_iter().rev() {
+            if self.store.inode(self.store.inode(folder).entries[&name]).entries.is_empty() {
+                self.store.remove(folder, &name);
+            }
+        }
+    }
+}

@@ -1,0 +1,334 @@
+//! Maps files into memory, and keeps mappings, reads and writes coherent.
+//!
+//! An own file that is mapped has a mirror: a real `memfd` with its content. Reads use the mirror, and writes go to both. The
+//! store learns of changes through a mapping by comparison, before a sync and at a crash.
+
+use super::fixed::Device;
+use super::store::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
+use super::transfers::device_of;
+use super::tree::Node;
+use super::{Files, real_failure};
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::tracer::Mapping;
+use libc::*;
+use nix::fcntl::FallocateFlags;
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::unistd::{Whence, lseek};
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::ops::Range;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[(Sysno::mmap, mmap), (Sysno::msync, msync)];
+
+/// Each mirror takes a real descriptor, of which all runs together may have only about 1,024.
+const MAX_MIRRORS: usize = 128;
+/// Each time that this many more mirrors exist, those without a mapping are closed.
+const MIRRORS_PER_SWEEP: usize = 8;
+const PAGE_BYTES: usize = 4096;
+const CHUNK_BYTES: u64 = 1 << 16;
+/// The name of a mirror is this, and the number of its file.
+const MIRROR_PREFIX: &str = "node-file-";
+
+pub(super) struct Mirror {
+    file: File,
+    access: Access,
+}
+
+/// The most that any shared mapping of a file has been allowed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Access {
+    Reading,
+    /// `mprotect` could allow writing, and the tracer does not see that call.
+    PerhapsWriting,
+    Writing,
+}
+
+impl Mirror {
+    /// Passes the bytes within a range to `take`, each part after its offset. Some of the zeros are left out.
+    pub(super) fn for_each_chunk(
+        &self,
+        range: Range<u64>,
+        mut take: impl FnMut(u64, &[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let mut next = range.start;
+        while let Ok(found) = lseek(&self.file, next.cast_signed(), Whence::SeekData)
+            && found.cast_unsigned() < range.end
+        {
+            let start = found.cast_unsigned();
+            next = range.end.min(start + CHUNK_BYTES);
+            let mut bytes = vec![0; index(next - start)];
+            self.file.read_exact_at(&mut bytes, start)?;
+            take(start, &bytes)?;
+        }
+        Ok(())
+    }
+}
+
+fn failed(error: impl std::fmt::Display) -> Stop {
+    real_failure("keep a file in memory", error)
+}
+
+fn new_memfd(name: &str, length: u64) -> Outcome<File> {
+    let file = File::from(memfd_create(name, MFdFlags::MFD_CLOEXEC).map_err(failed)?);
+    file.set_len(length).map_err(failed)?;
+    Ok(file)
+}
+
+/// Returns the own file that a real name in `/proc/PID/maps` stands for.
+fn mirrored_file(real_name: &str) -> Option<FileId> {
+    let rest = real_name.strip_prefix("/memfd:")?.strip_prefix(MIRROR_PREFIX)?;
+    rest.split(' ').next()?.parse().ok().map(FileId)
+}
+
+impl Files {
+    pub(super) fn read(&self, file: FileId, offset: u64, room: usize) -> Outcome<Vec<u8>> {
+        let mut bytes = self.store.inode(file).content.read(offset, room);
+        if let Some(mirror) = self.mirrors.get(&file) {
+            mirror.file.read_exact_at(&mut bytes, offset).map_err(failed)?;
+        }
+        Ok(bytes)
+    }
+
+    pub(super) fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Outcome {
+        // A sector reaches the disk as a whole, with all earlier changes.
+        self.absorb(file, offset..offset + bytes.len() as u64)?;
+        let count = self.store.write(file, offset, bytes)?;
+        if let Some(mirror) = self.mirrors.get(&file) {
+            mirror.file.write_all_at(&bytes[..count], offset).map_err(failed)?;
+        }
+        Ok(count)
+    }
+
+    pub(super) fn resize(&mut self, file: FileId, length: u64) -> Outcome<()> {
+        self.store.resize(file, length)?;
+        match self.mirrors.get(&file) {
+            Some(mirror) => mirror.file.set_len(length).map_err(failed),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn zero(&mut self, file: FileId, range: Range<u64>) -> Outcome<()> {
+        self.store.zero(file, range.clone());
+        let Some(mirror) = self.mirrors.get(&file) else { return Ok(()) };
+        let flags = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
+        let length = range.end - range.start;
+        nix::fcntl::fallocate(&mirror.file, flags, range.start.cast_signed(), length.cast_signed())
+            .map_err(failed)
+    }
+
+    /// Writes the sectors to the store that shared mappings have changed within a range.
+    pub(super) fn absorb(&mut self, file: FileId, range: Range<u64>) -> Outcome<()> {
+        let Some(mirror) = self.mirrors.get(&file) else { return Ok(()) };
+        if mirror.access == Access::Reading {
+            return Ok(());
+        }
+        let end =
+            self.store.inode(file).content.length().min(range.end.next_multiple_of(SECTOR_BYTES));
+        let start = range.start - range.start % SECTOR_BYTES;
+        let mut outcome = Ok(());
+        let compared = mirror.for_each_chunk(start..end, |offset, mapped| {
+            let stored = self.store.inode(file).content.read(offset, mapped.len());
+            let mut at = offset;
+            for (new, old) in
+                mapped.chunks(index(SECTOR_BYTES)).zip(stored.chunks(index(SECTOR_BYTES)))
+            {
+                if new != old {
+                    self.has_mapped_writes = true;
+                    if let Err(full) = self.store.write(file, at, new) {
+                        outcome = Err(full.into());
+                    }
+                }
+                at += SECTOR_BYTES;
+            }
+            Ok(())
+        });
+        compared.map_err(failed)?;
+        outcome
+    }
+
+    /// Changes that do not fit on the disk are lost. Linux would have sent `SIGBUS` for them.
+    pub(super) fn absorb_all_mappings(&mut self) {
+        for file in self.mirrors.keys().copied().collect::<Vec<_>>() {
+            _ = self.absorb(file, 0..MAX_FILE_BYTES);
+        }
+    }
+
+    /// Closes the mirror of a file that is neither named nor open. Its mappings live on by themselves.
+    pub(super) fn forget_if_gone(&mut self, file: FileId) {
+        if !self.store.exists(file) {
+            self.mirrors.remove(&file);
+        }
+    }
+
+    /// Returns a real file with the present content of an own one, open only for reading.
+    pub(super) fn real_copy(&mut self, file: FileId) -> Outcome<File> {
+        self.absorb(file, 0..MAX_FILE_BYTES)?;
+        let copy = self.copy_to_memfd(file)?;
+        File::open(format!("/proc/self/fd/{}", copy.as_raw_fd())).map_err(failed)
+    }
+
+    fn copy_to_memfd(&self, file: FileId) -> Outcome<File> {
+        let content = &self.store.inode(file).content;
+        let copy = new_memfd(&format!("{MIRROR_PREFIX}{}", file.0), content.length())?;
+        content.copy_to(|offset, bytes| copy.write_all_at(bytes, offset)).map_err(failed)?;
+        Ok(copy)
+    }
+
+    /// Returns the name that a program sees in `/proc/PID/maps` for a mapped file.
+    pub(super) fn visible_name_of_mapping(&self, real_name: &str) -> String {
+        match mirrored_file(real_name) {
+            Some(file) if self.store.exists(file) => {
+                String::from_utf8_lossy(&self.store.path(file)).into_owned()
+            }
+            _ => self
+                .tree
+                .real
+                .visible_path(real_name)
+                .unwrap_or_else(|| "/dev/zero (deleted)".to_owned()),
+        }
+    }
+}
+
+impl Kernel {
+    /// Returns false if a comparison of the whole file is needless. Databases map large files only for reading.
+    pub(super) fn may_have_mapped_changes(&mut self, file: FileId) -> bool {
+        let Some(mirror) = self.files.mirrors.get(&file) else { return false };
+        if mirror.access != Access::PerhapsWriting {
+            return mirror.access == Access::Writing;
+        }
+        let mut mappings = self.all_mappings();
+        mappings
+            .retain(|mapping| mapping.is_shared() && mirrored_file(&mapping.name) == Some(file));
+        mappings.is_empty() || mappings.iter().any(|mapping| mapping.permissions.contains('w'))
+    }
+
+    fn all_mappings(&self) -> Vec<Mapping> {
+        self.processes.keys().flat_map(|process| self.mappings(*process)).collect()
+    }
+
+    fn close_unused_mirrors(&mut self) -> Outcome<()> {
+        let mapped: BTreeSet<_> =
+            self.all_mappings().iter().filter_map(|mapping| mirrored_file(&mapping.name)).collect();
+        let mut unused: Vec<_> = self.files.mirrors.keys().copied().collect();
+        unused.retain(|file| !mapped.contains(file));
+        for file in unused {
+            self.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
+            self.files.mirrors.remove(&file);
+        }
+        Ok(())
+    }
+
+    fn map_own_file(&mut self, call: &Call, file: FileId, access: Access) -> Outcome {
+        let mut mirror = match self.files.mirrors.remove(&file) {
+            Some(mirror) => mirror,
+            None => self.new_mirror(file)?,
+        };
+        mirror.access = mirror.access.max(access);
+        let outcome = self.map_real_file(call, &mirror.file, access != Access::Reading);
+        self.files.mirrors.insert(file, mirror);
+        outcome
+    }
+
+    fn new_mirror(&mut self, file: FileId) -> Outcome<Mirror> {
+        let count = self.files.mirrors.len();
+        if count > 0 && count.is_multiple_of(MIRRORS_PER_SWEEP) {
+            self.close_unused_mirrors()?;
+        }
+        if self.files.mirrors.len() >= MAX_MIRRORS {
+            return Err(Stop::Unsupported(format!(
+                "maps more than {MAX_MIRRORS} of its own files at once, which is the limit"
+            )));
+        }
+        Ok(Mirror { file: self.files.copy_to_memfd(file)?, access: Access::Reading })
+    }
+}
+
+fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = call.int(3);
+    // An anonymous mapping gets here only if it asks for huge pages, of which the node has none.
+    if flags & MAP_ANONYMOUS != 0 {
+        return Err(ENOMEM.into());
+    }
+    if !call.word(5).is_multiple_of(PAGE_BYTES) {
+        return Err(EINVAL.into());
+    }
+    let id = kernel.object_id(call.process, call.int(4))?;
+    let description = kernel.description(id);
+    if description.flags & O_PATH != 0 {
+        return Err(EBADF.into());
+    }
+    if call.word(1) == 0 || flags & MAP_HUGETLB != 0 {
+        return Err(EINVAL.into());
+    }
+    // `MAP_SHARED_VALIDATE` includes this bit.
+    let is_shared = flags & MAP_SHARED != 0;
+    let protection = call.int(2);
+    if !description.is_readable()
+        || (is_shared && protection & PROT_WRITE != 0 && !description.is_writable())
+    {
+        return Err(EACCES.into());
+    }
+    let access = if !is_shared || !description.is_writable() {
+        Access::Reading
+    } else if protection & (PROT_READ | PROT_WRITE) == PROT_READ {
+        Access::PerhapsWriting
+    } else {
+        Access::Writing
+    };
+    match kernel.node_of(id).ok_or(ENODEV)? {
+        node if device_of(node) == Some(Device::Zero) => {
+            let end = call.word(5).saturating_add(call.word(1)) as u64;
+            let zeros = new_memfd("zero", end.min(i64::MAX.cast_unsigned()))?;
+            kernel.map_real_file(call, &zeros, true)
+        }
+        node if kernel.type_of(node) != S_IFREG => Err(ENODEV.into()),
+        Node::Own(file) => kernel.map_own_file(call, file, access),
+        Node::Real(real) => {
+            let file = kernel.files.tree.real.entry(real).open()?;
+            kernel.map_real_file(call, &file, false)
+        }
+        Node::Fixed(_) | Node::Process(..) => Err(ENODEV.into()),
+    }
+}
+
+fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
+    }
+    let start = call.word(0);
+    let flags = call.int(2);
+    let are_flags_valid = flags & !(MS_ASYNC | MS_SYNC | MS_INVALIDATE) == 0
+        && flags & (MS_ASYNC | MS_SYNC) != MS_ASYNC | MS_SYNC;
+    if !are_flags_valid || !start.is_multiple_of(PAGE_BYTES) {
+        return Err(EINVAL.into());
+    }
+    let end = start
+        .checked_add(call.word(1))
+        .and_then(|end| end.checked_next_multiple_of(PAGE_BYTES))
+        .ok_or(ENOMEM)?;
+    let mut mapped_bytes = 0;
+    let mut files = BTreeSet::new();
+    for mapping in kernel.mappings(call.process) {
+        let part = start.max(mapping.addresses.start)..end.min(mapping.addresses.end);
+        mapped_bytes += part.len();
+        let Some(file) = mirrored_file(&mapping.name) else { continue };
+        if part.is_empty() || !mapping.is_shared() || !kernel.files.store.exists(file) {
+            continue;
+        }
+        // With `MS_ASYNC`, the changes may or may not survive a power failure.
+        let offset = mapping.offset + (part.start - mapping.addresses.start) as u64;
+        kernel.change_files(|files| files.absorb(file, offset..offset + part.len() as u64))?;
+        if flags & MS_SYNC != 0 {
+            files.insert(file);
+        }
+    }
+    if mapped_bytes < end - start {
+        return Err(ENOMEM.into());
+    }
+    kernel.sync_files(call, files.into_iter().collect(), 0)
+}

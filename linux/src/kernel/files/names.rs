@@ -1,0 +1,216 @@
+//! The calls that create, remove and move names.
+
+use super::paths::{MAX_PATH_BYTES, Place, UserPath};
+use super::store::{FileId, Kind};
+use super::tree::Node;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::tasks::Pid;
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::mkdir, |kernel, call| make(kernel, &UserPath::of(call, 0)?, Kind::Folder, call.int(1))),
+    (Sysno::mkdirat, |kernel, call| {
+        make(kernel, &UserPath::at(call, 0)?, Kind::Folder, call.int(2))
+    }),
+    (Sysno::mknod, |kernel, call| mknod(kernel, &UserPath::of(call, 0)?, call.int(1))),
+    (Sysno::mknodat, |kernel, call| mknod(kernel, &UserPath::at(call, 0)?, call.int(2))),
+    (Sysno::symlink, |kernel, call| symlink(kernel, call, &UserPath::of(call, 1)?)),
+    (Sysno::symlinkat, |kernel, call| symlink(kernel, call, &UserPath::at(call, 1)?)),
+    (Sysno::link, |kernel, call| link(kernel, &UserPath::of(call, 0)?, &UserPath::of(call, 1)?, 0)),
+    (Sysno::linkat, |kernel, call| {
+        link(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, call.int(4))
+    }),
+    (Sysno::unlink, |kernel, call| remove(kernel, &UserPath::of(call, 0)?, 0)),
+    (Sysno::rmdir, |kernel, call| remove(kernel, &UserPath::of(call, 0)?, AT_REMOVEDIR)),
+    (Sysno::unlinkat, |kernel, call| remove(kernel, &UserPath::at(call, 0)?, call.int(2))),
+    (Sysno::rename, |kernel, call| {
+        rename(kernel, &UserPath::of(call, 0)?, &UserPath::of(call, 1)?, 0)
+    }),
+    (Sysno::renameat, |kernel, call| {
+        rename(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, 0)
+    }),
+    (Sysno::renameat2, |kernel, call| {
+        rename(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, call.int(4))
+    }),
+];
+
+impl Kernel {
+    /// Creates a file at a place that is free.
+    pub(super) fn create(
+        &mut self,
+        process: Pid,
+        place: &Place,
+        kind: Kind,
+        mode: c_int,
+    ) -> Outcome<FileId> {
+        if place.must_be_folder && kind != Kind::Folder {
+            return Err(ENOENT.into());
+        }
+        let folder = self.changeable_folder(place)?;
+        let mode = match kind {
+            Kind::Link(_) => 0o777,
+            _ => mode.cast_unsigned() & 0o7777 & !self.process(process).files.umask,
+        };
+        Ok(self.change_files(|files| files.store.create(folder, &place.name, kind, mode))?)
+    }
+
+    fn changeable_folder(&self, place: &Place) -> Outcome<FileId> {
+        self.require_access(place.folder, W_OK)?;
+        match place.folder {
+            Node::Own(folder) if self.files.store.inode(folder).links > 0 => Ok(folder),
+            _ => Err(ENOENT.into()),
+        }
+    }
+
+    /// Returns the file that a name stands for, if the name can be taken away.
+    fn removable_file(&self, node: Node) -> Outcome<FileId> {
+        match node {
+            Node::Own(file) if self.files.tree.is_pinned(file) => Err(EBUSY.into()),
+            Node::Own(file) => Ok(file),
+            _ => Err(EROFS.into()),
+        }
+    }
+
+    /// Checks that a name can be removed, or replaced by a folder or by another kind of file.
+    fn replaceable_file(&self, node: Node, is_for_folder: bool) -> Outcome<FileId> {
+        match (self.is_folder(node), is_for_folder) {
+            (true, false) => return Err(EISDIR.into()),
+            (false, true) => return Err(ENOTDIR.into()),
+            _ => {}
+        }
+        let file = self.removable_file(node)?;
+        if self.files.store.inode(file).entries.is_empty() {
+            Ok(file)
+        } else {
+            Err(ENOTEMPTY.into())
+        }
+    }
+
+    /// Returns true if `inner` is the folder `outer`, or lies below it.
+    fn is_within(&self, mut inner: FileId, outer: FileId) -> bool {
+        while inner != outer && inner != FileId::ROOT {
+            inner = self.files.store.inode(inner).parent;
+        }
+        inner == outer
+    }
+
+    fn free_place(&mut self, path: &UserPath) -> Outcome<Place> {
+        let place = self.locate(path, false)?;
+        if place.node.is_none() { Ok(place) } else { Err(EEXIST.into()) }
+    }
+}
+
+fn make(kernel: &mut Kernel, path: &UserPath, kind: Kind, mode: c_int) -> Outcome {
+    let place = kernel.free_place(path)?;
+    kernel.create(path.process, &place, kind, mode)?;
+    Ok(0)
+}
+
+fn mknod(kernel: &mut Kernel, path: &UserPath, mode: c_int) -> Outcome {
+    match mode.cast_unsigned() & S_IFMT {
+        0 | S_IFREG => make(kernel, path, Kind::Regular, mode),
+        S_IFSOCK => make(kernel, path, Kind::Socket, mode),
+        S_IFIFO => {
+            Err(Stop::Unsupported("creates a named pipe, which is not simulated".to_owned()))
+        }
+        S_IFCHR | S_IFBLK | S_IFDIR => Err(EPERM.into()),
+        _ => Err(EINVAL.into()),
+    }
+}
+
+fn symlink(kernel: &mut Kernel, call: &Call, path: &UserPath) -> Outcome {
+    let target = call.memory.read_text(call.word(0), MAX_PATH_BYTES)?;
+    if target.is_empty() {
+        return Err(ENOENT.into());
+    }
+    make(kernel, path, Kind::Link(target.into()), 0)
+}
+
+fn link(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
+    if flags & !(AT_SYMLINK_FOLLOW | AT_EMPTY_PATH) != 0 {
+        return Err(EINVAL.into());
+    }
+    let following = if flags & AT_SYMLINK_FOLLOW == 0 { AT_SYMLINK_NOFOLLOW } else { 0 };
+    let node = kernel.find(old, flags | following)?;
+    let place = kernel.free_place(new)?;
+    if place.must_be_folder {
+        return Err(ENOENT.into());
+    }
+    let folder = kernel.changeable_folder(&place)?;
+    let Node::Own(file) = node else { return Err(EXDEV.into()) };
+    if kernel.is_folder(node) {
+        return Err(EPERM.into());
+    }
+    if kernel.files.store.inode(file).links == 0 {
+        return Err(ENOENT.into());
+    }
+    kernel.change_files(|files| files.store.link(file, folder, &place.name))?;
+    Ok(0)
+}
+
+fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
+    if flags & !AT_REMOVEDIR != 0 {
+        return Err(EINVAL.into());
+    }
+    let is_for_folder = flags == AT_REMOVEDIR;
+    let place = kernel.locate(path, false)?;
+    match &*place.name {
+        b"" if is_for_folder => return Err(EBUSY.into()),
+        b"." if is_for_folder => return Err(EINVAL.into()),
+        b".." if is_for_folder => return Err(ENOTEMPTY.into()),
+        _ if !place.has_plain_name() => return Err(EISDIR.into()),
+        _ => {}
+    }
+    let node = place.node.ok_or(ENOENT)?;
+    if place.must_be_folder && !kernel.is_folder(node) {
+        return Err(ENOTDIR.into());
+    }
+    let folder = kernel.changeable_folder(&place)?;
+    let file = kernel.replaceable_file(node, is_for_folder)?;
+    kernel.change_files(|files| files.store.remove(folder, &place.name));
+    kernel.files.forget_if_gone(file);
+    Ok(0)
+}
+
+fn rename(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
+    let keeps_target = flags.cast_unsigned() == RENAME_NOREPLACE;
+    // Not all file systems of Linux can exchange two names.
+    if flags != 0 && !keeps_target {
+        return Err(EINVAL.into());
+    }
+    let from = kernel.locate(old, false)?;
+    let to = kernel.locate(new, false)?;
+    if !from.has_plain_name() || (!to.has_plain_name() && !keeps_target) {
+        return Err(EBUSY.into());
+    }
+    let node = from.node.ok_or(ENOENT)?;
+    if keeps_target && to.node.is_some() {
+        return Err(EEXIST.into());
+    }
+    let is_folder = kernel.is_folder(node);
+    if !is_folder && (from.must_be_folder || to.must_be_folder) {
+        return Err(ENOTDIR.into());
+    }
+    let old_folder = kernel.changeable_folder(&from)?;
+    let new_folder = kernel.changeable_folder(&to)?;
+    let file = kernel.removable_file(node)?;
+    if kernel.is_within(new_folder, file) {
+        return Err(EINVAL.into());
+    }
+    let replaced = match to.node {
+        Some(target) if target == node => return Ok(0),
+        Some(Node::Own(target)) if kernel.is_within(old_folder, target) => {
+            return Err(ENOTEMPTY.into());
+        }
+        Some(target) => Some(kernel.replaceable_file(target, is_folder)?),
+        None => None,
+    };
+    kernel
+        .change_files(|files| files.store.rename((old_folder, &from.name), (new_folder, &to.name)));
+    if let Some(replaced) = replaced {
+        kernel.files.forget_if_gone(replaced);
+    }
+    Ok(0)
+}

@@ -1,0 +1,229 @@
+//! Opens and closes files.
+
+use super::paths::{Place, UserPath};
+use super::processes::Part;
+use super::store::{FileId, Kind, Name};
+use super::tree::Node;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::io::{Object, ObjectId};
+use crate::kernel::tasks::Pid;
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::open, |kernel, call| open(kernel, &UserPath::of(call, 0)?, call.int(1), call.int(2))),
+    (Sysno::openat, |kernel, call| open(kernel, &UserPath::at(call, 0)?, call.int(2), call.int(3))),
+    (Sysno::creat, |kernel, call| {
+        open(kernel, &UserPath::of(call, 0)?, O_CREAT | O_WRONLY | O_TRUNC, call.int(1))
+    }),
+    (Sysno::openat2, |_, _| Err(ENOSYS.into())),
+    (Sysno::memfd_create, memfd_create),
+];
+
+/// The flags that count beside `O_PATH`.
+const PATH_FLAGS: c_int = O_PATH | O_CLOEXEC | O_DIRECTORY | O_NOFOLLOW;
+/// It includes the final zero.
+const MAX_MEMFD_NAME_BYTES: usize = 250;
+
+pub(in crate::kernel) struct OpenFile {
+    pub(super) node: Node,
+    /// It counts bytes, or the entries of a folder.
+    pub(in crate::kernel) position: u64,
+    /// The content of a file that the kernel makes up, as of the last read from its start.
+    pub(super) text: Vec<u8>,
+    /// The entries of a folder with their inodes and types, as of the last read from its start.
+    pub(super) listing: Vec<(Name, u64, u32)>,
+}
+
+/// A file that a process may execute.
+pub(in crate::kernel) struct Executable {
+    /// The path as the node sees it, without symbolic links.
+    pub(in crate::kernel) path: String,
+    /// A real file with its content, open only for reading.
+    pub(in crate::kernel) file: std::fs::File,
+}
+
+fn open(kernel: &mut Kernel, path: &UserPath, mut flags: c_int, mode: c_int) -> Outcome {
+    if flags & O_PATH != 0 {
+        flags &= PATH_FLAGS;
+    }
+    if flags & O_TMPFILE == O_TMPFILE {
+        return Err(EOPNOTSUPP.into());
+    }
+    if flags & (O_CREAT | O_DIRECTORY) == O_CREAT | O_DIRECTORY {
+        return Err(EINVAL.into());
+    }
+    kernel.free_descriptor(path.process, 0)?;
+    let is_exclusive = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
+    let follows = (flags & O_NOFOLLOW == 0 && !is_exclusive) || path.text.ends_with(b"/");
+    let place = kernel.locate(path, follows)?;
+    if flags & O_CREAT != 0 && place.must_be_folder && place.has_plain_name() {
+        return Err(EISDIR.into());
+    }
+    let node = match place.node {
+        Some(_) if is_exclusive => return Err(EEXIST.into()),
+        Some(Node::Process(owner, Part::Object(number))) if flags & O_DIRECTORY == 0 => {
+            return reopen(kernel, path.process, kernel.object_id(owner, number)?, flags);
+        }
+        Some(node) => {
+            prepare(kernel, &place, node, flags)?;
+            node
+        }
+        None if flags & O_CREAT != 0 => {
+            Node::Own(kernel.create(path.process, &place, Kind::Regular, mode)?)
+        }
+        None => return Err(ENOENT.into()),
+    };
+    kernel.install_file(path.process, node, flags)
+}
+
+/// Opens a pipe through `/proc`.
+fn reopen(kernel: &mut Kernel, process: Pid, id: ObjectId, flags: c_int) -> Outcome {
+    if kernel.type_and_inode(id).0 != S_IFIFO {
+        return Err(ENXIO.into());
+    }
+    kernel.duplicate(process, id, flags & O_CLOEXEC != 0)
+}
+
+/// Checks that an existing file can be opened, and truncates it if the flags say so.
+fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outcome<()> {
+    let kind = kernel.type_of(node);
+    if kind != S_IFDIR && (place.must_be_folder || flags & O_DIRECTORY != 0) {
+        return Err(ENOTDIR.into());
+    }
+    if flags & O_PATH != 0 {
+        return Ok(());
+    }
+    let mut wanted = match flags & O_ACCMODE {
+        O_RDONLY => R_OK,
+        O_WRONLY => W_OK,
+        _ => R_OK | W_OK,
+    };
+    if flags & O_TRUNC != 0 {
+        wanted |= W_OK;
+    }
+    match kind {
+        S_IFLNK => return Err(ELOOP.into()),
+        S_IFSOCK => return Err(ENXIO.into()),
+        S_IFDIR if wanted & W_OK != 0 || flags & O_CREAT != 0 => return Err(EISDIR.into()),
+        _ => kernel.require_access(node, wanted)?,
+    }
+    match node {
+        Node::Own(file) if flags & O_TRUNC != 0 => {
+            kernel.change_files(|files| files.resize(file, 0))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = call.int(1).cast_unsigned();
+    if flags & !(MFD_CLOEXEC | MFD_ALLOW_SEALING) != 0 {
+        return Err(EINVAL.into());
+    }
+    let name = match call.memory.read_text(call.word(0), MAX_MEMFD_NAME_BYTES) {
+        Err(ENAMETOOLONG) => return Err(EINVAL.into()),
+        name => [b"memfd:".to_vec(), name?].concat(),
+    };
+    let file = kernel.change_files(|files| files.store.create_unnamed(&name, 0o777))?;
+    let closing = if flags & MFD_CLOEXEC == 0 { 0 } else { O_CLOEXEC };
+    kernel.install_file(call.process, Node::Own(file), O_RDWR | closing)
+}
+
+impl Kernel {
+    fn install_file(&mut self, process: Pid, node: Node, flags: c_int) -> Outcome {
+        if let Node::Own(file) = node {
+            self.files.store.open(file);
+        }
+        let file = OpenFile { node, position: 0, text: Vec::new(), listing: Vec::new() };
+        self.install(process, Object::File(file), flags)
+    }
+
+    /// Closes a file whose last descriptor is gone.
+    pub(in crate::kernel) fn close_file(&mut self, id: ObjectId, file: OpenFile) {
+        self.release_locks_of_object(id, file.node);
+        if let Node::Own(file) = file.node {
+            self.files.store.close(file);
+            self.files.forget_if_gone(file);
+        }
+    }
+
+    /// Returns the object of the first argument, for a call that `O_PATH` does not allow.
+    pub(super) fn usable_object(&self, call: &Call) -> Outcome<ObjectId> {
+        let id = self.object_id(call.process, call.int(0))?;
+        if self.description(id).flags & O_PATH == 0 { Ok(id) } else { Err(EBADF.into()) }
+    }
+
+    /// Returns `None` if the object is no file.
+    pub(super) fn node_of(&self, id: ObjectId) -> Option<Node> {
+        match &self.description(id).object {
+            Object::File(file) => Some(file.node),
+            _ => None,
+        }
+    }
+
+    pub(super) fn open_file_mut(&mut self, id: ObjectId) -> &mut OpenFile {
+        match &mut self.description_mut(id).object {
+            Object::File(file) => file,
+            _ => unreachable!("the caller has checked that the object is a file"),
+        }
+    }
+
+    /// Returns the file of an object if it is an own and regular one.
+    pub(super) fn own_regular_file(&self, id: ObjectId) -> Option<FileId> {
+        match self.node_of(id)? {
+            node @ Node::Own(file) if self.type_of(node) == S_IFREG => Some(file),
+            _ => None,
+        }
+    }
+
+    /// Finds a file for `execveat`. `folder` may be `AT_FDCWD`, and an empty path stands for that descriptor itself.
+    pub(in crate::kernel) fn open_executable(
+        &mut self,
+        process: Pid,
+        folder: c_int,
+        path: &[u8],
+    ) -> Outcome<Executable> {
+        let flags = if folder == AT_FDCWD { 0 } else { AT_EMPTY_PATH };
+        let node = self.find(&UserPath { process, folder, text: path.to_vec() }, flags)?;
+        self.require_access(node, X_OK)?;
+        let file = match node {
+            _ if self.type_of(node) != S_IFREG => return Err(EACCES.into()),
+            Node::Own(file) => self.change_files(|files| files.real_copy(file))?,
+            Node::Real(id) => self.files.tree.real.entry(id).open()?,
+            Node::Fixed(_) | Node::Process(..) => return Err(EACCES.into()),
+        };
+        Ok(Executable { path: String::from_utf8_lossy(&self.path_of(node)).into_owned(), file })
+    }
+
+    /// Creates the file of a Unix socket for `bind`, and returns its inode.
+    pub(in crate::kernel) fn create_socket_file(
+        &mut self,
+        process: Pid,
+        path: &[u8],
+    ) -> Outcome<u64> {
+        let place =
+            self.locate(&UserPath { process, folder: AT_FDCWD, text: path.to_vec() }, false)?;
+        if place.node.is_some() {
+            return Err(EADDRINUSE.into());
+        }
+        Ok(self.create(process, &place, Kind::Socket, 0o777)?.0)
+    }
+
+    /// Returns the inode of a Unix socket's file for `connect`.
+    pub(in crate::kernel) fn find_socket_file(
+        &mut self,
+        process: Pid,
+        path: &[u8],
+    ) -> Outcome<u64> {
+        let node = self.find(&UserPath { process, folder: AT_FDCWD, text: path.to_vec() }, 0)?;
+        match node {
+            Node::Own(file) if self.type_of(node) == S_IFSOCK => {
+                self.require_access(node, W_OK)?;
+                Ok(file.0)
+            }
+            _ => Err(ECONNREFUSED.into()),
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Follows paths through the tree.
+
+use super::processes::Part;
+use super::tree::Node;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Outcome};
+use crate::kernel::io::Object;
+use crate::kernel::tasks::Pid;
+use libc::*;
+
+/// It includes the final zero.
+pub(super) const MAX_PATH_BYTES: usize = 4096;
+pub(super) const MAX_NAME_BYTES: usize = 255;
+const MAX_LINKS: u32 = 40;
+
+/// The working folder and the `umask`. A child gets a copy.
+#[derive(Clone)]
+pub(in crate::kernel) struct ProcessFiles {
+    /// `None` stands for the home. The folder may have been removed.
+    pub(super) working_folder: Option<Node>,
+    pub(super) umask: u32,
+}
+
+impl Default for ProcessFiles {
+    fn default() -> Self {
+        Self { working_folder: None, umask: 0o022 }
+    }
+}
+
+/// A path, with the descriptor of the folder at which it begins unless it is absolute.
+pub(super) struct UserPath {
+    pub(super) process: Pid,
+    pub(super) folder: c_int,
+    pub(super) text: Vec<u8>,
+}
+
+impl UserPath {
+    /// Reads a path that is relative to the working folder from an argument.
+    pub(super) fn of(call: &Call, index: usize) -> Outcome<Self> {
+        let text = call.memory.read_text(call.word(index), MAX_PATH_BYTES)?;
+        Ok(Self { process: call.process, folder: AT_FDCWD, text })
+    }
+
+    /// Reads the descriptor of a folder from an argument, and the path from the next one.
+    pub(super) fn at(call: &Call, index: usize) -> Outcome<Self> {
+        Ok(Self { folder: call.int(index), ..Self::of(call, index + 1)? })
+    }
+}
+
+/// The end of a path.
+pub(super) struct Place {
+    pub(super) folder: Node,
+    /// It is empty for the root, and may be `.` or `..`.
+    pub(super) name: Vec<u8>,
+    pub(super) node: Option<Node>,
+    /// True if the path ends with a slash.
+    pub(super) must_be_folder: bool,
+}
+
+impl Place {
+    pub(super) fn has_plain_name(&self) -> bool {
+        !matches!(&*self.name, b"" | b"." | b"..")
+    }
+}
+
+impl Kernel {
+    /// Returns the file at a path. `flags` may have `AT_SYMLINK_NOFOLLOW` and `AT_EMPTY_PATH`.
+    pub(super) fn find(&mut self, path: &UserPath, flags: c_int) -> Outcome<Node> {
+        if path.text.is_empty() && flags & AT_EMPTY_PATH != 0 {
+            return self.start_of(path);
+        }
+        let follows = flags & AT_SYMLINK_NOFOLLOW == 0 || path.text.ends_with(b"/");
+        let place = self.locate(path, follows)?;
+        let node = place.node.ok_or(ENOENT)?;
+        if place.must_be_folder && !self.is_folder(node) {
+            return Err(ENOTDIR.into());
+        }
+        Ok(node)
+    }
+
+    /// Follows a path up to its last name, which need not exist. If that is a symbolic link, `follows` says whether to go on.
+    pub(super) fn locate(&mut self, path: &UserPath, follows: bool) -> Outcome<Place> {
+        let start = match path.text.first() {
+            None => return Err(ENOENT.into()),
+            Some(b'/') => Node::ROOT,
+            Some(_) => self.start_of(path)?,
+        };
+        self.walk(path.process, start, &path.text, follows, &mut 0)
+    }
+
+    fn start_of(&self, path: &UserPath) -> Outcome<Node> {
+        if path.folder == AT_FDCWD {
+            return self.working_folder(path.process);
+        }
+        self.node_of_descriptor(path.process, path.folder)
+    }
+
+    pub(super) fn working_folder(&self, process: Pid) -> Outcome<Node> {
+        let home = Node::Own(self.files.tree.home);
+        let folder = self.process(process).files.working_folder.unwrap_or(home);
+        if self.exists(folder) { Ok(folder) } else { Err(ENOENT.into()) }
+    }
+
+    /// Returns the file of a descriptor. Another object, such as a pipe, is represented by its entry in `/proc`.
+    pub(super) fn node_of_descriptor(&self, process: Pid, descriptor: c_int) -> Outcome<Node> {
+        match &self.description(self.object_id(process, descriptor)?).object {
+            Object::File(file) => Ok(file.node),
+            _ => Ok(Node::Process(process, Part::Object(descriptor))),
+        }
+    }
+
+    fn walk(
+        &mut self,
+        process: Pid,
+        start: Node,
+        text: &[u8],
+        follows: bool,
+        link_count: &mut u32,
+    ) -> Outcome<Place> {
+        let start = if text.starts_with(b"/") { Node::ROOT } else { start };
+        let mut place =
+            Place { folder: start, name: Vec::new(), node: Some(start), must_be_folder: false };
+        let mut names = text.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
+        while let Some(name) = names.next() {
+            let folder = place.node.ok_or(ENOENT)?;
+            let node = self.step(folder, name)?;
+            place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
+            let Some(node) = node else { continue };
+            if !follows && names.peek().is_none() {
+                break;
+            }
+            if let Some(target) = self.jump_of(node)? {
+                place.node = Some(target);
+            } else if let Some(target) = self.link_target(process, node) {
+                *link_count += 1;
+                if *link_count > MAX_LINKS {
+                    return Err(ELOOP.into());
+                }
+                place = self.walk(process, folder, &target, true, link_count)?;
+            }
+        }
+        place.must_be_folder |= text.ends_with(b"/");
+        Ok(place)
+    }
+
+    fn step(&mut self, folder: Node, name: &[u8]) -> Outcome<Option<Node>> {
+        if !self.is_folder(folder) {
+            return Err(ENOTDIR.into());
+        }
+        self.require_access(folder, X_OK)?;
+        match name {
+            b"." => Ok(Some(folder)),
+            b".." => Ok(self.parent_of(folder)),
+            _ if name.len() > MAX_NAME_BYTES => Err(ENAMETOOLONG.into()),
+            _ => Ok(self.find_child(folder, name)),
+        }
+    }
+
+    /// Returns the target of a link in `/proc` that leads to a file even if no path does.
+    fn jump_of(&self, node: Node) -> Outcome<Option<Node>> {
+        match node {
+            Node::Process(process, Part::Descriptor(number)) => {
+                self.node_of_descriptor(process, number).map(Some)
+            }
+            Node::Process(process, Part::WorkingFolder) => self.working_folder(process).map(Some),
+            _ => Ok(None),
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! The real files that a node can read. Each is looked up once in a life.
+
+use super::real_failure;
+use super::store::{FIRST_TIME, Name, number_of};
+use super::tree::Node;
+use crate::kernel::call::Outcome;
+use interregnum_core::WallTime;
+use libc::{EACCES, O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+/// A program can ask for missing names without end. Those beyond this number in a folder are not remembered.
+const MAX_NAMES_FOR_MISSES: usize = 4_096;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RealId(usize);
+
+#[derive(Default)]
+pub(super) struct RealFiles {
+    entries: Vec<RealEntry>,
+    /// The real path of each mount, and the path at which the node sees it.
+    mounts: Vec<(PathBuf, String)>,
+}
+
+pub(super) struct RealEntry {
+    real_path: PathBuf,
+    is_mounted: bool,
+    pub(super) parent: Node,
+    pub(super) name: Name,
+    /// It follows from the path at which the node sees the file.
+    pub(super) inode: u64,
+    /// The type, and permissions that do not depend on the real user.
+    pub(super) mode: u32,
+    pub(super) size: u64,
+    pub(super) modified: WallTime,
+    pub(super) link_target: Option<Name>,
+    children: BTreeMap<Name, Option<RealId>>,
+}
+
+impl RealEntry {
+    pub(super) const fn is_folder(&self) -> bool {
+        self.mode & S_IFMT == S_IFDIR
+    }
+
+    /// Opens a regular file for reading.
+    pub(super) fn open(&self) -> Outcome<File> {
+        // The flags guard against a link or a FIFO that has taken the file's place.
+        let opened =
+            File::options().read(true).custom_flags(O_NOFOLLOW | O_NONBLOCK).open(&self.real_path);
+        opened.map_err(|error| match error.kind() {
+            io::ErrorKind::PermissionDenied => EACCES.into(),
+            _ => real_failure(&format!("open `{}`", self.real_path.display()), error),
+        })
+    }
+}
+
+impl RealFiles {
+    pub(super) fn entry(&self, id: RealId) -> &RealEntry {
+        &self.entries[id.0]
+    }
+
+    pub(super) fn add_system_folder(&mut self, name: &[u8], real_path: PathBuf) -> Option<RealId> {
+        self.add(Node::ROOT, name, real_path, number_of(0, name), false)
+    }
+
+    pub(super) fn mount(
+        &mut self,
+        parent: Node,
+        name: &[u8],
+        path: &str,
+        real: &Path,
+    ) -> io::Result<RealId> {
+        let real_path = real.canonicalize()?;
+        self.mounts.push((real_path.clone(), path.trim_end_matches('/').to_owned()));
+        let entry = self.add(parent, name, real_path, number_of(0, path.as_bytes()), true);
+        entry.ok_or_else(|| io::Error::other("it is neither a regular file nor a folder"))
+    }
+
+    /// Returns the folder that an entry is, or to which it leads if it is a link of the system such as `/lib`.
+    pub(super) fn as_folder(&mut self, id: RealId) -> Option<RealId> {
+        let entry = self.entry(id);
+        if entry.is_folder() {
+            return Some(id);
+        }
+        let real_path = entry.real_path.canonicalize().ok()?;
+        if !is_of_system(&real_path) || !real_path.is_dir() {
+            return None;
+        }
+        self.add(entry.parent, &entry.name.clone(), real_path, entry.inode, false)
+    }
+
+    /// Looks up a name other than `.` and `..`. `parent` is the node as which the program sees the folder.
+    pub(super) fn find(&mut self, folder: RealId, parent: Node, name: &[u8]) -> Option<RealId> {
+        let entry = self.entry(folder);
+        if let Some(known) = entry.children.get(name) {
+            return *known;
+        }
+        let real_path = entry.real_path.join(OsStr::from_bytes(name));
+        let found =
+            self.add(parent, name, real_path, number_of(entry.inode, name), entry.is_mounted);
+        let children = &mut self.entries[folder.0].children;
+        if found.is_some() || children.len() < MAX_NAMES_FOR_MISSES {
+            children.insert(name.into(), found);
+        }
+        found
+    }
+
+    /// Returns the names in a folder, in any order.
+    pub(super) fn names(&self, folder: RealId) -> Vec<Name> {
+        let entries = fs::read_dir(&self.entry(folder).real_path).into_iter().flatten().flatten();
+        entries.map(|entry| entry.file_name().as_bytes().into()).collect()
+    }
+
+    /// Returns the path at which the node sees a real file.
+    pub(super) fn visible_path(&self, real_path: &str) -> Option<String> {
+        for (real, path) in self.mounts.iter().rev() {
+            match Path::new(real_path).strip_prefix(real) {
+                Ok(rest) if rest.as_os_str().is_empty() => return Some(path.clone()),
+                Ok(rest) => return Some(format!("{path}/{}", rest.display())),
+                Err(_) => {}
+            }
+        }
+        is_of_system(Path::new(real_path)).then(|| real_path.to_owned())
+    }
+
+    /// Devices, sockets and FIFOs count as missing.
+    fn add(
+        &mut self,
+        parent: Node,
+        name: &[u8],
+        real_path: PathBuf,
+        inode: u64,
+        is_mounted: bool,
+    ) -> Option<RealId> {
+        let metadata = fs::symlink_metadata(&real_path).ok()?;
+        let mut entry = RealEntry {
+            real_path,
+            is_mounted,
+            parent,
+            name: name.into(),
+            inode,
+            mode: mode_of(&metadata, is_mounted)?,
+            size: metadata.len(),
+            modified: FIRST_TIME,
+            link_target: None,
+            children: BTreeMap::new(),
+        };
+        if metadata.is_symlink() {
+            entry.link_target =
+                Some(fs::read_link(&entry.real_path).ok()?.as_os_str().as_bytes().into());
+        }
+        // Python's compiled modules and Java's class archives name the times of the files that they stem from.
+        if metadata.is_file() && !is_mounted {
+            entry.modified = WallTime(metadata.mtime().saturating_mul(1_000_000_000));
+        }
+        self.entries.push(entry);
+        Some(RealId(self.entries.len() - 1))
+    }
+}
+
+fn is_of_system(real_path: &Path) -> bool {
+    super::layout::SYSTEM_FOLDERS
+        .iter()
+        .any(|name| real_path.starts_with(Path::new("/").join(name)))
+}
+
+/// Files of the system that not all users can read stay closed, even if the test runs as root.
+fn mode_of(metadata: &Metadata, is_mounted: bool) -> Option<u32> {
+    let kind = metadata.mode() & S_IFMT;
+    let mut permissions = match kind {
+        S_IFLNK => 0o777,
+        S_IFDIR => 0o755,
+        S_IFREG if metadata.mode() & 0o111 != 0 => 0o755,
+        S_IFREG => 0o644,
+        _ => return None,
+    };
+    if !is_mounted && metadata.mode() & 0o005 == 0 {
+        permissions &= 0o700;
+    }
+    Some(kind | permissions)
+}

@@ -1,0 +1,313 @@
+//! The calls that describe a file or the file system.
+
+use super::fixed::{FIXED_FILES, Source};
+use super::paths::{MAX_NAME_BYTES, UserPath};
+use super::processes::Part;
+use super::store::{CAPACITY_BYTES, FIRST_TIME, FileId, Kind, MAX_FILES, SECTOR_BYTES, number_of};
+use super::tree::Node;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::{Kernel, USER};
+use interregnum_core::WallTime;
+use libc::*;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::stat, |kernel, call| stat_at(kernel, call, &UserPath::of(call, 0)?, 1, 0)),
+    (Sysno::lstat, |kernel, call| {
+        stat_at(kernel, call, &UserPath::of(call, 0)?, 1, AT_SYMLINK_NOFOLLOW)
+    }),
+    (Sysno::newfstatat, |kernel, call| {
+        stat_at(kernel, call, &optional_path(call, 3)?, 2, call.int(3))
+    }),
+    (Sysno::fstat, fstat),
+    (Sysno::statx, statx),
+    (Sysno::access, |kernel, call| access(kernel, &UserPath::of(call, 0)?, call.int(1), 0)),
+    (Sysno::faccessat, |kernel, call| access(kernel, &UserPath::at(call, 0)?, call.int(2), 0)),
+    (Sysno::faccessat2, |kernel, call| {
+        access(kernel, &UserPath::at(call, 0)?, call.int(2), call.int(3))
+    }),
+    (Sysno::readlink, |kernel, call| readlink(kernel, call, &UserPath::of(call, 0)?, 1)),
+    (Sysno::readlinkat, |kernel, call| readlink(kernel, call, &UserPath::at(call, 0)?, 2)),
+    (Sysno::statfs, statfs),
+    (Sysno::fstatfs, fstatfs),
+    (Sysno::name_to_handle_at, |_, _| Err(EOPNOTSUPP.into())),
+];
+
+const BLOCK_BYTES: u64 = 4096;
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
+/// The minor numbers of the devices that hold the files. Their major number is 0.
+const OWN_DEVICE: u32 = 1;
+const OTHER_DEVICE: u32 = 2;
+/// The major number of `/dev/null` and its kin.
+const MEMORY_DEVICES: u32 = 1;
+const STAT_FLAGS: c_int =
+    AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE;
+
+pub(super) struct Status {
+    device: u32,
+    pub(super) inode: u64,
+    pub(super) mode: u32,
+    pub(super) links: u32,
+    pub(super) owner: u32,
+    pub(super) size: u64,
+    used_bytes: u64,
+    modified: WallTime,
+    accessed: WallTime,
+    /// The major and the minor number of a device.
+    special: [u32; 2],
+}
+
+impl Kernel {
+    /// Returns the type and the permissions.
+    pub(super) fn mode_of(&self, node: Node) -> u32 {
+        match node {
+            Node::Own(id) => {
+                let attributes = &self.files.store.inode(id).attributes;
+                match attributes.kind {
+                    Kind::Regular => S_IFREG | attributes.mode,
+                    Kind::Folder => S_IFDIR | attributes.mode,
+                    Kind::Link(_) => S_IFLNK | attributes.mode,
+                    Kind::Socket => S_IFSOCK | attributes.mode,
+                }
+            }
+            Node::Real(id) => self.files.tree.real.entry(id).mode,
+            Node::Fixed(index) => match FIXED_FILES[index].source {
+                Source::Device(_) => S_IFCHR | 0o666,
+                Source::Link(_) | Source::OwnProcess => S_IFLNK | 0o777,
+                Source::Text(_) | Source::Made(_) | Source::RandomUuid => S_IFREG | 0o444,
+            },
+            Node::Process(process, Part::Object(number)) => {
+                self.object_id(process, number).map_or(0, |id| self.type_and_inode(id).0) | 0o600
+            }
+            Node::Process(_, part) => part.mode(),
+        }
+    }
+
+    pub(super) fn type_of(&self, node: Node) -> u32 {
+        self.mode_of(node) & S_IFMT
+    }
+
+    pub(super) fn is_folder(&self, node: Node) -> bool {
+        self.type_of(node) == S_IFDIR
+    }
+
+    /// Requires the rights `R_OK`, `W_OK` and `X_OK` that `wanted` has.
+    pub(super) fn require_access(&self, node: Node, wanted: c_int) -> Outcome<()> {
+        let mode = self.mode_of(node);
+        let granted = match node {
+            Node::Own(id) if wanted & W_OK != 0 && self.files.tree.read_only.contains(&id) => {
+                return Err(EROFS.into());
+            }
+            Node::Real(_) if wanted & W_OK != 0 => return Err(EROFS.into()),
+            Node::Own(_) | Node::Process(..) => mode >> 6,
+            Node::Real(_) | Node::Fixed(_) => mode,
+        };
+        if wanted.cast_unsigned() & !granted == 0 { Ok(()) } else { Err(EACCES.into()) }
+    }
+
+    pub(super) fn status(&self, node: Node) -> Status {
+        let mut status = Status {
+            device: OTHER_DEVICE,
+            inode: 0,
+            mode: self.mode_of(node),
+            links: 1,
+            owner: 0,
+            size: 0,
+            used_bytes: 0,
+            modified: FIRST_TIME,
+            accessed: FIRST_TIME,
+            special: [0, 0],
+        };
+        match node {
+            Node::Own(id) => self.describe_own(id, &mut status),
+            Node::Real(id) => {
+                let entry = self.files.tree.real.entry(id);
+                status.inode = entry.inode;
+                status.size = entry.size;
+                status.modified = entry.modified;
+                if !entry.is_folder() {
+                    status.used_bytes = entry.size;
+                }
+            }
+            Node::Fixed(index) => self.describe_fixed(index, &mut status),
+            Node::Process(process, part) => {
+                status.owner = USER;
+                status.inode = number_of(0, &self.path_of(node));
+                if let Part::Object(number) = part
+                    && let Ok(id) = self.object_id(process, number)
+                {
+                    status.inode = self.type_and_inode(id).1;
+                }
+            }
+        }
+        if status.mode & S_IFMT == S_IFDIR {
+            status.size = BLOCK_BYTES;
+        }
+        status
+    }
+
+    /// A folder has one link, as on btrfs.
+    fn describe_own(&self, id: FileId, status: &mut Status) {
+        let inode = self.files.store.inode(id);
+        status.device = OWN_DEVICE;
+        status.inode = id.0;
+        status.links = inode.links;
+        status.owner = USER;
+        status.size = match &inode.attributes.kind {
+            Kind::Link(target) => target.len() as u64,
+            _ => inode.content.length(),
+        };
+        status.used_bytes = inode.content.used_bytes();
+        status.modified = inode.attributes.modified;
+        status.accessed = inode.attributes.accessed;
+    }
+
+    fn describe_fixed(&self, index: usize, status: &mut Status) {
+        let file = &FIXED_FILES[index];
+        status.inode = number_of(0, file.path.as_bytes());
+        if let Source::Device(device) = file.source {
+            status.special = [MEMORY_DEVICES, device as u32];
+        } else if let Some(target) = file.link_target() {
+            status.size = target.len() as u64;
+        } else if file.path.starts_with("/etc/") {
+            let text = file.text(self);
+            status.size = text.len() as u64;
+            // Go reads `/etc/hosts` again only if its size or its time has changed.
+            status.modified.0 += text.bytes().map(i64::from).sum::<i64>() * NANOS_PER_SECOND;
+        }
+    }
+}
+
+impl Status {
+    fn sectors(&self) -> u64 {
+        self.used_bytes.next_multiple_of(BLOCK_BYTES) / SECTOR_BYTES
+    }
+
+    /// Returns the words of a `struct stat`.
+    fn as_stat(&self) -> Vec<u64> {
+        let mut words = vec![self.device.into(), self.inode, self.links.into()];
+        words.extend([pair(self.mode, self.owner), pair(self.owner, 0)]);
+        words.extend([
+            makedev(self.special[0], self.special[1]),
+            self.size,
+            BLOCK_BYTES,
+            self.sectors(),
+        ]);
+        words
+            .extend([self.accessed, self.modified, self.modified].into_iter().flat_map(time_words));
+        words.resize(size_of::<stat>() / 8, 0);
+        words
+    }
+
+    /// Returns the words of a `struct statx`.
+    fn as_statx(&self) -> Vec<u64> {
+        let mut words = vec![u64::from(STATX_BASIC_STATS) | BLOCK_BYTES << 32, 0];
+        words.extend([pair(self.links, self.owner), pair(self.owner, self.mode)]);
+        words.extend([self.inode, self.size, self.sectors(), 0]);
+        let birth = WallTime(0);
+        words.extend(
+            [self.accessed, birth, self.modified, self.modified].into_iter().flat_map(time_words),
+        );
+        words.extend([pair(self.special[0], self.special[1]), pair(0, self.device)]);
+        words.resize(size_of::<statx>() / 8, 0);
+        words
+    }
+}
+
+fn pair(first: u32, second: u32) -> u64 {
+    u64::from(first) | u64::from(second) << 32
+}
+
+fn time_words(time: WallTime) -> [u64; 2] {
+    [time.0.div_euclid(NANOS_PER_SECOND), time.0.rem_euclid(NANOS_PER_SECOND)]
+        .map(i64::cast_unsigned)
+}
+
+fn write_words(call: &Call, index: usize, words: &[u64]) -> Outcome {
+    call.memory.write_bytes(call.word(index), bytemuck::cast_slice(words))?;
+    Ok(0)
+}
+
+/// Reads the first two arguments. With `AT_EMPTY_PATH` among the flags, the path may be null.
+fn optional_path(call: &Call, flags_index: usize) -> Outcome<UserPath> {
+    if call.word(1) == 0 && call.int(flags_index) & AT_EMPTY_PATH != 0 {
+        return Ok(UserPath { process: call.process, folder: call.int(0), text: Vec::new() });
+    }
+    UserPath::at(call, 0)
+}
+
+fn stat_at(
+    kernel: &mut Kernel,
+    call: &Call,
+    path: &UserPath,
+    result_index: usize,
+    flags: c_int,
+) -> Outcome {
+    if flags & !STAT_FLAGS != 0 {
+        return Err(EINVAL.into());
+    }
+    let node = kernel.find(path, flags)?;
+    write_words(call, result_index, &kernel.status(node).as_stat())
+}
+
+fn fstat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let node = kernel.node_of_descriptor(call.process, call.int(0))?;
+    write_words(call, 1, &kernel.status(node).as_stat())
+}
+
+fn statx(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = optional_path(call, 2)?;
+    let flags = call.int(2);
+    if flags & !STAT_FLAGS != 0 || call.int(3) & STATX__RESERVED != 0 {
+        return Err(EINVAL.into());
+    }
+    let node = kernel.find(&path, flags)?;
+    write_words(call, 4, &kernel.status(node).as_statx())
+}
+
+fn access(kernel: &mut Kernel, path: &UserPath, wanted: c_int, flags: c_int) -> Outcome {
+    if wanted & !(R_OK | W_OK | X_OK) != 0
+        || flags & !(AT_EACCESS | AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0
+    {
+        return Err(EINVAL.into());
+    }
+    let node = kernel.find(path, flags)?;
+    kernel.require_access(node, wanted)?;
+    Ok(0)
+}
+
+fn readlink(kernel: &mut Kernel, call: &Call, path: &UserPath, buffer_index: usize) -> Outcome {
+    let room = usize::try_from(call.int(buffer_index + 1)).unwrap_or(0);
+    if room == 0 {
+        return Err(EINVAL.into());
+    }
+    let node = kernel.find(path, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH)?;
+    let error = if path.text.is_empty() { ENOENT } else { EINVAL };
+    let target = kernel.link_target(call.process, node).ok_or(error)?;
+    let count = target.len().min(room);
+    call.memory.write_bytes(call.word(buffer_index), &target[..count])?;
+    Ok(count)
+}
+
+fn statfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    kernel.find(&UserPath::of(call, 0)?, 0)?;
+    describe_file_system(kernel, call)
+}
+
+fn fstatfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    kernel.object_id(call.process, call.int(0))?;
+    describe_file_system(kernel, call)
+}
+
+fn describe_file_system(kernel: &Kernel, call: &Call) -> Outcome {
+    /// Without it, the C library looks for the flags in `/proc/mounts`.
+    const FLAGS_ARE_VALID: u64 = 0x20;
+    let store = &kernel.files.store;
+    let free_blocks = store.free_bytes() / BLOCK_BYTES;
+    let mut words = vec![EXT4_SUPER_MAGIC.cast_unsigned(), BLOCK_BYTES];
+    words.extend([CAPACITY_BYTES / BLOCK_BYTES, free_blocks, free_blocks]);
+    words.extend([MAX_FILES as u64, store.free_files() as u64, OWN_DEVICE.into()]);
+    words.extend([MAX_NAME_BYTES as u64, BLOCK_BYTES, FLAGS_ARE_VALID | ST_NOATIME]);
+    words.resize(size_of::<statfs>() / 8, 0);
+    write_words(call, 1, &words)
+}

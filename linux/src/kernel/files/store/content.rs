@@ -1,0 +1,100 @@
+//! The bytes of a file in memory. Holes cost nothing.
+
+use super::index;
+use super::records::{SECTOR_BYTES, Sector};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+#[derive(Default)]
+pub(crate) struct Content {
+    pub(super) length: u64,
+    /// The sectors by their numbers. They share their bytes with the records on the disk.
+    pub(super) sectors: BTreeMap<u64, Sector>,
+    /// The space that is set aside for the file. Its sectors use this up first.
+    pub(super) reserved_bytes: u64,
+}
+
+impl Content {
+    pub(crate) const fn length(&self) -> u64 {
+        self.length
+    }
+
+    /// Returns the space that the file takes on the disk.
+    pub(crate) fn used_bytes(&self) -> u64 {
+        self.reserved_bytes.max(self.sector_bytes())
+    }
+
+    pub(super) fn sector_bytes(&self) -> u64 {
+        self.sectors.len() as u64 * SECTOR_BYTES
+    }
+
+    /// Returns at most `room` bytes.
+    pub(crate) fn read(&self, offset: u64, room: usize) -> Vec<u8> {
+        let count = self.length.saturating_sub(offset).min(room as u64);
+        let mut bytes = vec![0; index(count)];
+        for (at, part) in self.parts(offset..offset + count) {
+            bytes[index(at - offset)..][..part.len()].copy_from_slice(part);
+        }
+        bytes
+    }
+
+    /// Returns the stored bytes within a range, each part after its offset. The rest of the range is zeros.
+    pub(super) fn parts(&self, range: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
+        let numbers = range.start / SECTOR_BYTES..range.end.div_ceil(SECTOR_BYTES);
+        self.sectors.range(numbers).filter_map(move |(number, sector)| {
+            let base = number * SECTOR_BYTES;
+            let start = range.start.max(base);
+            let end = range.end.min(base + sector.bytes.len() as u64);
+            let part = sector.bytes.get(index(start - base)..index(end - base))?;
+            Some((start, part))
+        })
+    }
+
+    /// Passes all stored bytes to `write`, in parts of about 64 KiB at most, each after its offset.
+    pub(crate) fn copy_to<E>(
+        &self,
+        mut write: impl FnMut(u64, &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let mut start = 0;
+        let mut run = Vec::new();
+        for (offset, part) in self.parts(0..self.length) {
+            if offset != start + run.len() as u64 || run.len() >= 1 << 16 {
+                write(start, &run)?;
+                start = offset;
+                run.clear();
+            }
+            run.extend_from_slice(part);
+        }
+        write(start, &run)
+    }
+
+    /// Writes bytes that lie within one sector, and returns that sector.
+    pub(super) fn write_sector(&mut self, offset: u64, part: &[u8]) -> Sector {
+        let number = offset / SECTOR_BYTES;
+        let base = number * SECTOR_BYTES;
+        let mut follows = self.length;
+        self.length = self.length.max(offset + part.len() as u64);
+        let mut buffer = [0; index(SECTOR_BYTES)];
+        if let Some(old) = self.sectors.get(&number) {
+            buffer[..old.bytes.len()].copy_from_slice(&old.bytes);
+            follows = follows.min(old.follows);
+        }
+        buffer[index(offset - base)..][..part.len()].copy_from_slice(part);
+        let size = index(SECTOR_BYTES.min(self.length - base));
+        let sector = Sector { bytes: buffer[..size].into(), follows };
+        self.sectors.insert(number, sector.clone());
+        sector
+    }
+
+    /// Sets the length, and drops all bytes beyond it.
+    pub(super) fn resize(&mut self, length: u64) {
+        self.length = length;
+        self.sectors.split_off(&length.div_ceil(SECTOR_BYTES));
+        let kept = index(length % SECTOR_BYTES);
+        if let Some(last) = self.sectors.get_mut(&(length / SECTOR_BYTES))
+            && last.bytes.len() > kept
+        {
+            last.bytes = last.bytes[..kept].into();
+        }
+    }
+}

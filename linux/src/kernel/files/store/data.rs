@@ -1,0 +1,131 @@
+//! Changes of the content of a file. Callers keep all offsets within `MAX_FILE_BYTES`.
+
+use super::records::{Body, FileId, Layer, SECTOR_BYTES};
+use super::{Content, Full, Store, index};
+use std::ops::Range;
+use std::sync::Arc;
+
+impl Store {
+    /// Writes as many of the bytes as fit on the disk, and returns their number.
+    pub(crate) fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
+        let subject = self.subject(file);
+        let mut written = 0;
+        while written < bytes.len() {
+            let at = offset + written as u64;
+            if !self.has_room(file, at / SECTOR_BYTES) {
+                return if written == 0 { Err(Full) } else { Ok(written) };
+            }
+            let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(bytes.len() - written);
+            self.write_sector(file, at, &bytes[written..][..size], &subject);
+            written += size;
+        }
+        Ok(written)
+    }
+
+    fn has_room(&self, file: FileId, sector: u64) -> bool {
+        if self.free_bytes() >= SECTOR_BYTES {
+            return true;
+        }
+        let content = &self.inode(file).content;
+        content.sectors.contains_key(&sector) || content.sector_bytes() < content.reserved_bytes
+    }
+
+    fn write_sector(&mut self, file: FileId, offset: u64, part: &[u8], subject: &Arc<str>) {
+        let sector = self.change_content(file, |content| content.write_sector(offset, part));
+        let inode = self.inode(file);
+        if inode.links == 0 {
+            return;
+        }
+        let number = offset / SECTOR_BYTES;
+        let begun = inode.layers.partition_point(|layer| layer.start / SECTOR_BYTES <= number);
+        let slot = inode.layers[begun - 1].area.sectors_from(number).start;
+        let changed = offset..offset + part.len() as u64;
+        let record = self.new_record(Arc::clone(subject), Body::Data { file, sector, changed });
+        self.disk.write(Some(file), slot, record);
+    }
+
+    /// Fills a range with zeros, without changing the length. The space stays in use.
+    pub(crate) fn zero(&mut self, file: FileId, range: Range<u64>) {
+        let subject = self.subject(file);
+        let parts = self.inode(file).content.parts(range);
+        let sizes: Vec<_> = parts.map(|(offset, part)| (offset, part.len())).collect();
+        for (offset, size) in sizes {
+            self.write_sector(file, offset, &vec![0; size], &subject);
+        }
+    }
+
+    /// Sets space aside for a range, without changing the length. Only this life knows of it.
+    pub(crate) fn reserve(&mut self, file: FileId, range: Range<u64>) -> Result<(), Full> {
+        let content = &self.inode(file).content;
+        let used = content.used_bytes();
+        let end = range.end.next_multiple_of(SECTOR_BYTES);
+        let wanted = end.min(used + end - range.start).next_multiple_of(SECTOR_BYTES);
+        if wanted.saturating_sub(used) > self.free_bytes() {
+            return Err(Full);
+        }
+        self.change_content(file, |content| content.reserved_bytes = wanted.max(used));
+        Ok(())
+    }
+
+    pub(crate) fn resize(&mut self, file: FileId, length: u64) -> Result<(), Full> {
+        let old_length = self.inode(file).content.length;
+        if length == old_length {
+            self.inode_mut(file).attributes.modified = self.now;
+            return Ok(());
+        }
+        self.write_length(file, length, length < old_length)
+    }
+
+    /// Sets the length with a record of its own. `is_cut` is true if the disk may have bytes beyond that length.
+    pub(super) fn write_length(
+        &mut self,
+        file: FileId,
+        length: u64,
+        is_cut: bool,
+    ) -> Result<(), Full> {
+        let area = self.new_area()?;
+        self.change_content(file, |content| {
+            content.resize(length);
+            if is_cut {
+                content.reserved_bytes =
+                    content.reserved_bytes.min(length.next_multiple_of(SECTOR_BYTES));
+            }
+        });
+        let inode = self.inode_mut(file);
+        if inode.links == 0 {
+            return Ok(());
+        }
+        let mut unused = Vec::new();
+        if let Some(old) = inode.length_area.replace(area) {
+            unused.push(old.length_slot());
+        }
+        if is_cut {
+            while let Some(layer) = inode.layers.pop_if(|layer| layer.start >= length) {
+                unused.push(layer.area.sectors_from(0));
+            }
+            if let Some(layer) = inode.layers.last() {
+                unused.push(layer.area.sectors_from(length.div_ceil(SECTOR_BYTES)));
+            }
+            inode.layers.push(Layer { area, start: length });
+        }
+        let body = Body::Length { file, length, layers: inode.layers.as_slice().into() };
+        let record = self.new_record(self.subject(file), body);
+        self.disk.write(Some(file), area.length_slot().start, record);
+        for slots in unused {
+            self.disk.erase_after_sync(file.volume(), file.volume(), slots);
+        }
+        Ok(())
+    }
+
+    /// Keeps the time of the file and the used space up to date.
+    fn change_content<T>(&mut self, file: FileId, change: impl FnOnce(&mut Content) -> T) -> T {
+        let now = self.now;
+        let inode = self.inode_mut(file);
+        inode.attributes.modified = now;
+        let before = inode.content.used_bytes();
+        let result = change(&mut inode.content);
+        let after = inode.content.used_bytes();
+        self.used_bytes = self.used_bytes + after - before;
+        result
+    }
+}

@@ -1,0 +1,139 @@
+//! The calls that wait until changes are durable.
+
+use super::store::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
+use super::tree::Node;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use interregnum_core::{DiskError, DiskOutcome};
+use libc::*;
+use std::collections::BTreeSet;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::fsync, fsync),
+    (Sysno::fdatasync, fsync),
+    (Sysno::sync, sync),
+    (Sysno::syncfs, syncfs),
+    (Sysno::sync_file_range, sync_file_range),
+];
+
+/// A call that waits for the disk.
+pub(super) struct SyncWait {
+    pending: BTreeSet<SyncId>,
+    /// The files whose earlier errors it reports, too.
+    files: Vec<FileId>,
+    error: Option<DiskError>,
+    /// The result of the call if all goes well.
+    result: usize,
+}
+
+impl Kernel {
+    /// Takes the result of a `DiskChange::Sync`.
+    pub(crate) fn end_sync(&mut self, ticket: Ticket, outcome: DiskOutcome<Record>) {
+        let reported = match outcome {
+            DiskOutcome::Failed(error) => Some(error),
+            _ => None,
+        };
+        let error = self.change_files(|files| files.store.end_sync(ticket.number, reported));
+        let mut finished = Vec::new();
+        for (thread, wait) in &mut self.files.sync_waits {
+            if wait.pending.remove(&ticket.number) {
+                wait.error = wait.error.or(error);
+                if wait.pending.is_empty() {
+                    finished.push(*thread);
+                }
+            }
+        }
+        for thread in finished {
+            self.wake(Channel::Sync(thread));
+        }
+    }
+
+    /// Makes a call wait until these files are durable, and then return `result`.
+    pub(super) fn sync_files(&mut self, call: &Call, files: Vec<FileId>, result: usize) -> Outcome {
+        let mut pending = BTreeSet::new();
+        for file in &files {
+            pending.extend(self.change_files(|files| files.store.sync(*file)));
+        }
+        self.wait_for_disk(call, SyncWait { pending, files, error: None, result })
+    }
+
+    /// Returns the outcome of a call that has begun a sync in an earlier attempt.
+    pub(super) fn resume_sync(&mut self, call: &Call) -> Option<Outcome> {
+        let wait = self.files.sync_waits.remove(&call.thread)?;
+        // Otherwise the wait is that of an ended thread with the same number.
+        if call.has_waited { Some(self.wait_for_disk(call, wait)) } else { None }
+    }
+
+    fn wait_for_disk(&mut self, call: &Call, mut wait: SyncWait) -> Outcome {
+        if !wait.pending.is_empty() {
+            self.files.sync_waits.insert(call.thread, wait);
+            return Err(Stop::Wait(vec![Channel::Sync(call.thread)], OnSignal::Continues));
+        }
+        for file in wait.files {
+            wait.error = wait.error.or(self.files.store.take_error(file));
+        }
+        match wait.error {
+            None => Ok(wait.result),
+            Some(DiskError::Full) => Err(ENOSPC.into()),
+            Some(DiskError::Io) => Err(EIO.into()),
+        }
+    }
+}
+
+fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
+    }
+    let id = kernel.usable_object(call)?;
+    match kernel.node_of(id) {
+        Some(Node::Own(file)) => {
+            if kernel.may_have_mapped_changes(file) {
+                kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
+            }
+            kernel.sync_files(call, vec![file], 0)
+        }
+        Some(Node::Real(_)) => Ok(0),
+        _ => Err(EINVAL.into()),
+    }
+}
+
+fn syncfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
+    }
+    kernel.usable_object(call)?;
+    sync_all(kernel, call)
+}
+
+fn sync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    match kernel.resume_sync(call).unwrap_or_else(|| sync_all(kernel, call)) {
+        // It has no way to report an error.
+        Err(Stop::Code(_)) => Ok(0),
+        outcome => outcome,
+    }
+}
+
+fn sync_all(kernel: &mut Kernel, call: &Call) -> Outcome {
+    let pending = kernel.change_files(|files| {
+        files.absorb_all_mappings();
+        files.store.sync_all().into_iter().collect()
+    });
+    kernel.wait_for_disk(call, SyncWait { pending, files: Vec::new(), error: None, result: 0 })
+}
+
+/// It promises nothing, because it writes neither lengths nor the cache of the disk.
+fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.usable_object(call)?;
+    let known_flags =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    let is_range =
+        call.long(1) >= 0 && call.long(2) >= 0 && call.long(1).checked_add(call.long(2)).is_some();
+    if !is_range || call.int(3).cast_unsigned() & !known_flags != 0 {
+        return Err(EINVAL.into());
+    }
+    match kernel.node_of(id).map(|node| kernel.type_of(node)) {
+        Some(S_IFREG | S_IFDIR) => Ok(0),
+        _ => Err(ESPIPE.into()),
+    }
+}

@@ -1,0 +1,251 @@
+//! Reads and writes the content of files, and changes their length.
+
+use super::fixed::{Device, FIXED_FILES, Source};
+use super::paths::UserPath;
+use super::real_failure;
+use super::store::{FileId, MAX_FILE_BYTES, index};
+use super::tree::Node;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::io::ObjectId;
+use libc::*;
+use std::os::unix::fs::FileExt;
+use syscalls::Sysno;
+
+pub(super) const CALLS: &[(Sysno, Handler)] = &[
+    (Sysno::lseek, lseek),
+    (Sysno::truncate, truncate),
+    (Sysno::ftruncate, ftruncate),
+    (Sysno::fallocate, fallocate),
+    (Sysno::fadvise64, fadvise),
+    (Sysno::readahead, readahead),
+];
+
+/// Linux also returns fewer random bytes than a large read asks for, if a signal arrives.
+const MAX_RANDOM_BYTES: usize = 1 << 20;
+
+pub(super) fn device_of(node: Node) -> Option<Device> {
+    match node {
+        Node::Fixed(index) => match FIXED_FILES[index].source {
+            Source::Device(device) => Some(device),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+impl Kernel {
+    /// Reads at most `room` bytes at the offset, or at the position of the object.
+    pub(in crate::kernel) fn read_file(
+        &mut self,
+        _: &mut Call,
+        id: ObjectId,
+        room: usize,
+        offset: Option<u64>,
+    ) -> Outcome<Vec<u8>> {
+        let file = self.open_file_mut(id);
+        let node = file.node;
+        let start = offset.unwrap_or(file.position);
+        match device_of(node) {
+            Some(Device::Null) => return Ok(Vec::new()),
+            Some(Device::Zero | Device::Full) => return Ok(vec![0; room]),
+            Some(Device::Random | Device::UnblockingRandom) => {
+                return Ok(self.random_bytes(room.min(MAX_RANDOM_BYTES)));
+            }
+            None => {}
+        }
+        let bytes = match node {
+            _ if self.is_folder(node) => return Err(EISDIR.into()),
+            Node::Own(file) => self.files.read(file, start, room)?,
+            Node::Real(real) => {
+                let entry = self.files.tree.real.entry(real);
+                let mut bytes = vec![0; room.min(index(entry.size.saturating_sub(start)))];
+                if !bytes.is_empty() {
+                    let read = entry.open()?.read_exact_at(&mut bytes, start);
+                    read.map_err(|error| real_failure("read a file that has changed", error))?;
+                }
+                bytes
+            }
+            Node::Fixed(_) | Node::Process(..) => self.read_text(id, start, room)?,
+        };
+        if offset.is_none() {
+            self.open_file_mut(id).position = start + bytes.len() as u64;
+        }
+        Ok(bytes)
+    }
+
+    fn read_text(&mut self, id: ObjectId, start: u64, room: usize) -> Outcome<Vec<u8>> {
+        let file = self.open_file_mut(id);
+        if start == 0 || file.text.is_empty() {
+            self.open_file_mut(id).text = match file.node {
+                Node::Fixed(index) => self.read_fixed_file(index).into(),
+                Node::Process(process, part) => self.read_part(process, part).ok_or(ESRCH)?,
+                Node::Own(_) | Node::Real(_) => Vec::new(),
+            };
+        }
+        let rest = self.open_file_mut(id).text.get(index(start)..).unwrap_or_default();
+        Ok(rest[..room.min(rest.len())].to_vec())
+    }
+
+    /// Writes at the offset, or at the position of the object. `flags` are those of `pwritev2`. It may wait for a sync.
+    pub(in crate::kernel) fn write_file(
+        &mut self,
+        call: &mut Call,
+        id: ObjectId,
+        bytes: &[u8],
+        offset: Option<u64>,
+        flags: c_int,
+    ) -> Outcome {
+        if let Some(outcome) = self.resume_sync(call) {
+            return outcome;
+        }
+        let Some(file) = self.own_regular_file(id) else {
+            return match self.node_of(id).and_then(device_of) {
+                Some(Device::Full) => Err(ENOSPC.into()),
+                Some(_) => Ok(bytes.len()),
+                None => Err(EBADF.into()),
+            };
+        };
+        if bytes.is_empty() {
+            return Ok(0);
+        }
+        let open_flags = self.description(id).flags;
+        let mut start = offset.unwrap_or(self.open_file_mut(id).position);
+        // As on Linux, this holds even for a write with an offset.
+        if (open_flags & O_APPEND != 0 && flags & RWF_NOAPPEND == 0) || flags & RWF_APPEND != 0 {
+            start = self.files.store.inode(file).content.length();
+        }
+        let fitting = index(MAX_FILE_BYTES.saturating_sub(start)).min(bytes.len());
+        if fitting == 0 {
+            return Err(EFBIG.into());
+        }
+        let count = self.change_files(|files| files.write(file, start, &bytes[..fitting]))?;
+        if offset.is_none() {
+            self.open_file_mut(id).position = start + count as u64;
+        }
+        // `O_SYNC` includes `O_DSYNC`.
+        if open_flags & O_DSYNC != 0 || flags & (RWF_DSYNC | RWF_SYNC) != 0 {
+            return self.sync_files(call, vec![file], count);
+        }
+        Ok(count)
+    }
+
+    fn resize_file(&mut self, file: FileId, length: u64) -> Outcome {
+        if length > MAX_FILE_BYTES {
+            return Err(EFBIG.into());
+        }
+        self.change_files(|files| files.resize(file, length))?;
+        Ok(0)
+    }
+}
+
+/// Returns an argument of the type `off_t` that must not be negative.
+fn unsigned(call: &Call, index: usize) -> Outcome<u64> {
+    Ok(u64::try_from(call.long(index)).map_err(|_| EINVAL)?)
+}
+
+/// Like a file system without support for holes, this reports the whole file as data.
+fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.usable_object(call)?;
+    let offset = call.long(1);
+    let whence = call.int(2);
+    if !(SEEK_SET..=SEEK_HOLE).contains(&whence) {
+        return Err(EINVAL.into());
+    }
+    let node = kernel.node_of(id).ok_or(ESPIPE)?;
+    if device_of(node).is_some() {
+        return Ok(0);
+    }
+    let size = kernel.status(node).size;
+    let file = kernel.open_file_mut(id);
+    let target = match whence {
+        SEEK_DATA | SEEK_HOLE if offset.cast_unsigned() >= size => return Err(ENXIO.into()),
+        SEEK_HOLE => Some(size),
+        SEEK_CUR => file.position.checked_add_signed(offset),
+        SEEK_END => size.checked_add_signed(offset),
+        _ => u64::try_from(offset).ok(),
+    };
+    file.position = target.filter(|position| i64::try_from(*position).is_ok()).ok_or(EINVAL)?;
+    Ok(index(file.position))
+}
+
+fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let length = unsigned(call, 1)?;
+    let node = kernel.find(&UserPath::of(call, 0)?, 0)?;
+    match kernel.type_of(node) {
+        S_IFREG => kernel.require_access(node, W_OK)?,
+        S_IFDIR => return Err(EISDIR.into()),
+        _ => return Err(EINVAL.into()),
+    }
+    let Node::Own(file) = node else { return Err(EACCES.into()) };
+    kernel.resize_file(file, length)
+}
+
+fn ftruncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let length = unsigned(call, 1)?;
+    let id = kernel.usable_object(call)?;
+    match kernel.own_regular_file(id) {
+        Some(file) if kernel.description(id).is_writable() => kernel.resize_file(file, length),
+        _ => Err(EINVAL.into()),
+    }
+}
+
+fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.usable_object(call)?;
+    let start = unsigned(call, 2)?;
+    let end = start + unsigned(call, 3)?;
+    if start == end {
+        return Err(EINVAL.into());
+    }
+    let keeps_length = call.int(1) & FALLOC_FL_KEEP_SIZE != 0;
+    let action = call.int(1) & !FALLOC_FL_KEEP_SIZE;
+    match action {
+        0 | FALLOC_FL_ZERO_RANGE => {}
+        FALLOC_FL_PUNCH_HOLE if keeps_length => {}
+        _ => return Err(EOPNOTSUPP.into()),
+    }
+    if !kernel.description(id).is_writable() {
+        return Err(EBADF.into());
+    }
+    let error = if kernel.type_and_inode(id).0 == S_IFIFO { ESPIPE } else { ENODEV };
+    let file = kernel.own_regular_file(id).ok_or(error)?;
+    if end > MAX_FILE_BYTES {
+        return Err(EFBIG.into());
+    }
+    kernel.change_files(|files| {
+        if action != FALLOC_FL_PUNCH_HOLE {
+            files.store.reserve(file, start..end)?;
+        }
+        if action != 0 {
+            files.zero(file, start..end)?;
+        }
+        if !keeps_length && end > files.store.inode(file).content.length() {
+            files.resize(file, end)?;
+        }
+        Ok(0)
+    })
+}
+
+fn fadvise(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.usable_object(call)?;
+    if kernel.type_and_inode(id).0 == S_IFIFO {
+        return Err(ESPIPE.into());
+    }
+    unsigned(call, 2)?;
+    if (POSIX_FADV_NORMAL..=POSIX_FADV_NOREUSE).contains(&call.int(3)) {
+        Ok(0)
+    } else {
+        Err(EINVAL.into())
+    }
+}
+
+fn readahead(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = kernel.usable_object(call)?;
+    if !kernel.description(id).is_readable() {
+        return Err(EBADF.into());
+    }
+    match kernel.node_of(id) {
+        Some(node) if kernel.type_of(node) == S_IFREG => Ok(0),
+        _ => Err(EINVAL.into()),
+    }
+}
