@@ -52,7 +52,6 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::clock_settime, needs_root),
     (Sysno::settimeofday, needs_root),
     (Sysno::sethostname, needs_root),
-    (Sysno::chroot, needs_root),
     (Sysno::mount, needs_root),
     (Sysno::reboot, needs_root),
 ];
