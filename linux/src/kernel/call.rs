@@ -61,8 +61,6 @@ pub(super) enum Stop {
     Wait(Vec<Channel>, OnSignal),
     /// The run ends with an error. The text continues the name of the program, such as "uses `MSG_OOB`, which is not simulated".
     Unsupported(String),
-    /// The real kernel carries out the call.
-    Native,
     /// The call does not return to its caller, because the thread has ended, runs another program or leaves a handler.
     Gone,
 }

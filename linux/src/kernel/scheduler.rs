@@ -118,8 +118,7 @@ impl Kernel {
     }
 
     fn run_program(&mut self, id: Tid) -> Result<(), Lost> {
-        let is_in_real_call = std::mem::take(&mut self.thread_mut(id).is_in_real_call);
-        if !is_in_real_call && !self.deliver_signals(id)? {
+        if !self.deliver_signals(id)? {
             return Ok(());
         }
         self.lend_clocks();
@@ -188,7 +187,6 @@ impl Kernel {
             Err(Stop::Code(code)) => thread.finish_call(Err(code)),
             Err(Stop::Wait(channels, on_signal)) => return self.wait(call, channels, on_signal),
             Err(Stop::Unsupported(what)) => return Err(Lost(what)),
-            Err(Stop::Native) => thread.is_in_real_call = true,
             Err(Stop::Gone) => {}
         }
         self.wake_thread(id);

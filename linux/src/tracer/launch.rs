@@ -50,6 +50,7 @@ pub(crate) fn launch(
     };
     let process = TracedProcess::new(id);
     let mut tracee = Tracee::adopt(id, id)?;
+    tracee.finish_call(Ok(0));
     let options = Options::PTRACE_O_EXITKILL
         | Options::PTRACE_O_TRACESECCOMP
         | Options::PTRACE_O_TRACESYSGOOD

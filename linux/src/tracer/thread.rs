@@ -90,9 +90,10 @@ impl Tracee {
         Memory(self.thread)
     }
 
-    /// Runs the thread until its next event. Unless its call has been finished, the real kernel carries that out first.
+    /// Runs the thread until its next event. Its last call must be finished or restarted, or the real kernel would carry it out.
     /// `ticks` counts down the processor time that it may use.
     pub(crate) fn run(&mut self, ticks: &mut u64) -> Result<Event, Lost> {
+        assert_eq!(self.registers.orig_rax, NO_CALL, "the call has been answered");
         let mut suspicion = Suspicion::new(std::mem::take(&mut self.has_spun));
         loop {
             let stop = if suspicion.is_due() {

@@ -116,8 +116,6 @@ pub(super) struct Thread {
     pub(super) tracee: Tracee,
     /// The call that it has begun and not finished.
     pub(super) call: Option<Call>,
-    /// True if the real kernel carries out its call when it next runs.
-    pub(super) is_in_real_call: bool,
     pub(super) is_runnable: bool,
     /// Those for which it waits.
     pub(super) channels: Vec<Channel>,
@@ -158,7 +156,6 @@ impl Kernel {
             process,
             tracee,
             call: None,
-            is_in_real_call: false,
             is_runnable: false,
             channels: Vec::new(),
             yields: 0,
