@@ -25,7 +25,7 @@ use super::call::Handler;
 use syscalls::Sysno;
 
 pub(super) use descriptors::DescriptorTable;
-pub(super) use objects::{Description, Object, ObjectId, Objects};
+pub(super) use objects::{Object, ObjectId, Objects};
 
 /// The handlers, in one list for each file.
 pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[

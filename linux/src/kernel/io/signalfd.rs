@@ -2,7 +2,7 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Handler, Outcome};
-use crate::kernel::tasks::{SignalInfo, SignalSet, Tid};
+use crate::kernel::tasks::{Pid, SignalInfo, SignalSet, Tid};
 use crate::kernel::{Kernel, USER};
 use libc::*;
 use std::mem::offset_of;
@@ -39,10 +39,7 @@ fn signalfd(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
 impl Kernel {
     /// Gives each `signalfd` an edge, because a signal has become pending. Processes can share one, so none has an owner. A thread
     /// that looks sees only its own signals.
-    pub(in crate::kernel) fn notify_signal_descriptors(
-        &mut self,
-        _process: crate::kernel::tasks::Pid,
-    ) {
+    pub(in crate::kernel) fn notify_signal_descriptors(&mut self, _: Pid) {
         let readers: Vec<ObjectId> = self.objects.signal_readers.iter().copied().collect();
         for id in readers {
             self.notify(id, EPOLLIN);

@@ -14,6 +14,9 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::timerfd_gettime, timerfd_gettime),
 ];
 
+/// A timer for a time of the wall clock looks at that clock this often, because a fault may set it forward.
+const WALL_CHECK_INTERVAL: Span = Span::secs(1);
+
 #[derive(Clone, Copy)]
 pub(in crate::kernel) struct Timer {
     /// The clock of absolute times.
@@ -47,7 +50,8 @@ fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let flags = call.int(1);
     let interval = read_timespec(call.memory, call.word(2))?.ok_or(EFAULT)?;
     let value = read_timespec(call.memory, call.word(2) + size_of::<timespec>())?.ok_or(EFAULT)?;
-    if flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) != 0 {
+    // A kernel without `TFD_TIMER_CANCEL_ON_SET` refuses it, too.
+    if flags & !TFD_TIMER_ABSTIME != 0 {
         return Err(EINVAL.into());
     }
     let id = kernel.object_id(call.process, call.int(0))?;
@@ -125,8 +129,12 @@ impl Kernel {
         }
         *self.timer_mut(id)? = timer;
         let is_ready = timer.expiry_count > 0;
-        let alarm = if is_ready { None } else { remaining.map(|span| self.now().after(span)) };
-        self.set_alarm(Alarm::Object(id), alarm);
+        let pause = match timer.due {
+            _ if is_ready => None,
+            Some((CLOCK_REALTIME, _)) => remaining.min(Some(WALL_CHECK_INTERVAL)),
+            _ => remaining,
+        };
+        self.set_alarm(Alarm::Object(id), pause.map(|pause| self.now().after(pause)));
         if is_ready && !was_ready {
             self.notify(id, EPOLLIN);
         }

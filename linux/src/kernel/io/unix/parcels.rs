@@ -24,6 +24,8 @@ pub(super) struct Parcel {
     /// References to the objects of `SCM_RIGHTS`.
     pub(super) rights: Vec<ObjectId>,
     sender: Pid,
+    sending_socket: ObjectId,
+    /// The path that the sending socket has had, in case it is closed before the read.
     path_of_sender: Vec<u8>,
 }
 
@@ -138,6 +140,7 @@ impl Kernel {
             taken_bytes: 0,
             rights,
             sender: process,
+            sending_socket: id,
             path_of_sender,
         };
         let socket = self.unix_mut(receiver);
@@ -214,6 +217,7 @@ impl Kernel {
         {
             return Err(error.into());
         }
+        let socket = self.unix(id);
         let Some(first) = socket.parcels.front() else {
             let has_ended = socket.has_connections() && socket.is_read_shut;
             return if has_ended { Ok(Delivery::default()) } else { Err(EAGAIN.into()) };
@@ -224,8 +228,12 @@ impl Kernel {
             let rights = first.rights.clone();
             Delivery { rights, ..Delivery::of_datagram(&first.bytes, room, flags) }
         };
-        if !first.path_of_sender.is_empty() {
-            delivery.from = encode_path(&first.path_of_sender);
+        let mut path = &first.path_of_sender;
+        if self.objects.is_open(first.sending_socket) {
+            path = &self.unix(first.sending_socket).path;
+        }
+        if !path.is_empty() {
+            delivery.from = encode_path(path);
         }
         if socket.options.is_on((SOL_SOCKET, SO_PASSCRED)) {
             let credentials = encode_credentials(first.sender);
@@ -237,11 +245,11 @@ impl Kernel {
             }
             return Ok(delivery);
         }
+        let socket = self.unix_mut(id);
         if is_stream {
             socket.consume_stream(delivery.count);
-        } else {
-            socket.unread_bytes -= first.bytes.len();
-            socket.parcels.pop_front();
+        } else if let Some(parcel) = socket.parcels.pop_front() {
+            socket.unread_bytes -= parcel.bytes.len();
         }
         self.wake_senders_to(id);
         Ok(delivery)
