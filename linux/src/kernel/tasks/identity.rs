@@ -37,7 +37,7 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::setresgid, |_, call| stay_the_user(call, 3)),
     (Sysno::setgroups, needs_root),
     (Sysno::capget, capget),
-    (Sysno::capset, needs_root),
+    (Sysno::capset, capset),
     (Sysno::prctl, prctl),
 ];
 
@@ -114,6 +114,11 @@ fn capget(_: &mut Kernel, call: &mut Call) -> Outcome {
     }
     call.memory.write_optional(call.word(1), &[0_u32; 6])?;
     Ok(0)
+}
+
+/// A process has no capabilities, but may say that it drops them.
+fn capset(_: &mut Kernel, call: &mut Call) -> Outcome {
+    if call.memory.read::<[u32; 6]>(call.word(1))? == [0; 6] { Ok(0) } else { Err(EPERM.into()) }
 }
 
 fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
