@@ -54,15 +54,19 @@ impl Vdso {
 
 /// Returns the start of a shared library in the format ELF, with the tables by which C libraries and Go find the functions.
 fn headers() -> Vec<u8> {
-    const DYNAMIC: u64 = 256;
+    const DYNAMIC: u64 = 192;
     const HASH: u64 = 384;
     const SYMBOLS: u64 = 448;
+    const SYMBOL_VERSIONS: u64 = 560;
+    const VERSION: u64 = 576;
     const NAMES: u64 = 640;
     const HEADER_BYTES: u16 = 64;
     const SEGMENT_BYTES: u16 = 56;
     const SYMBOL_BYTES: u64 = 24;
+    const VERSION_NAME: u32 = 17;
+    const VERSION_HASH: u32 = 0x03ae_75f6;
 
-    let mut names = b"\0linux-vdso.so.1\0".to_vec();
+    let mut names = b"\0linux-vdso.so.1\0LINUX_2.6\0".to_vec();
     let mut symbols = vec![[0; 3]];
     for (index, function) in FUNCTIONS.iter().enumerate() {
         // A global function in section 1. There are no sections, but 0 would mean that it is undefined.
@@ -74,7 +78,10 @@ fn headers() -> Vec<u8> {
     }
     // One bucket and four symbols. The bucket's chain leads from symbol 1 over 2 to 3.
     let hash: [u32; 7] = [1, 4, 1, 0, 2, 3, 0];
-    // The tags are DT_HASH, DT_STRTAB, DT_SYMTAB, DT_STRSZ, DT_SYMENT, DT_SONAME and DT_NULL.
+    // Go crashes without a definition of a version. This one has the index 2, and its one name follows after 20 bytes.
+    let version: [u32; 7] = [1, 1 << 16 | 2, VERSION_HASH, 20, 0, VERSION_NAME, 0];
+    let symbol_versions: [u16; 4] = [0, 2, 2, 2];
+    // The tags are DT_HASH, DT_STRTAB, DT_SYMTAB, DT_STRSZ, DT_SYMENT, DT_SONAME, DT_VERSYM, DT_VERDEF, DT_VERDEFNUM and DT_NULL.
     let dynamic = [
         [4, HASH],
         [5, NAMES],
@@ -82,6 +89,9 @@ fn headers() -> Vec<u8> {
         [10, names.len() as u64],
         [11, SYMBOL_BYTES],
         [14, 1],
+        [0x6fff_fff0, SYMBOL_VERSIONS],
+        [0x6fff_fffc, VERSION],
+        [0x6fff_fffd, 1],
         [0, 0],
     ];
     let segment = |kind: u32, flags: u32, offset: u64, length: usize, alignment: u64| {
@@ -106,6 +116,8 @@ fn headers() -> Vec<u8> {
     put(DYNAMIC, bytemuck::bytes_of(&dynamic));
     put(HASH, bytemuck::bytes_of(&hash));
     put(SYMBOLS, bytemuck::cast_slice(&symbols));
+    put(SYMBOL_VERSIONS, bytemuck::bytes_of(&symbol_versions));
+    put(VERSION, bytemuck::bytes_of(&version));
     put(NAMES, &names);
     bytes
 }
