@@ -95,7 +95,7 @@ fn sleep(kernel: &mut Kernel, call: &mut Call, clock: c_int, first: usize) -> Ou
     if deadline <= kernel.now() {
         return Ok(0);
     }
-    if kernel.next_signal(call.thread).is_some() {
+    if kernel.would_run_handler(call.thread) {
         // If the rest included the oversleep, a sleep that is interrupted again and again might never end.
         let rest = call.began_at.after(time).since(kernel.now());
         if rest == Span::ZERO {

@@ -1,13 +1,18 @@
 //! Finds the handler of a call. A call without one ends the run.
 
 use super::call::{Call, Handler, Outcome, Stop};
-use super::{Kernel, clocks, computer, files, io, tasks};
+use super::{Kernel, clocks, computer, files, io, shared_memory, tasks};
 use std::sync::LazyLock;
 use syscalls::Sysno;
 
 static HANDLERS: LazyLock<Vec<Option<Handler>>> = LazyLock::new(|| {
     let mut handlers = vec![None; Sysno::table_size()];
-    for lists in [&[clocks::CALLS, computer::CALLS], files::CALLS, io::CALLS, tasks::CALLS] {
+    for lists in [
+        &[clocks::CALLS, computer::CALLS, shared_memory::CALLS],
+        files::CALLS,
+        io::CALLS,
+        tasks::CALLS,
+    ] {
         for (number, handler) in lists.concat() {
             let earlier = handlers[index(number)].replace(handler);
             assert!(earlier.is_none(), "`{number}` has two handlers");

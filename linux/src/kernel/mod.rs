@@ -8,6 +8,7 @@ pub(crate) mod files;
 mod io;
 mod listing;
 mod scheduler;
+mod shared_memory;
 mod tasks;
 mod time;
 
@@ -19,6 +20,7 @@ use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
 use scheduler::Scheduler;
+use shared_memory::Segments;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
@@ -86,6 +88,7 @@ pub(crate) struct Kernel {
     /// The number of the latest process or thread.
     latest_id: c_int,
     futexes: Futexes,
+    segments: Segments,
     scheduler: Scheduler,
     time: Time,
     rng: SeededRng,
@@ -122,6 +125,7 @@ impl Kernel {
             first_process: Pid(first_id),
             latest_id: first_id,
             futexes: Futexes::default(),
+            segments: Segments::default(),
             scheduler: Scheduler::new(&mut rng),
             time: Time::new(now),
             rng,

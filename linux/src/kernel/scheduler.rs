@@ -49,12 +49,13 @@ impl Scheduler {
         }
     }
 
+    fn end_busy_period(&mut self) {
+        self.busy_calls = 0;
+        self.ticks = self.max_busy_seconds.saturating_mul(TICKS_PER_SECOND);
+    }
+
     fn choose(&mut self, rng: &mut SeededRng) -> Option<Tid> {
-        let Some(last) = self.runnable.len().checked_sub(1) else {
-            self.busy_calls = 0;
-            self.ticks = self.max_busy_seconds.saturating_mul(TICKS_PER_SECOND);
-            return None;
-        };
+        let last = self.runnable.len().checked_sub(1)?;
         let mut index = last;
         if last > 0
             && (self.previous != Some(self.runnable[last])
@@ -84,6 +85,9 @@ impl Kernel {
             self.thread_mut(thread).is_runnable = false;
             if let Err(Lost(what)) = self.take_turn(thread) {
                 self.refuse(process, &what);
+            }
+            if self.scheduler.runnable.is_empty() {
+                self.scheduler.end_busy_period();
             }
         }
     }
@@ -181,10 +185,12 @@ impl Kernel {
             self.release_object_of(id);
         }
         // A call can kill its own process.
-        let Some(thread) = self.threads.get_mut(&id) else { return Ok(()) };
+        if !self.threads.contains_key(&id) {
+            return Ok(());
+        }
         match outcome {
-            Ok(value) => thread.finish_call(Ok(value)),
-            Err(Stop::Code(code)) => thread.finish_call(Err(code)),
+            Ok(value) => self.finish_call(id, Ok(value)),
+            Err(Stop::Code(code)) => self.finish_call(id, Err(code)),
             Err(Stop::Wait(channels, on_signal)) => return self.wait(call, channels, on_signal),
             Err(Stop::Unsupported(what)) => return Err(Lost(what)),
             Err(Stop::Gone) => {}

@@ -1,7 +1,7 @@
 //! The seccomp filter. It stops a thread at each system call except the harmless ones.
 
 use libc::*;
-use seccompiler::SeccompCmpOp::{self, Le, MaskedEq};
+use seccompiler::SeccompCmpOp::{self, Le, MaskedEq, Ne};
 use seccompiler::{
     BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCondition, SeccompFilter,
     SeccompRule, TargetArch,
@@ -27,21 +27,36 @@ pub(super) fn instructions() -> Vec<u8> {
 fn compile() -> Result<BpfProgram, BackendError> {
     let anonymous = u64::from(MAP_ANONYMOUS.unsigned_abs());
     let huge = u64::from(MAP_HUGETLB.unsigned_abs());
+    let free = u64::from(MADV_FREE.unsigned_abs());
     // These change only the memory and the registers of the process, in the same way in each run.
     let harmless = BTreeMap::from([
         (SYS_brk, vec![]),
-        (SYS_mmap, vec![argument(3, MaskedEq(anonymous | huge), anonymous)?]),
+        (
+            SYS_mmap,
+            vec![SeccompRule::new(vec![condition(3, MaskedEq(anonymous | huge), anonymous)?])?],
+        ),
         (SYS_munmap, vec![]),
         (SYS_mremap, vec![]),
         (SYS_mprotect, vec![]),
-        (SYS_madvise, vec![argument(2, Le, MADV_COLLAPSE)?]),
+        // After `MADV_FREE`, the real need for memory would decide what a page holds. Allocators can do without it.
+        (
+            SYS_madvise,
+            vec![SeccompRule::new(vec![
+                condition(2, Le, MADV_COLLAPSE)?,
+                condition(2, Ne, free)?,
+            ])?],
+        ),
         (SYS_sigaltstack, vec![]),
-        (SYS_arch_prctl, vec![argument(0, Le, ARCH_GET_GS)?]),
+        (SYS_arch_prctl, vec![SeccompRule::new(vec![condition(0, Le, ARCH_GET_GS)?])?]),
     ]);
     SeccompFilter::new(harmless, SeccompAction::Trace(0), SeccompAction::Allow, TargetArch::x86_64)?
         .try_into()
 }
 
-fn argument(index: u8, relation: SeccompCmpOp, value: u64) -> Result<SeccompRule, BackendError> {
-    SeccompRule::new(vec![SeccompCondition::new(index, SeccompCmpArgLen::Dword, relation, value)?])
+fn condition(
+    argument: u8,
+    relation: SeccompCmpOp,
+    value: u64,
+) -> Result<SeccompCondition, BackendError> {
+    SeccompCondition::new(argument, SeccompCmpArgLen::Dword, relation, value)
 }

@@ -40,6 +40,10 @@ pub(crate) fn launch(
     let id = match spawned {
         Ok(id) => id,
         Err((Preparation::Execute, error)) => return refusal(error.into_raw()).map(Err),
+        Err((Preparation::SetLimits, _)) => {
+            let what = "needs a stack of 8 MiB and 16 GiB of addresses for data. Raise `ulimit -H -s` and `ulimit -H -d`";
+            return Err(Lost(what.to_owned()));
+        }
         Err((Preparation::FixAddresses, error)) => {
             return Err(forbidden(Sysno::personality, error.into_raw()));
         }

@@ -58,10 +58,13 @@ impl TracedProcess {
 
     pub(crate) fn end_thread(&mut self, mut tracee: Tracee) -> Result<(), Lost> {
         // The first thread just stays stopped, because Linux would report its end only with that of the process.
-        if self.further_threads.remove(&tracee.thread) {
+        if self.further_threads.contains(&tracee.thread) {
+            // This fails if the program has broken the vDSO, in which case `exit` would never be reached.
+            tracee.require(Sysno::getpid, &[])?;
             tracee.load_call(CALL_ADDRESS, Sysno::exit, &[0]);
             tracee.resume(Until::NextStop, 0)?;
             wait_for_end(tracee.thread);
+            self.further_threads.remove(&tracee.thread);
         }
         Ok(())
     }

@@ -19,13 +19,16 @@ use std::ptr::{self, NonNull};
 use std::sync::atomic::AtomicU64;
 use syscalls::{Errno, Sysno, syscall};
 
+/// Without the second option, Linux would search the children of all other runs, too.
+const OWN_CHILDREN: c_int = libc::__WALL | libc::__WNOTHREAD;
+
 /// Waits for a stop or an end of a thread, or with a negative number of any thread in that process group.
 pub(super) fn wait(target: Pid) -> Result<(Pid, c_int), Errno> {
     let mut status: c_int = 0;
     loop {
         // SAFETY: The call writes only `status`.
         let result =
-            unsafe { syscall!(Sysno::wait4, target.as_raw(), &raw mut status, libc::__WALL, 0) };
+            unsafe { syscall!(Sysno::wait4, target.as_raw(), &raw mut status, OWN_CHILDREN, 0) };
         match result {
             Err(Errno::EINTR) => {}
             Err(error) => return Err(error),
@@ -78,6 +81,7 @@ pub(super) fn set_signal_info(thread: Pid, info: &SignalInfo) -> Result<(), Errn
 /// The steps of a new process before it runs its program. Each may be forbidden.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Preparation {
+    SetLimits,
     FixAddresses,
     TrapTimeStamps,
     Trace,
@@ -111,7 +115,8 @@ pub(super) fn spawn(
             }
             _ = syscall!(Sysno::setpgid, 0, 0);
             for (resource, limit) in limits {
-                _ = syscall!(Sysno::setrlimit, *resource, [*limit, *limit].as_ptr());
+                syscall!(Sysno::setrlimit, *resource, [*limit, *limit].as_ptr())
+                    .map_err(during(Preparation::SetLimits))?;
             }
             _ = syscall!(Sysno::dup2, shared.as_raw_fd(), 0);
             _ = syscall!(Sysno::dup3, program.as_raw_fd(), 1, libc::O_CLOEXEC);

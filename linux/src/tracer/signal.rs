@@ -78,6 +78,7 @@ impl Tracee {
         let mask = self.memory().read(address).unwrap_or(0);
         _ = self.memory().write(address, &0_u64);
         self.proceed(Until::EndOfCall, 0)?;
+        self.finish_call(Ok(super::word(self.registers.rax)));
         Ok(mask)
     }
 }

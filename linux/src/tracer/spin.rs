@@ -37,8 +37,12 @@ impl Suspicion {
     }
 }
 
-/// The instruction pointer, and then the general registers.
-type Position = [u64; 17];
+/// The flags that arithmetic sets.
+const STATUS_FLAGS: u64 = 0x8d5;
+const TRAP_FLAG: u64 = 0x100;
+
+/// The instruction pointer, the flags, and the general registers.
+type Position = [u64; 18];
 
 /// The error is the stop of a thread that has met a call or a fault meanwhile.
 type Look<T> = Result<T, TraceeStop>;
@@ -70,21 +74,29 @@ impl Tracee {
         Ok(Ok(false))
     }
 
+    /// Returns false unless the whole turn comes twice more. A loop that counts in memory shows its progress only in a few
+    /// instructions, or only in the flag for parity, whose pattern never comes three times in a row.
     fn step_to_lowest(&mut self, turn: &[Position]) -> Result<Look<bool>, Lost> {
-        let lowest = turn.iter().min();
-        for _ in turn {
+        let lowest = (0..turn.len()).min_by_key(|index| turn[*index]).unwrap_or(0);
+        for index in 1..=2 * turn.len() + lowest {
             match self.step()? {
-                Ok(position) if Some(&position) == lowest => return Ok(Ok(true)),
-                Ok(_) => {}
+                Ok(position) if position == turn[index % turn.len()] => {}
+                Ok(_) => return Ok(Ok(false)),
                 Err(stop) => return Ok(Err(stop)),
             }
         }
-        Ok(Ok(false))
+        Ok(Ok(true))
     }
 
     fn step(&mut self) -> Result<Look<Position>, Lost> {
         loop {
-            match self.proceed(Until::NextInstruction, 0)? {
+            let stop = self.proceed(Until::NextInstruction, 0)?;
+            // A call leaves its own address in `rcx` and the flags in `r11`. Those must not show that real time has caused a look.
+            if self.registers.rcx == self.registers.rip {
+                self.registers.r11 &= !TRAP_FLAG;
+                self.has_changed = true;
+            }
+            match stop {
                 TraceeStop::Signal(SIGTRAP) => break,
                 TraceeStop::Signal(SIGSTOP) => {}
                 other => return Ok(Err(other)),
@@ -92,7 +104,11 @@ impl Tracee {
         }
         let user_regs_struct { rip, rax, rbx, rcx, rdx, rsi, rdi, rbp, rsp, .. } = self.registers;
         let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, .. } = self.registers;
-        Ok(Ok([rip, rax, rbx, rcx, rdx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14, r15]))
+        let flags = self.registers.eflags & STATUS_FLAGS;
+        Ok(Ok([
+            rip, flags, rax, rbx, rcx, rdx, rsi, rdi, rbp, rsp, r8, r9, r10, r11, r12, r13, r14,
+            r15,
+        ]))
     }
 
     /// Returns the other places in which a loop that computes may keep its progress.

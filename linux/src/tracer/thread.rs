@@ -221,10 +221,14 @@ impl Tracee {
         let saved = self.registers;
         self.load_call(address, number, arguments);
         loop {
-            self.resume(Until::NextStop, 0)?;
-            // A wait for the group could take the first stop of a new thread.
-            let (_, status) = raw::wait(self.thread)?;
-            match self.read_stop(status)? {
+            let stop = if number == Sysno::clone {
+                // A wait for the group could take the first stop of the new thread.
+                self.resume(Until::NextStop, 0)?;
+                self.read_stop(raw::wait(self.thread)?.1)?
+            } else {
+                self.proceed(Until::NextStop, 0)?
+            };
+            match stop {
                 TraceeStop::Signal(SIGTRAP) => break,
                 TraceeStop::Signal(SIGSEGV | SIGBUS | SIGILL) => {
                     return Err(Lost("has removed or changed its vDSO".to_owned()));

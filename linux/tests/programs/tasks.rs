@@ -25,7 +25,7 @@ fn futexes_are_as_on_linux() {
 
 #[test]
 fn processes_are_as_on_linux() {
-    for probe in ["children", "programs", "groups", "first-thread-ends"] {
+    for probe in ["children", "programs", "groups", "first-thread-ends", "shared-memory"] {
         same_as_on_linux(probe);
     }
 }
@@ -40,6 +40,11 @@ fn signals_are_as_on_linux() {
 #[test]
 fn a_thread_that_spins_gives_way() {
     same_as_on_linux("spins");
+}
+
+#[test]
+fn a_loop_that_counts_in_memory_is_no_spin() {
+    assert_eq!(printed_by("counts-in-memory", 0), ["60000000"]);
 }
 
 #[test]

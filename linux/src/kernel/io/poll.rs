@@ -64,7 +64,7 @@ fn poll(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome 
     }
     // A call that a signal interrupts has cleared the results, too.
     call.memory.write_bytes(call.word(0), bytemuck::cast_slice(&requests))?;
-    if ready_count == 0 && !kernel.has_timed_out(call, timeout) {
+    if ready_count == 0 && must_wait(kernel, call, timeout) {
         return Err(Stop::Wait(channels, OnSignal::Fails));
     }
     Ok(ready_count)
@@ -117,13 +117,18 @@ fn select_from_sets(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>)
     }
     let ready_count: u32 =
         results.iter().flat_map(|(_, set)| set).map(|word| word.count_ones()).sum();
-    if ready_count == 0 && !kernel.has_timed_out(call, timeout) {
+    if ready_count == 0 && must_wait(kernel, call, timeout) {
         return Err(Stop::Wait(channels, OnSignal::Fails));
     }
     for (address, ready) in results {
         call.memory.write_bytes(address, bytemuck::cast_slice(&ready))?;
     }
     Ok(ready_count as usize)
+}
+
+/// A signal comes before the timeout, so that even a call without any wait lets through the signals that it unblocks.
+fn must_wait(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> bool {
+    !kernel.has_timed_out(call, timeout) || kernel.would_run_handler(call.thread)
 }
 
 /// Updates the timeout of a call after each attempt, because a signal may end the call without another one.

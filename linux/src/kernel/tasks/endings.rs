@@ -5,6 +5,7 @@ use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::tracer::Tracee;
 use libc::*;
+use std::collections::BTreeMap;
 use syscalls::Sysno;
 
 pub(super) const CALLS: &[(Sysno, Handler)] = &[
@@ -154,9 +155,16 @@ impl Kernel {
         Err(Stop::Wait(vec![Channel::Children(call.process)], OnSignal::MayRestart))
     }
 
-    /// Returns true if a process has ended, and its parent has not waited for it yet.
-    pub(super) fn is_zombie(&self, id: Pid) -> bool {
-        self.processes.values().any(|process| process.child_news.contains_key(&id))
+    /// Returns each process with its group, also those that have ended but whose parents have not waited for them yet.
+    pub(super) fn groups(&self) -> BTreeMap<Pid, Pid> {
+        let mut groups = BTreeMap::new();
+        for (id, process) in &self.processes {
+            groups.insert(*id, process.group);
+            for (child, news) in &process.child_news {
+                groups.entry(*child).or_insert(news.group);
+            }
+        }
+        groups
     }
 
     /// Tells the parent of a process that it has ended, stopped or continued.

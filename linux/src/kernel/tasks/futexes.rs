@@ -15,6 +15,8 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::set_robust_list, set_robust_list),
     (Sysno::get_robust_list, is_absent),
     (Sysno::futex_waitv, is_absent),
+    (Sysno::futex_wait, is_absent),
+    (Sysno::futex_wake, is_absent),
 ];
 
 /// Linux gives up on a list of robust mutexes after this many.

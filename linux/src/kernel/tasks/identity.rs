@@ -12,9 +12,7 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::gettid, |_, call| Ok(as_result(call.thread.0))),
     (Sysno::getppid, |kernel, call| Ok(as_result(kernel.process(call.process).parent.0))),
     (Sysno::getpgrp, |kernel, call| Ok(as_result(kernel.process(call.process).group.0))),
-    (Sysno::getpgid, |kernel, call| {
-        Ok(as_result(kernel.process(kernel.named_process(call)?).group.0))
-    }),
+    (Sysno::getpgid, getpgid),
     (Sysno::getsid, |kernel, call| {
         Ok(as_result(kernel.process(kernel.named_process(call)?).session.0))
     }),
@@ -50,6 +48,11 @@ impl Kernel {
             _ => Err(ESRCH.into()),
         }
     }
+}
+
+fn getpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let id = if call.int(0) == 0 { call.process } else { Pid(call.int(0)) };
+    Ok(as_result(kernel.groups().get(&id).ok_or(ESRCH)?.0))
 }
 
 fn setpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {

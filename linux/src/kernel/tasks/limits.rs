@@ -25,7 +25,7 @@ impl Default for Limits {
     fn default() -> Self {
         let mut limits = [[RLIM_INFINITY; 2]; 16];
         limits[RLIMIT_NOFILE as usize] = [DEFAULT_DESCRIPTORS, MAX_DESCRIPTORS];
-        limits[RLIMIT_STACK as usize] = [STACK_BYTES, STACK_BYTES];
+        limits[RLIMIT_STACK as usize][0] = STACK_BYTES;
         limits[RLIMIT_CORE as usize][0] = 0;
         Self(limits)
     }

@@ -136,14 +136,15 @@ pub(super) struct Thread {
     vfork_child: Option<Pid>,
 }
 
-impl Thread {
-    pub(super) fn finish_call(&mut self, result: Result<usize, c_int>) {
-        self.tracee.finish_call(result);
-        self.temporary_mask = None;
-    }
-}
-
 impl Kernel {
+    pub(super) fn finish_call(&mut self, id: Tid, result: Result<usize, c_int>) {
+        let thread = self.thread_mut(id);
+        thread.tracee.finish_call(result);
+        if thread.temporary_mask.take().is_some() {
+            self.wake_receivers(self.thread(id).process);
+        }
+    }
+
     fn add_thread(
         &mut self,
         id: Tid,

@@ -17,6 +17,7 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::rt_sigsuspend, sigsuspend),
     (Sysno::rt_sigtimedwait, sigtimedwait),
     (Sysno::rt_sigqueueinfo, sigqueueinfo),
+    (Sysno::rt_tgsigqueueinfo, tgsigqueueinfo),
     (Sysno::pause, |_, _| Err(Stop::Wait(Vec::new(), OnSignal::Fails))),
     (Sysno::kill, kill),
     (Sysno::tkill, |kernel, call| kill_thread(kernel, call, None, 0)),
@@ -138,18 +139,20 @@ fn kill(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let signal = signal_in(call, 1)?;
     let own_group = kernel.process(call.process).group;
     let mut receivers = Vec::new();
-    for (id, process) in &kernel.processes {
+    for (id, group) in kernel.groups() {
         let is_meant = match call.int(0) {
-            -1 => *id != call.process,
-            0 => process.group == own_group,
-            group @ ..0 => process.group.0 == group.wrapping_neg(),
-            wanted => id.0 == wanted || process.threads.contains(&Tid(wanted)),
+            -1 => id != call.process,
+            0 => group == own_group,
+            wanted @ ..0 => group.0 == wanted.wrapping_neg(),
+            wanted => {
+                id == kernel.threads.get(&Tid(wanted)).map_or(Pid(wanted), |thread| thread.process)
+            }
         };
         if is_meant {
-            receivers.push(*id);
+            receivers.push(id);
         }
     }
-    if receivers.is_empty() && !kernel.is_zombie(Pid(call.int(0))) {
+    if receivers.is_empty() {
         return Err(if call.int(0) == super::INIT.0 { EPERM } else { ESRCH }.into());
     }
     if let Some(signal) = signal {
@@ -186,15 +189,30 @@ fn kill_thread(
 }
 
 fn sigqueueinfo(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let given: tracer::SignalInfo = call.memory.read(call.word(2))?;
     let receiver = Pid(call.int(0));
     if !kernel.processes.contains_key(&receiver) {
         return Err(ESRCH.into());
     }
-    if let Some(signal) = signal_in(call, 1)? {
-        let info =
-            SignalInfo { signal, code: given.code, sender: Pid(given.sender), value: given.value };
+    if let Some(info) = given_info(call, 1)? {
         kernel.send_to_process(receiver, info);
     }
     Ok(0)
+}
+
+fn tgsigqueueinfo(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let receiver = Tid(call.int(1));
+    if kernel.threads.get(&receiver).is_none_or(|thread| thread.process.0 != call.int(0)) {
+        return Err(ESRCH.into());
+    }
+    if let Some(info) = given_info(call, 2)? {
+        kernel.send_to_thread(receiver, info);
+    }
+    Ok(0)
+}
+
+/// `first` is the index of the argument with the signal. The next one points to a `siginfo_t`.
+fn given_info(call: &Call, first: usize) -> Outcome<Option<SignalInfo>> {
+    let given: tracer::SignalInfo = call.memory.read(call.word(first + 1))?;
+    let Some(signal) = signal_in(call, first)? else { return Ok(None) };
+    Ok(Some(SignalInfo { signal, code: given.code, sender: Pid(given.sender), value: given.value }))
 }

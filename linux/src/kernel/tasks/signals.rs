@@ -161,11 +161,18 @@ impl Kernel {
         else {
             return;
         };
-        if self.prepare_signal(first, info.signal) {
-            self.process_mut(id).pending.add(info);
-            self.announce_signal(id);
-            self.wake_receivers(id);
+        if !self.prepare_signal(first, info.signal) {
+            return;
         }
+        let process = self.process(id);
+        let is_fatal = matches!(process.actions.effect(info.signal), Effect::End);
+        // As on Linux, no other thread gets the time to end the process in another way.
+        if is_fatal && !process.is_stopped && self.receiver(id, info.signal).is_some() {
+            return self.end_process(id, Ending::Killed(info.signal));
+        }
+        self.process_mut(id).pending.add(info);
+        self.announce_signal(id);
+        self.wake_receivers(id);
     }
 
     pub(super) fn send_to_thread(&mut self, id: Tid, info: SignalInfo) {
@@ -190,13 +197,7 @@ impl Kernel {
                 self.stop(id, SIGSTOP);
                 return false;
             }
-            SIGCONT if self.process(id).is_stopped => {
-                self.process_mut(id).is_stopped = false;
-                for thread in self.process(id).threads.clone() {
-                    self.wake_thread(thread);
-                }
-                self.tell_parent(id, CLD_CONTINUED, SIGCONT);
-            }
+            SIGCONT => self.continue_process(id),
             _ => {}
         }
         // The action may change before a blocked signal is delivered.
@@ -207,6 +208,18 @@ impl Kernel {
     fn stop(&mut self, id: Pid, signal: c_int) {
         if !std::mem::replace(&mut self.process_mut(id).is_stopped, true) {
             self.tell_parent(id, CLD_STOPPED, signal);
+        }
+    }
+
+    fn continue_process(&mut self, id: Pid) {
+        for signal in [SIGTSTP, SIGTTIN, SIGTTOU] {
+            self.discard_signal(id, signal);
+        }
+        if std::mem::take(&mut self.process_mut(id).is_stopped) {
+            for thread in self.process(id).threads.clone() {
+                self.wake_thread(thread);
+            }
+            self.tell_parent(id, CLD_CONTINUED, SIGCONT);
         }
     }
 
@@ -267,7 +280,7 @@ impl Kernel {
     }
 
     /// Returns the signal that a thread would get now.
-    pub(in crate::kernel) fn next_signal(&self, id: Tid) -> Option<c_int> {
+    fn next_signal(&self, id: Tid) -> Option<c_int> {
         let unblocked = SignalSet(self.pending_signals(id).0 & !self.blocked(id).0);
         if unblocked.0 == 0 {
             return None;
@@ -277,6 +290,12 @@ impl Kernel {
             thread.pending.set.contains(signal) || self.receiver(thread.process, signal) == Some(id)
         };
         (1..=MAX_SIGNAL).find(|signal| unblocked.contains(*signal) && is_own(*signal))
+    }
+
+    pub(in crate::kernel) fn would_run_handler(&self, id: Tid) -> bool {
+        let actions = &self.process(self.thread(id).process).actions;
+        self.next_signal(id)
+            .is_some_and(|signal| matches!(actions.effect(signal), Effect::Handler(_)))
     }
 
     /// Delivers signals until one has a handler, and returns whether that has `SA_RESTART`. The process may end meanwhile.

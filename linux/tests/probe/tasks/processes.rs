@@ -6,8 +6,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-pub(super) const PROBES: &[crate::Probe] =
-    &[("children", children), ("programs", programs), ("groups", groups)];
+pub(super) const PROBES: &[crate::Probe] = &[
+    ("children", children),
+    ("programs", programs),
+    ("groups", groups),
+    ("shared-memory", shared_memory),
+];
 
 fn pause_forever() -> i32 {
     loop {
@@ -27,6 +31,7 @@ fn children() {
         info.si_status()
     });
     show!(SYS_kill, child, 0);
+    println!("{}", call!(SYS_getpgid, child) == call!(SYS_getpgid, 0));
     show_change(child, 0);
     show!(SYS_kill, child, 0);
 
@@ -36,6 +41,8 @@ fn children() {
     show_change(child, WUNTRACED);
     show!(SYS_kill, child, SIGCONT);
     show_change(child, WCONTINUED);
+    show!(SYS_kill, child, SIGTSTP);
+    show!(SYS_kill, child, SIGCONT);
     show!(SYS_kill, child, SIGTERM);
     show_change(child, 0);
     show_change(in_child(|| unsafe { (NOWHERE as *const i32).read_volatile() }), 0);
@@ -95,4 +102,21 @@ fn groups() {
         0
     });
     show_change(daemon, 0);
+}
+
+fn shared_memory() {
+    let mut status: shmid_ds = unsafe { std::mem::zeroed() };
+    show!(SYS_shmget, IPC_PRIVATE, 0, 0o600);
+    show!(SYS_shmat, -1, 0, 0);
+    show!(SYS_shmdt, 4096);
+    let id = call!(SYS_shmget, IPC_PRIVATE, 100, 0o600);
+    let address = call!(SYS_shmat, id, 0, 0);
+    let number = address as *mut i32;
+    show!(SYS_shmctl, id, IPC_STAT, &mut status);
+    println!("{} bytes, {} attached", status.shm_segsz, status.shm_nattch);
+    show!(SYS_shmctl, id, IPC_RMID, 0);
+    show_change(in_child(|| unsafe { number.replace(7) }), 0);
+    println!("{}", unsafe { number.read_volatile() });
+    show!(SYS_shmdt, address);
+    show!(SYS_shmctl, id, IPC_STAT, &mut status);
 }

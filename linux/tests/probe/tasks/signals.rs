@@ -96,6 +96,9 @@ fn masks() {
     show!(SYS_rt_sigtimedwait, &bit(SIGUSR2), 0, &milliseconds(2), 8);
     show!(SYS_rt_sigsuspend, &!bit(SIGUSR1), 8);
     show_handled();
+    call!(SYS_kill, own, SIGUSR1);
+    show!(SYS_ppoll, 0, 0, &mut milliseconds(0), &!bit(SIGUSR1), 8);
+    show_handled();
     show!(SYS_rt_sigprocmask, SIG_UNBLOCK, &bit(40), 0, 8);
     show_handled();
     let waiter = std::thread::spawn(|| call!(SYS_rt_sigtimedwait, &bit(SIGTERM), 0, 0, 8));

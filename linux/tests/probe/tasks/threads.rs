@@ -14,6 +14,7 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("first-thread-ends", first_thread_ends),
     ("race", race),
     ("spins", spins),
+    ("counts-in-memory", counts_in_memory),
 ];
 
 fn futexes() {
@@ -123,7 +124,7 @@ fn spins() {
         sleep(1);
         HAS_STARTED.store(true, SeqCst);
         let mut sum = 0_u64;
-        for number in 0..30_000_000 {
+        for number in 0..8_000_000 {
             sum = std::hint::black_box(sum ^ number).rotate_left(1);
         }
         println!("{sum}");
@@ -136,4 +137,13 @@ fn spins() {
         thread::yield_now();
     }
     println!("{:?}", other.join());
+}
+
+/// The registers of this loop repeat, as those of a spin do.
+fn counts_in_memory() {
+    let mut count = Box::new(0_u32);
+    unsafe {
+        std::arch::asm!("2: inc dword ptr [{0}]", "cmp dword ptr [{0}], 60000000", "jne 2b", in(reg) &raw mut *count)
+    };
+    println!("{count}");
 }
