@@ -14,6 +14,8 @@ use std::sync::Arc;
 const CHAOS_TIME: Span = Span::secs(20);
 pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
 pub(crate) const MIN_CALM_TIME: Span = Span::secs(3);
+/// A run of real servers takes seconds.
+pub(crate) const MAX_REDUCTION_RUNS: u32 = 90;
 
 /// Everything that a test needs to know about the machines of real programs. `interregnum-linux` implements it.
 pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {
@@ -73,7 +75,7 @@ impl<M: Machine> Simulation<M> {
         holds: impl Fn(&mut T, &V) -> C + Send + Sync + 'static,
     ) -> Self {
         let holds = Arc::new(holds);
-        let demand = "must hold for all that nodes report";
+        let demand = "must hold for every output";
         self.with_condition::<C>(name).with_property(
             PropertyKind::Invariant,
             name,

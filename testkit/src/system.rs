@@ -58,6 +58,10 @@ impl<M: Machine> System for Simulation<M> {
         self.nodes_with_programs(setup.scenario.cluster.nodes)
     }
 
+    fn max_repeated_runs(&self, _: &str) -> u32 {
+        if self.programs.is_some() { programs::MAX_REDUCTION_RUNS } else { u32::MAX }
+    }
+
     fn wall_clock_start(&self) -> Option<WallTime> {
         self.wall_clock_start
     }

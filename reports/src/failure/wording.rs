@@ -105,7 +105,8 @@ impl Narrator<'_, '_> {
                 .chain(notes),
         );
         let now = step.lines.last().map_or(0, |line| line.at_ns);
-        let armed = step.armed_timers().filter(|(name, _)| tells_timer(name)).take(MAX_TIMERS);
+        let is_told = |name: &str| !name.is_empty() && tells_timer(name);
+        let armed = step.armed_timers().filter(|(name, _)| is_told(name)).take(MAX_TIMERS);
         effects.extend(
             armed.map(|(name, due)| format!("arms {}", self.timer(name, due.saturating_sub(now)))),
         );

@@ -189,6 +189,11 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn max_repeated_runs(&self, failed: &Outcome) -> u32 {
+        let has_faults = failed.faults.iter().any(|kind| kind.fired > 0);
+        if self.system.real_programs().is_some() && !has_faults {
+            // These runs are slow, and only their faults can be reduced.
+            return 0;
+        }
         self.system.max_repeated_runs(failed.violation.as_ref().map_or("", |it| &it.invariant))
     }
 

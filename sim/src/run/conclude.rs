@@ -118,6 +118,12 @@ impl<S: System> Run<'_, S> {
     fn all_counts(&self, observed: &Observed) -> BTreeMap<String, u64> {
         let observers = &self.timeline.observers;
         let mut counts = observers.all_counts();
+        if self.system.real_programs().is_some() {
+            match self.plan.starts_at {
+                Some(time) => add_count(&mut counts, Outcome::MS_UNTIL_READY, time.0 / 1_000_000),
+                None => add_count(&mut counts, Outcome::NEVER_READY, 1),
+            }
+        }
         let call_count = self.clients.calls_made.iter().map(|count| u64::from(*count)).sum();
         add_count(&mut counts, "calls", call_count);
         if let Some(operator) = self.operator.as_ref().filter(|it| it.completed_count > 0) {

@@ -303,7 +303,7 @@ impl<'r, S: System> Run<'r, S> {
     /// Schedules the faults and the calm phase. Their times count from now.
     fn schedule_plan(&mut self) {
         let start = self.timeline.time();
-        self.plan.starts_at = start;
+        self.plan.starts_at = Some(start);
         self.plan.calm_at = start.after(self.plan.calm_at.since(TrueTime::ZERO));
         if let Some(links) = &mut self.timeline.ordered_links {
             links.calm_at = self.plan.calm_at;

@@ -7,7 +7,7 @@ use crate::check::{
 use crate::run::latency::Latency;
 use crate::scenario::{CalmPhase, ChaosKind};
 use crate::system::RandomSettings;
-use interregnum_core::Fingerprint;
+use interregnum_core::{Fingerprint, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -202,6 +202,15 @@ pub struct Caveat {
 }
 
 impl Outcome {
+    /// A run with real programs has one of these two counts.
+    pub(crate) const MS_UNTIL_READY: &str = "ms_until_ready";
+    pub(crate) const NEVER_READY: &str = "never_ready";
+
+    /// Returns the time from which the times in the scenario count.
+    pub(crate) fn start_of_faults(&self) -> Span {
+        Span::millis(self.counts.get(Self::MS_UNTIL_READY).copied().unwrap_or(0))
+    }
+
     /// Returns the time at which the calm phase began, or the end of the run if there was none.
     pub(crate) fn calm_began_ns(&self) -> u64 {
         let calm = self.highlights.iter().find(|highlight| highlight.kind == HighlightKind::Calm);

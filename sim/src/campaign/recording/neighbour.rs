@@ -8,7 +8,7 @@ use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::Recorder;
-use crate::scenario::{Scenario, Seed};
+use crate::scenario::{Fault, Scenario, Seed};
 use interregnum_core::Fingerprint;
 use std::ops::RangeInclusive;
 
@@ -125,11 +125,12 @@ fn candidates(
     let failed_at =
         failed.violation.as_ref().map_or(until_ns.unwrap_or(u64::MAX), |violation| violation.at_ns);
     let latest_first = explicit.faults.iter().enumerate().rev();
-    let before_failure = latest_first.filter(|(_, fault)| fault.at.0.as_nanos() <= failed_at);
+    let time_of = |fault: &Fault| (failed.start_of_faults() + fault.at.0).as_nanos();
+    let before_failure = latest_first.filter(|(_, fault)| time_of(fault) <= failed_at);
     for (index, fault) in before_failure.take(MAX_CANDIDATES) {
         let mut scenario = explicit.clone();
         scenario.faults.remove(index);
-        let began_at = crate::cluster::clock::TrueTime(fault.at.0.as_nanos());
+        let began_at = crate::cluster::clock::TrueTime(time_of(fault));
         let difference = format!("without the {} at {began_at}", fault.label());
         candidates.push(Candidate { difference, scenario, seed: failed.seed });
     }

@@ -158,7 +158,8 @@ impl<'s> Steps<'s> {
     /// which the seed chose. Otherwise that phase leaves other seeds ten times as long to fail. The run stays the same.
     pub(super) fn end_at_failure(&self, scenario: &mut Scenario, outcome: &Outcome) {
         let (failed_at, calm_at) = (failure_time(outcome), time_until_calm(scenario));
-        scenario.faults.retain(|fault| fault.at.0 <= failed_at);
+        let has_begun = !outcome.counts.contains_key(Outcome::NEVER_READY);
+        scenario.faults.retain(|fault| has_begun && fault.at.0 <= failed_at);
         scenario.edit_members(|members| members.changes.retain(|change| change.at.0 <= failed_at));
         let unchosen = CalmPhase { within: scenario.calm.within, ..CalmPhase::default() };
         scenario.calm = outcome.calm.clone().filter(|_| calm_at <= failed_at).unwrap_or(unchosen);
@@ -335,9 +336,10 @@ pub(super) fn needs_its_seed(scenario: &Scenario) -> bool {
     loses_disks(scenario) && scenario.faults.iter().any(|fault| fault.limits.is_some())
 }
 
-/// Returns the time at which the property failed.
+/// Returns the time at which the property failed, counted like the times of faults.
 pub(super) fn failure_time(outcome: &Outcome) -> Span {
-    outcome.violation.as_ref().map_or(Span::ZERO, |violation| Span::nanos(violation.at_ns))
+    let at_ns = outcome.violation.as_ref().map_or(0, |violation| violation.at_ns);
+    Span::nanos(at_ns) - outcome.start_of_faults()
 }
 
 /// Returns the times at which faults and changes of members begin.

@@ -113,9 +113,10 @@ impl FaultReport<'_> {
     /// Returns the numbers of the faults in the file that had no effect, each with the reason. The run ended at `end`.
     pub(in crate::run) fn without_effect(&self, end: TrueTime) -> (Vec<usize>, Vec<Caveat>) {
         let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.effects);
+        let starts_at = self.plan.starts_at.unwrap_or(TrueTime::ZERO);
         let idle = faults.filter(|(_, effects)| effects.count == 0);
         let idle = idle.filter_map(|((planned, state), effects)| {
-            let (index, at) = (planned.file_index?, self.plan.starts_at.after(planned.fault.at.0));
+            let (index, at) = (planned.file_index?, starts_at.after(planned.fault.at.0));
             let reason = explain(&planned.fault, state, effects.miss, at >= end);
             Some((
                 index,

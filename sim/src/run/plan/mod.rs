@@ -63,8 +63,8 @@ type FaultList = Vec<Box<Fault>>;
 pub(crate) struct Plan {
     /// The faults. In the run, a fault is identified by its index in this list.
     pub(crate) faults: Vec<PlannedFault>,
-    /// The time from which the times of the faults count. It is 0 until the run finds that its real programs are ready.
-    pub(crate) starts_at: TrueTime,
+    /// The time from which the times of the faults count. `None` until the real programs of the run are ready.
+    pub(crate) starts_at: Option<TrueTime>,
     /// The time at which the calm phase begins.
     pub(crate) calm_at: TrueTime,
     /// For each node, the initial rate of its clocks in parts per million, and its initial clocks.
@@ -197,7 +197,7 @@ impl Plan {
         let random_choices = options;
         Self {
             faults,
-            starts_at: TrueTime::ZERO,
+            starts_at: None,
             calm_at,
             clocks,
             network,
