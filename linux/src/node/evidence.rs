@@ -1,6 +1,6 @@
 //! The folder in which a failed run leaves the log, the files and the system calls of each node.
 
-use super::lines::escaped;
+use super::lines::{escaped, timestamp};
 use crate::kernel::files::Files;
 use interregnum_core::Span;
 use std::collections::BTreeMap;
@@ -36,11 +36,8 @@ impl Evidence {
 
     /// Adds a line to [`LOG`] or [`CALLS`].
     pub(super) fn append(&mut self, host: &str, list: &str, at: Span, text: &str) {
-        let result = self.open(host, list).and_then(|file| {
-            let micros = at.as_nanos() / 1000;
-            let text = escaped(text, usize::MAX);
-            writeln!(file, "{:>4}.{:06} {text}", micros / 1_000_000, micros % 1_000_000)
-        });
+        let line = format!("{} {}\n", timestamp(at), escaped(text, usize::MAX));
+        let result = self.open(host, list).and_then(|file| file.write_all(line.as_bytes()));
         self.warn_of(result);
     }
 

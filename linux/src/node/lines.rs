@@ -58,6 +58,12 @@ impl OpenLine {
     }
 }
 
+/// Returns a time in seconds, with a width that keeps the lines of a log aligned.
+pub(super) fn timestamp(at: Span) -> String {
+    let micros = at.as_nanos() / 1000;
+    format!("{:>4}.{:06}", micros / 1_000_000, micros % 1_000_000)
+}
+
 /// Returns text that cannot control a terminal, with at most `max_chars` characters of the original.
 pub(super) fn escaped(text: &str, max_chars: usize) -> String {
     let mut shown = String::new();

@@ -316,7 +316,6 @@ impl Process {
         if !self.is_ready && program.ready.as_ref().is_some_and(|it| it.is_match(line.text())) {
             self.become_ready();
         }
-        with_history(self.node(), |history| history.remember(line.clone()));
         self.lines.push(line.clone());
         cx.fact(Fact(Action::Printed(line)));
     }

@@ -2,7 +2,7 @@
 
 use super::evidence::Evidence;
 use super::facts::MAX_SHOWN_CHARS;
-use super::lines::{Line, escaped};
+use super::lines::{Line, escaped, timestamp};
 use crate::kernel::files::Layout;
 use interregnum_core::{Life, NodeId};
 use interregnum_sim::run::traced::LAST_LINES;
@@ -89,7 +89,7 @@ impl History {
         }
         for line in &self.last_lines {
             let shown = escaped(line.text(), MAX_SHOWN_CHARS);
-            text += &format!("\n{:>9} {node} | {shown}", line.at.to_string());
+            text += &format!("\n{} {node} | {shown}", timestamp(line.at));
         }
         text
     }

@@ -45,7 +45,10 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 self.0.exercised(now);
                 match action {
                     Action::Called(_) => {}
-                    Action::Printed(line) => log(line.text()),
+                    Action::Printed(line) => {
+                        log(line.text());
+                        with_history(node, |history| history.remember(line.clone()));
+                    }
                     Action::Ended(what) => log(&format!("--- {what}")),
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));

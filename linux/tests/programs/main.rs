@@ -4,5 +4,6 @@
 
 mod files;
 mod io;
+mod nodes;
 mod support;
 mod tasks;
