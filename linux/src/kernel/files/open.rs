@@ -56,7 +56,11 @@ fn open(kernel: &mut Kernel, path: &UserPath, mut flags: c_int, mode: c_int) -> 
     }
     kernel.free_descriptor(path.process, 0)?;
     let is_exclusive = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
-    let follows = (flags & O_NOFOLLOW == 0 && !is_exclusive) || path.text.ends_with(b"/");
+    let follows = if path.text.ends_with(b"/") {
+        flags & O_CREAT == 0
+    } else {
+        flags & O_NOFOLLOW == 0 && !is_exclusive
+    };
     let place = kernel.locate(path, follows)?;
     if flags & O_CREAT != 0 && place.must_be_folder && place.has_plain_name() {
         return Err(EISDIR.into());
