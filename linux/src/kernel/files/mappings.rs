@@ -138,7 +138,7 @@ impl Files {
                 mapped.chunks(index(SECTOR_BYTES)).zip(stored.chunks(index(SECTOR_BYTES)))
             {
                 if new != old {
-                    self.has_mapped_writes = true;
+                    self.keeps_whole_step = true;
                     if let Err(full) = self.store.write(file, at, new) {
                         outcome = Err(full.into());
                     }

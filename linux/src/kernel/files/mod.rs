@@ -56,8 +56,8 @@ pub(crate) struct Files {
     sync_waits: BTreeMap<Tid, SyncWait>,
     /// The records of the present step.
     latest_writes: Vec<(DiskPlace, Record)>,
-    /// True if some of these come from a shared mapping.
-    has_mapped_writes: bool,
+    /// True if a crash must keep all of these, because some come from a shared mapping or from the recovery.
+    keeps_whole_step: bool,
     /// It tells programs whether the computer has started again.
     boot_id: u64,
 }
@@ -87,12 +87,13 @@ impl Files {
             mirrors: BTreeMap::new(),
             sync_waits: BTreeMap::new(),
             latest_writes: Vec::new(),
-            has_mapped_writes: !leftovers.writes.is_empty(),
+            keeps_whole_step: false,
             boot_id: leftovers.boot_id.unwrap_or(seed),
         };
         if leftovers.boot_id.is_none() {
             files.empty_volatile_folders();
         }
+        files.keeps_whole_step = files.store.has_changes();
         Ok(files)
     }
 
@@ -100,7 +101,7 @@ impl Files {
     pub(super) fn begin_step(&mut self) {
         if !self.latest_writes.is_empty() {
             self.latest_writes.clear();
-            self.has_mapped_writes = false;
+            self.keeps_whole_step = false;
         }
     }
 
@@ -112,7 +113,7 @@ impl Files {
         self.absorb_all_mappings();
         self.take_changes();
         let mut leftovers = Leftovers { writes: Vec::new(), boot_id: Some(self.boot_id) };
-        if self.has_mapped_writes {
+        if self.keeps_whole_step {
             leftovers.writes.clone_from(&self.latest_writes);
         }
         leftovers

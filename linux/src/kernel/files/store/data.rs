@@ -37,7 +37,7 @@ impl Store {
             return;
         }
         let number = offset / SECTOR_BYTES;
-        let begun = inode.layers.partition_point(|layer| layer.start / SECTOR_BYTES <= number);
+        let begun = inode.layers.partition_point(|layer| layer.first_sector <= number);
         let slot = inode.layers[begun - 1].area.sectors_from(number).start;
         let changed = offset..offset + part.len() as u64;
         let record = self.new_record(Arc::clone(subject), Body::Data { file, sector, changed });
@@ -100,13 +100,16 @@ impl Store {
             unused.push(old.length_slot());
         }
         if is_cut {
-            while let Some(layer) = inode.layers.pop_if(|layer| layer.start >= length) {
+            let first_sector = length / SECTOR_BYTES;
+            while let Some(layer) = inode.layers.pop_if(|layer| layer.first_sector >= first_sector)
+            {
                 unused.push(layer.area.sectors_from(0));
             }
             if let Some(layer) = inode.layers.last() {
-                unused.push(layer.area.sectors_from(length.div_ceil(SECTOR_BYTES)));
+                unused.push(layer.area.sectors_from(first_sector));
             }
-            inode.layers.push(Layer { area, start: length });
+            let stump = inode.content.sectors.get(&first_sector).cloned();
+            inode.layers.push(Layer { area, first_sector, stump });
         }
         let body = Body::Length { file, length, layers: inode.layers.as_slice().into() };
         let record = self.new_record(self.subject(file), body);

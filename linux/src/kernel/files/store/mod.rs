@@ -93,7 +93,7 @@ impl Inode {
             is_in_journal: false,
             edited_at: 0,
             attributes_at: 0,
-            layers: vec![Layer { area: Area(id.0), start: 0 }],
+            layers: vec![Layer { area: Area(id.0), first_sector: 0, stump: None }],
             length_area: None,
             error: None,
         }

@@ -61,14 +61,16 @@ impl Area {
     }
 }
 
-/// The part of a file from the byte `start` on, up to the next layer.
+/// The part of a file from `first_sector` on, up to the next layer.
 ///
 /// Each truncation begins a layer, as it makes a real file system use new blocks. So later writes do not reach the old
 /// content, which comes back if the truncation is lost.
-#[derive(Clone, Copy, Debug, StableHash)]
+#[derive(Clone, StableHash)]
 pub(super) struct Layer {
     pub(super) area: Area,
-    pub(super) start: u64,
+    pub(super) first_sector: u64,
+    /// What the truncation has left of that sector. It counts until the area has the sector.
+    pub(super) stump: Option<Sector>,
 }
 
 #[derive(Clone)]
@@ -137,18 +139,6 @@ pub(super) enum Body {
     Length { file: FileId, length: u64, layers: Arc<[Layer]> },
     /// `changed` is only for traces, and counts from the start of the file.
     Data { file: FileId, sector: Sector, changed: Range<u64> },
-}
-
-impl Record {
-    pub(crate) const KINDS: [&str; 3] = ["names", "length", "data"];
-
-    pub(crate) const fn kind(&self) -> &'static str {
-        match self.body {
-            Body::Names { .. } => Self::KINDS[0],
-            Body::Length { .. } => Self::KINDS[1],
-            Body::Data { .. } => Self::KINDS[2],
-        }
-    }
 }
 
 impl fmt::Debug for Record {

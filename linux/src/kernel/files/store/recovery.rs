@@ -170,6 +170,13 @@ impl Store {
             self.journal.last = Some(record.serial);
         }
         self.journal.record_count = chain.len();
+        if let Some((first, _)) = chain.first() {
+            self.disk.erase_after_sync(
+                NAMES_VOLUME,
+                NAMES_VOLUME,
+                DiskSlot(0)..DiskSlot(first.serial),
+            );
+        }
         for (record, edits) in chain {
             self.now = record.time;
             for edit in edits.iter() {
@@ -266,7 +273,10 @@ impl Inode {
         for layer in &self.layers {
             // The first layer of a first file lies on top of its first content.
             if layer.area != Area(file.0) {
-                self.content.resize(layer.start);
+                self.content.resize(layer.first_sector * SECTOR_BYTES);
+            }
+            if let Some(stump) = &layer.stump {
+                self.content.sectors.insert(layer.first_sector, stump.clone());
             }
             let sectors = layer.area.sectors_from(0);
             for (slot, record) in slots.within(file.volume(), sectors.clone()) {

@@ -74,6 +74,10 @@ impl Disk {
 }
 
 impl Store {
+    pub(crate) const fn has_changes(&self) -> bool {
+        !self.disk.changes.is_empty()
+    }
+
     /// Returns the changes that the disk must get now, in their order.
     pub(crate) fn take_changes(&mut self) -> Vec<DiskChange> {
         if self.disk.records_since_write_back >= WRITE_BACK_RECORDS {
