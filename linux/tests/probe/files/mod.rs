@@ -1,3 +1,65 @@
-//! Probes.
+//! Probes of files.
 
-pub(crate) const PROBES: &[&[crate::Probe]] = &[];
+mod counter;
+mod data;
+mod locks;
+mod mappings;
+mod names;
+mod random;
+mod view;
+
+use libc::*;
+use std::ffi::CStr;
+
+pub(crate) const PROBES: &[&[crate::Probe]] = &[
+    counter::PROBES,
+    data::PROBES,
+    locks::PROBES,
+    mappings::PROBES,
+    names::PROBES,
+    random::PROBES,
+    view::PROBES,
+];
+
+/// Opens a file that must exist or be creatable.
+fn opened(path: &CStr, flags: c_int) -> i64 {
+    let file = call!(SYS_open, path, flags, 0o644);
+    assert!(file >= 0, "{path:?} gives {file}");
+    file
+}
+
+/// Creates a file with this content, and opens it for reading and writing.
+fn file_with(path: &CStr, content: &[u8]) -> i64 {
+    let file = opened(path, O_CREAT | O_RDWR | O_TRUNC);
+    assert_eq!(call!(SYS_pwrite64, file, content, content.len(), 0), content.len() as i64);
+    file
+}
+
+fn print_content(path: &str) {
+    match std::fs::read(path) {
+        Ok(bytes) => println!("{path} has \"{}\"", bytes.escape_ascii()),
+        Err(error) => println!("{path}: {error}"),
+    }
+}
+
+fn status_of(file: i64) -> stat {
+    let mut status: stat = unsafe { std::mem::zeroed() };
+    assert_eq!(call!(SYS_fstat, file, &mut status), 0);
+    status
+}
+
+/// Runs `work` in a child, which then exits. The caller waits for it with [`join`].
+fn spawn(work: impl FnOnce()) -> i64 {
+    let child = call!(SYS_fork);
+    if child == 0 {
+        work();
+        call!(SYS_exit_group, 0);
+    }
+    child
+}
+
+fn join(child: i64) {
+    let mut status = 0;
+    assert_eq!(call!(SYS_wait4, child, &mut status, 0, 0), child);
+    println!("the child ends with {status}");
+}
