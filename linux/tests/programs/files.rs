@@ -119,3 +119,14 @@ fn the_c_library_finds_the_user_the_hosts_and_the_processors() {
     let expected = ["node", "10.0.0.1 node-0 node n0", "3", "UTC"];
     assert_eq!(output_of(shell(script).processors(3), 0), expected);
 }
+
+#[test]
+fn the_name_of_a_kind_stands_for_all_its_nodes() {
+    let script = "echo $(getent ahostsv4 node | grep STREAM | cut -d ' ' -f 1 | sort) $(getent hosts n1); sleep 1000";
+    Process::nodes(2, shell(script))
+        .random_faults([])
+        .line_invariant("the names resolve", (), |(), line| {
+            line.text() == "10.0.0.1 10.0.1.1 10.0.1.1 node-1 node n1"
+        })
+        .assert_holds(0..1);
+}

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// After this many records, all volumes are synced in the background, as Linux writes back when much is unsynced. This bounds
 /// the memory of the simulated disk. They hold at most 64 MiB.
-const WRITE_BACK_RECORDS: usize = 1 << 17;
+pub(super) const WRITE_BACK_RECORDS: usize = 1 << 17;
 
 #[derive(Default)]
 pub(super) struct Disk {

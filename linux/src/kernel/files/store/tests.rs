@@ -284,6 +284,27 @@ fn the_disk_does_not_grow_when_a_file_is_replaced_again_and_again() {
 }
 
 #[test]
+fn a_file_outlasts_the_first_folder_in_which_it_was_created() {
+    let mut first_files = FirstFiles::new();
+    let folder = first_files.add(FileId::ROOT, b"folder", Kind::Folder, 0o755).unwrap();
+    let mut computer = Computer::new(0);
+    computer.store = first_files.recover(&computer.durable, &[], computer.life, 0).unwrap();
+    let file = computer.store.create(folder, b"file", Kind::Regular, 0o644).unwrap();
+    computer.crash();
+    assert_eq!(computer.store.path(file), b"/folder/file");
+}
+
+#[test]
+fn much_unsynced_data_is_written_back() {
+    let mut computer = Computer::new(0);
+    for _ in 0..syncs::WRITE_BACK_RECORDS {
+        computer.write("first", 0, &[1]);
+    }
+    computer.settle();
+    assert!(computer.unsynced.is_empty());
+}
+
+#[test]
 fn the_number_of_files_has_a_limit() {
     let mut store = Computer::new(0).store;
     for _ in 2..MAX_FILES {
