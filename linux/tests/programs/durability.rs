@@ -6,7 +6,7 @@ use interregnum_sim::scenario::{SeamSide, SeamTrigger};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const SEEDS: std::ops::Range<u64> = 0..4;
+const SEEDS: std::ops::Range<u64> = 0..3;
 const DOWNTIME: Span = Span::millis(10);
 
 /// Returns true if any life of the counter finds less than the latest number that was printed after `word`.

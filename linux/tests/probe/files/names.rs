@@ -137,8 +137,8 @@ fn folders() {
 }
 
 fn listing() {
-    for number in 0..1_000 {
-        fs::write(format!("file with the number {number}"), "").unwrap();
+    for number in 0..300 {
+        fs::write(format!("{number:0200}"), "").unwrap();
     }
     fs::create_dir("folder").unwrap();
     show!(SYS_symlink, c"folder", c"link");

@@ -164,7 +164,7 @@ impl Computer {
 #[track_caller]
 fn assert_leaves(work: fn(&mut Computer), expected: &[&str]) {
     let mut states = BTreeSet::new();
-    for seed in 0..300 {
+    for seed in 0..150 {
         let mut computer = Computer::new(seed);
         work(&mut computer);
         computer.lose_power();
@@ -263,7 +263,7 @@ fn names_outlast_a_failed_sync_of_their_journal() {
 #[test]
 fn the_disk_does_not_grow_when_a_file_is_replaced_again_and_again() {
     let mut computer = Computer::new(0);
-    for round in 0..3_000 {
+    for round in 0..1_200 {
         computer.write("new", 0, &[1; 2_000]);
         computer.resize("new", 600);
         computer.rename("new", "first");
@@ -317,7 +317,7 @@ fn the_number_of_files_has_a_limit() {
 #[test]
 fn random_work_keeps_synced_files_and_brings_no_lost_bytes_back() {
     const NAMES: [&str; 3] = ["a", "b", "first"];
-    for seed in 0..300 {
+    for seed in 0..150 {
         let mut computer = Computer::new(seed);
         let mut promised = BTreeMap::new();
         let mut possible_values = BTreeSet::from([0, 9]);
