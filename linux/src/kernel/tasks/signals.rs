@@ -156,7 +156,7 @@ impl Kernel {
     }
 
     /// Does nothing if the process has ended.
-    pub(super) fn send_to_process(&mut self, id: Pid, info: SignalInfo) {
+    pub(in crate::kernel) fn send_to_process(&mut self, id: Pid, info: SignalInfo) {
         let Some(&first) = self.processes.get(&id).and_then(|process| process.threads.first())
         else {
             return;
