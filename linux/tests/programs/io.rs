@@ -25,6 +25,16 @@ fn bytes_are_copied_between_descriptors() {
 }
 
 #[test]
+fn a_copy_needs_regular_files_and_separate_ranges() {
+    same_as_on_linux("refused-copies");
+}
+
+#[test]
+fn the_rest_of_a_file_is_counted() {
+    same_as_on_linux("rest-of-file");
+}
+
+#[test]
 fn pipes_carry_bytes() {
     same_as_on_linux("pipes");
     same_as_on_linux("full-pipe");
@@ -38,6 +48,11 @@ fn a_waiting_call_keeps_its_object() {
 #[test]
 fn signals_interrupt_waiting_calls() {
     same_as_on_linux("interrupted-waits");
+}
+
+#[test]
+fn a_wait_takes_the_signals_that_it_unblocks() {
+    same_as_on_linux("masks-of-waits");
 }
 
 #[test]
@@ -62,6 +77,11 @@ fn epoll_reports_readiness() {
 }
 
 #[test]
+fn another_thread_wakes_an_event_loop() {
+    same_as_on_linux("epoll-wake-ups");
+}
+
+#[test]
 fn unix_sockets_connect() {
     same_as_on_linux("unix-streams");
     same_as_on_linux("unix-names");
@@ -75,10 +95,30 @@ fn unix_sockets_carry_messages() {
 }
 
 #[test]
+fn passed_descriptors_arrive_once() {
+    same_as_on_linux("unix-rights-once");
+}
+
+#[test]
+fn a_unix_socket_signals_its_owner() {
+    same_as_on_linux("unix-signals");
+}
+
+#[test]
 fn tcp_connects_and_fails() {
     same_as_on_linux("tcp");
     same_as_on_linux("tcp-failures");
     same_as_on_linux("socket-options");
+}
+
+#[test]
+fn tcp_reports_its_state() {
+    same_as_on_linux("tcp-states");
+}
+
+#[test]
+fn tcp_loses_no_error_and_no_connection() {
+    same_as_on_linux("tcp-late-errors");
 }
 
 #[test]

@@ -11,6 +11,7 @@ mod open;
 mod paths;
 mod processes;
 mod real;
+mod regular;
 mod saving;
 mod status;
 mod store;

@@ -1,10 +1,12 @@
 //! `fcntl` and `ioctl`.
 
+use super::copies::position_of;
 use super::descriptors::Descriptor;
 use super::{Object, ObjectId, interfaces};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome, Stop};
 use crate::kernel::dispatch::is_absent;
+use crate::kernel::tasks::Pid;
 use libc::*;
 use syscalls::Sysno;
 
@@ -19,7 +21,7 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
 ];
 
 /// The flags that `F_SETFL` changes.
-const CHANGEABLE_FLAGS: c_int = O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME;
+const CHANGEABLE_FLAGS: c_int = O_APPEND | O_ASYNC | O_NONBLOCK | O_DIRECT | O_NOATIME;
 /// The kernel's `O_LARGEFILE`, which each `open` sets. The C library defines it as 0.
 const LARGE_FILE: c_int = 0o100_000;
 const SIOCATMARK: c_ulong = 0x8905;
@@ -52,8 +54,7 @@ fn fcntl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         F_GETPIPE_SZ => kernel.size_of_pipe(id),
         F_SETPIPE_SZ => kernel.resize_pipe(id, value),
         _ if matches!(kernel.object(id), Object::File(_)) => kernel.control_file(call, id),
-        // An owner matters only with `O_ASYNC`.
-        F_SETOWN => Ok(0),
+        F_SETOWN => set_owner(kernel, id, value),
         _ => Err(EINVAL.into()),
     }
 }
@@ -63,15 +64,36 @@ fn set_closes_on_exec(kernel: &mut Kernel, call: &Call, closes_on_exec: bool) ->
     Ok(0)
 }
 
-fn set_flags(kernel: &mut Kernel, id: ObjectId, flags: c_int) -> Outcome {
+/// An owner matters only with `O_ASYNC`, which only Unix sockets can have.
+fn set_owner(kernel: &mut Kernel, id: ObjectId, owner: c_int) -> Outcome {
+    if let Object::Unix(socket) = kernel.object_mut(id) {
+        if owner < 0 {
+            let what = "asks for `SIGIO` for a group of processes, which is not simulated";
+            return Err(Stop::Unsupported(what.to_owned()));
+        }
+        socket.signal_receiver = if owner == 0 { None } else { Some(Pid(owner)) };
+    }
+    Ok(0)
+}
+
+/// Sets or clears one flag, as the `int` in the last argument of `ioctl` says.
+fn switch_flag(kernel: &mut Kernel, call: &Call, id: ObjectId, flag: c_int) -> Outcome {
+    let flags = kernel.description(id).flags;
+    let is_on = call.memory.read::<c_int>(call.word(2))? != 0;
+    set_flags(kernel, id, if is_on { flags | flag } else { flags & !flag })
+}
+
+fn set_flags(kernel: &mut Kernel, id: ObjectId, mut flags: c_int) -> Outcome {
     let description = kernel.description_mut(id);
-    if !matches!(description.object, Object::File(_)) {
-        if flags & O_ASYNC != 0 {
-            return Err(Stop::Unsupported("sets `O_ASYNC`, which is not simulated".to_owned()));
+    match description.object {
+        Object::File(_) => flags &= !O_ASYNC,
+        _ if flags & O_DIRECT != 0 => return Err(EINVAL.into()),
+        Object::Unix(_) => {}
+        _ if flags & O_ASYNC != 0 => {
+            let what = "sets `O_ASYNC`, which is simulated only for Unix sockets";
+            return Err(Stop::Unsupported(what.to_owned()));
         }
-        if flags & O_DIRECT != 0 {
-            return Err(EINVAL.into());
-        }
+        _ => {}
     }
     description.flags = (description.flags & !CHANGEABLE_FLAGS) | (flags & CHANGEABLE_FLAGS);
     Ok(0)
@@ -80,16 +102,22 @@ fn set_flags(kernel: &mut Kernel, id: ObjectId, flags: c_int) -> Outcome {
 fn ioctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let id = kernel.object_id(call.process, call.int(0))?;
     let request = c_ulong::from(call.unsigned(1));
-    let flags = kernel.description(id).flags;
-    if flags & O_PATH != 0 {
+    if kernel.description(id).flags & O_PATH != 0 {
         return Err(EBADF.into());
     }
     let count = match request {
         FIOCLEX | FIONCLEX => return set_closes_on_exec(kernel, call, request == FIOCLEX),
-        FIONBIO if call.memory.read::<c_int>(call.word(2))? == 0 => {
-            return set_flags(kernel, id, flags & !O_NONBLOCK);
+        FIONBIO => return switch_flag(kernel, call, id, O_NONBLOCK),
+        FIOASYNC if matches!(kernel.object(id), Object::Unix(_)) => {
+            return switch_flag(kernel, call, id, O_ASYNC);
         }
-        FIONBIO => return set_flags(kernel, id, flags | O_NONBLOCK),
+        FIONREAD if kernel.regular_file(id).is_ok() => {
+            let length = kernel.regular_file(id)?.length;
+            // As on Linux, this is negative after the end, and only its lower half counts.
+            let rest = length.wrapping_sub(*position_of(kernel, id)?).to_le_bytes();
+            call.memory.write_bytes(call.word(2), &rest[..size_of::<c_int>()])?;
+            return Ok(0);
+        }
         FIONREAD => unread_bytes(kernel, id)?,
         // `SIOCOUTQ` has the same number.
         TIOCOUTQ => unsent_bytes(kernel, id)?,

@@ -43,7 +43,7 @@ impl Cursor {
     }
 }
 
-fn position_of(kernel: &mut Kernel, id: ObjectId) -> Outcome<&mut u64> {
+pub(super) fn position_of(kernel: &mut Kernel, id: ObjectId) -> Outcome<&mut u64> {
     match kernel.object_mut(id) {
         Object::File(file) => Ok(&mut file.position),
         _ => Err(EINVAL.into()),
@@ -94,11 +94,20 @@ fn copy_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if call.int(5) != 0 {
         return Err(EINVAL.into());
     }
+    let input_file = kernel.regular_file(input)?;
+    let output_file = kernel.regular_file(output)?;
     let mut source = Cursor::new(kernel, call, input, call.word(1))?;
     let mut target = Cursor::new(kernel, call, output, call.word(3))?;
     require_access(kernel, input, output)?;
     if kernel.description(output).flags & O_APPEND != 0 {
         return Err(EBADF.into());
+    }
+    let count = input_file.length.saturating_sub(source.offset).min(call.word(4) as u64);
+    let overlaps =
+        input_file.is_same_as(output_file) && source.offset.abs_diff(target.offset) < count;
+    // An attempt after a sync finds the file longer by the copy.
+    if overlaps && !call.has_waited {
+        return Err(EINVAL.into());
     }
     copy_between_files(kernel, call, &mut source, &mut target, call.word(4))
 }

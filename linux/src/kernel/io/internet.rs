@@ -10,13 +10,6 @@ use libc::*;
 use std::net::SocketAddr;
 
 impl Kernel {
-    /// Wakes the threads that wait for sockets with news. This runs at the start of each step and after each call.
-    pub(in crate::kernel) fn take_network_events(&mut self) {
-        while let Some((events, token)) = self.net.next_event() {
-            self.notify(ObjectId(token), events);
-        }
-    }
-
     pub(super) fn create_internet_socket(
         &mut self,
         family: c_int,

@@ -9,7 +9,7 @@ use super::unix::{UnixName, UnixSocket};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::files::OpenFile;
-use crate::kernel::tasks::{SignalSet, Tid};
+use crate::kernel::tasks::{Pid, SignalSet, Tid};
 use libc::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +34,8 @@ pub(in crate::kernel) struct Objects {
     pub(super) pipes: BTreeMap<ObjectId, Pipe>,
     pub(super) unix_names: BTreeMap<UnixName, ObjectId>,
     pub(super) signal_readers: BTreeSet<ObjectId>,
+    /// The processes that get `SIGIO` after the present call. A signal can end a process and close objects that the call uses.
+    pub(super) due_signals: BTreeSet<Pid>,
 }
 
 pub(in crate::kernel) enum Object {

@@ -4,7 +4,7 @@ use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::{Kernel, Output};
 use crate::net::Options;
-use crate::{Error, OptionName};
+use crate::{Error, Network, OptionName, Protocol};
 use libc::*;
 use syscalls::Sysno;
 
@@ -13,6 +13,8 @@ pub(super) const CALLS: &[(Sysno, Handler)] =
 
 /// No option that the simulation knows has a longer value.
 const MAX_VALUE_BYTES: usize = 256;
+/// The size of `tcp_info` in Linux 5.4. The C library knows only its start.
+const TCP_INFO_BYTES: usize = 232;
 
 /// A program that has set one of these would wait for messages that never come, or rely on encryption that does not happen.
 const REFUSED: [OptionName; 6] = [
@@ -46,7 +48,7 @@ fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let name = (call.int(1), call.int(2));
     let room = usize::try_from(call.memory.read::<c_int>(call.word(4))?).map_err(|_| EINVAL)?;
     let result = match kernel.object_mut(id) {
-        &mut Object::Internet(socket) => kernel.net.option(socket, name),
+        &mut Object::Internet(socket) => option_of_network(&mut kernel.net, socket, name),
         Object::Unix(socket) if name.0 == SOL_SOCKET => socket.option(name),
         Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.option(name),
         Object::Netlink(_) => Err(ENOPROTOOPT.into()),
@@ -57,6 +59,16 @@ fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     call.memory.write_bytes(call.word(3), &value)?;
     call.memory.write(call.word(4), &u32::try_from(value.len()).unwrap_or(0))?;
     Ok(0)
+}
+
+/// Some servers cannot do without `TCP_INFO`. It has the state of the connection, and zeros for all measurements.
+fn option_of_network(net: &mut Network, socket: c_int, name: OptionName) -> Result<Vec<u8>, Error> {
+    if name != (IPPROTO_TCP, TCP_INFO) || net.protocol(socket) != Some(Protocol::Tcp) {
+        return net.option(socket, name);
+    }
+    let mut information = vec![0; TCP_INFO_BYTES];
+    information[0] = net.tcp_state(socket)? as u8;
+    Ok(information)
 }
 
 impl Kernel {

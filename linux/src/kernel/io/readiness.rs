@@ -3,7 +3,7 @@
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
-use crate::kernel::tasks::Tid;
+use crate::kernel::tasks::{Pid, SignalInfo, Tid};
 use libc::*;
 use std::collections::BTreeSet;
 
@@ -43,6 +43,12 @@ impl Kernel {
 
     /// Wakes the threads that wait for an object, and gives an edge to each watch for one of these events.
     pub(super) fn notify(&mut self, id: ObjectId, events: c_int) {
+        if let Object::Unix(socket) = self.object(id)
+            && let Some(receiver) = socket.signal_receiver
+            && self.description(id).flags & O_ASYNC != 0
+        {
+            self.objects.due_signals.insert(receiver);
+        }
         let mut news = vec![(id, events)];
         let mut reached_epolls = BTreeSet::new();
         while let Some((id, events)) = news.pop() {
@@ -53,6 +59,17 @@ impl Kernel {
                     news.push((epoll, EPOLLIN));
                 }
             }
+        }
+    }
+
+    /// Tells processes about sockets with news. This runs at the start of each step and after each call.
+    pub(in crate::kernel) fn take_network_events(&mut self) {
+        while let Some(process) = self.objects.due_signals.pop_first() {
+            let info = SignalInfo { signal: SIGIO, code: SI_KERNEL, sender: Pid(0), value: 0 };
+            self.send_to_process(process, info);
+        }
+        while let Some((events, token)) = self.net.next_event() {
+            self.notify(ObjectId(token), events);
         }
     }
 

@@ -4,6 +4,8 @@
 
 mod buffers;
 mod segments;
+#[cfg(target_arch = "x86_64")]
+mod states;
 mod timers;
 
 use crate::net::Outbound;

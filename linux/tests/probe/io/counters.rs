@@ -19,6 +19,8 @@ fn counters() {
     show!(SYS_write, counter, &(u64::MAX - 1), 8);
     show!(SYS_write, counter, &1_u64, 8);
     show_events("full", counter);
+    let empty = || assert_eq!(call!(SYS_read, counter, &mut 0_u64, 8), 8);
+    while_waiting(|| println!("has room: {}", events_of(counter, POLLOUT, -1)), empty);
     let semaphore = call!(SYS_eventfd2, 2, EFD_SEMAPHORE);
     show!(SYS_fcntl, semaphore, F_GETFL);
     show_read(semaphore, 8);

@@ -9,6 +9,8 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("descriptors-of-children", children),
     ("transfers", transfers),
     ("copies", copies),
+    ("refused-copies", refused_copies),
+    ("rest-of-file", rest_of_file),
     ("standard-descriptors", standard_descriptors),
 ];
 
@@ -167,6 +169,32 @@ fn copies() {
         call!(SYS_recvfrom, receiver, &mut *received, bytes.len(), MSG_WAITALL, 0, 0);
     });
     println!("arrived whole: {}", received == bytes);
+}
+
+fn refused_copies() {
+    std::fs::write("file", "0123456789").unwrap();
+    let file = call!(SYS_open, c"file", O_RDWR);
+    let twin = call!(SYS_open, c"file", O_RDWR);
+    for (from, to, length) in [(0, 3, 4), (3, 0, 4), (0, 4, 4), (4, 0, 4), (8, 10, 99), (12, 12, 1)]
+    {
+        show!(SYS_copy_file_range, file, &mut i64::from(from), twin, &mut i64::from(to), length, 0);
+    }
+    println!("{}", std::fs::read("file").unwrap().escape_ascii());
+    let zeros = call!(SYS_open, c"/dev/zero", O_RDWR);
+    show!(SYS_copy_file_range, zeros, 0, file, 0, 1, 0);
+    show!(SYS_copy_file_range, file, 0, zeros, 0, 1, 0);
+    show!(SYS_copy_file_range, call!(SYS_open, c".", O_RDONLY), 0, file, 0, 1, 0);
+}
+
+fn rest_of_file() {
+    std::fs::write("file", "0123456789").unwrap();
+    let file = call!(SYS_open, c"file", O_RDONLY);
+    for position in [0, 4, 10, 13] {
+        call!(SYS_lseek, file, position, SEEK_SET);
+        show_count(file, FIONREAD);
+    }
+    show_count(call!(SYS_open, c".", O_RDONLY), FIONREAD);
+    show_count(call!(SYS_open, c"/dev/null", O_RDONLY), FIONREAD);
 }
 
 fn standard_descriptors() {

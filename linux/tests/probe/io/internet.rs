@@ -8,6 +8,8 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("tcp-failures", failures),
     ("tcp-waits", waits),
     ("tcp-edges", edges),
+    ("tcp-states", states),
+    ("tcp-late-errors", late_errors),
     ("socket-options", options),
     ("udp", datagrams),
     ("what-a-node-lacks", lacking),
@@ -159,6 +161,52 @@ fn edges() {
         }
     }
     println!("arrived whole: {}", received == bytes);
+}
+
+fn show_state(socket: i64) {
+    let mut information = [0_u8; size_of::<tcp_info>()];
+    let mut length = 104_u32;
+    show!(SYS_getsockopt, socket, IPPROTO_TCP, TCP_INFO, &mut information, &mut length);
+    println!("state {}, length {length}", information[0]);
+}
+
+fn states() {
+    show_state(bound(SOCK_STREAM).0);
+    show_state(bound(SOCK_DGRAM).0);
+    show_state(listening().0);
+    let [near, far] = connected();
+    show_state(near);
+    call!(SYS_shutdown, near, SHUT_WR);
+    expect_event(far, POLLRDHUP);
+    show_state(far);
+    // The answer also acknowledges the end.
+    call!(SYS_write, far, b"x", 1);
+    show_read(near, 1);
+    show_state(near);
+    call!(SYS_close, far);
+    expect_event(near, POLLRDHUP);
+    show_state(near);
+}
+
+/// A call that fails must lose neither an error nor a connection.
+fn late_errors() {
+    close_inherited();
+    let [near, far] = connected();
+    call!(SYS_write, near, b"unread", 6);
+    call!(SYS_write, far, b"ab", 2);
+    expect_event(far, POLLIN);
+    expect_event(near, POLLIN);
+    let close = || assert_eq!(call!(SYS_close, far), 0);
+    while_waiting(|| drop(show_message(near, 5, 0, MSG_WAITALL)), close);
+    show_read(near, 1);
+
+    let (listener, address) = listening();
+    let client = call!(SYS_socket, AF_INET, SOCK_STREAM, 0);
+    call!(SYS_connect, client, &address, 16);
+    expect_event(listener, POLLIN);
+    call!(SYS_setrlimit, RLIMIT_NOFILE, &[3_u64; 2]);
+    show!(SYS_accept, listener, 0, 0);
+    show_events("the connection still waits", listener);
 }
 
 fn options() {

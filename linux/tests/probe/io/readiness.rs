@@ -10,6 +10,8 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("epoll-modes", epoll_modes),
     ("epoll-lifetimes", epoll_lifetimes),
     ("epoll-nested", nested_epolls),
+    ("epoll-wake-ups", wake_ups),
+    ("masks-of-waits", masks),
 ];
 
 fn put(writer: c_int) {
@@ -170,4 +172,45 @@ fn nested_epolls() {
     show_events("the outermost", chain[0]);
     show_read(reader, 1);
     show_events("the outermost", chain[0]);
+}
+
+/// The ways in which one thread wakes the event loop of another.
+fn wake_ups() {
+    close_inherited();
+    let epoll = call!(SYS_epoll_create1, 0);
+    let [reader, writer] = pipe(0);
+    let counter = call!(SYS_eventfd2, 0, 0);
+    control(epoll, EPOLL_CTL_ADD, reader, EPOLLIN | EPOLLET);
+    control(epoll, EPOLL_CTL_ADD, counter, EPOLLIN | EPOLLET);
+    println!("each write is an edge, even if nobody reads");
+    for _ in 0..2 {
+        put(writer);
+        call!(SYS_write, counter, &1_u64, 8);
+        show_ready(epoll, 9, 0);
+    }
+    let event = epoll_event { events: (EPOLLOUT | EPOLLET).cast_unsigned(), u64: 0 };
+    let add = || assert_eq!(call!(SYS_epoll_ctl, epoll, EPOLL_CTL_ADD, writer, &event), 0);
+    while_waiting(|| show_ready(epoll, 9, -1), add);
+    call!(SYS_write, writer, &*pattern(65_534), 65_534);
+    show_ready(epoll, 9, 0);
+    let grow = || assert!(call!(SYS_fcntl, writer, F_SETPIPE_SZ, 1 << 17) > 0);
+    while_waiting(|| println!("has room: {}", events_of(writer, POLLOUT, -1)), grow);
+}
+
+/// A pending signal interrupts each call that unblocks it.
+fn masks() {
+    extern "C" fn ignore(_: c_int) {}
+    unsafe { signal(SIGUSR1, ignore as *const () as usize) };
+    block(SIGUSR1);
+    let send = || call!(SYS_kill, call!(SYS_getpid), SIGUSR1);
+    let epoll = call!(SYS_epoll_create1, 0);
+    let none = 0_u64;
+    send();
+    show!(SYS_epoll_pwait, epoll, &mut [0_u8; 12], 1, 1000, &none, 8);
+    send();
+    show!(SYS_epoll_pwait2, epoll, &mut [0_u8; 12], 1, &[1_i64, 0], &none, 8);
+    send();
+    show!(SYS_ppoll, 0, 0, &mut [0_i64; 2], &none, 8);
+    send();
+    show!(SYS_pselect6, 0, 0, 0, 0, &mut [0_i64; 2], &part(&[0; 8]));
 }

@@ -9,6 +9,8 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("unix-datagrams", datagrams),
     ("unix-packets", packets),
     ("unix-rights", rights),
+    ("unix-rights-once", rights_arrive_once),
+    ("unix-signals", signals),
 ];
 
 fn address(path: &[u8]) -> Vec<u8> {
@@ -156,7 +158,8 @@ fn datagrams() {
     let is_bounded = (0..100_000).any(|_| call!(SYS_write, sender, b"x", 1) == (-EAGAIN).into());
     println!("the queue is bounded: {is_bounded}");
     show_events("blocked", sender);
-    call!(SYS_close, receiver);
+    let close = || assert_eq!(call!(SYS_close, receiver), 0);
+    while_waiting(|| println!("has room: {}", events_of(sender, POLLOUT, -1)), close);
     show!(SYS_write, sender, b"x", 1);
     show!(SYS_write, sender, b"x", 1);
     let [near, far] = socket_pair(SOCK_DGRAM);
@@ -210,4 +213,45 @@ fn rights() {
     call!(SYS_write, near, b"x", 1);
     let sender = show_message(far, 1, 64, 0);
     println!("the sender is this process: {}", call!(SYS_getpid) == sender[0].into());
+}
+
+/// A peek copies the descriptors of a message, and a long message has them only at its start.
+fn rights_arrive_once() {
+    close_inherited();
+    let [near, far] = socket_pair(SOCK_STREAM);
+    let [reader, writer] = pipe(0);
+    show_send_with_rights(near, &pattern(140_000), &[writer]);
+    call!(SYS_close, writer);
+    println!("{:?}", show_message(far, 1, 64, MSG_PEEK));
+    println!("{:?}", show_message(far, 1, 64, 0));
+    call!(SYS_close, writer);
+    show_events("one writer is left", reader);
+    call!(SYS_close, writer + 1);
+    show_events("no writer is left", reader);
+}
+
+/// Prepares a pair of sockets as nginx does for each worker.
+fn signals() {
+    let set = block(SIGIO);
+    let show_signal = |name: &str| {
+        println!("{name}: {}", call!(SYS_rt_sigtimedwait, &set, 0, &[0_i64; 2], 8));
+    };
+    let [near, far] = socket_pair(SOCK_STREAM);
+    show!(SYS_ioctl, near, FIOASYNC, &1);
+    show!(SYS_ioctl, near, FIONBIO, &1);
+    show!(SYS_fcntl, near, F_GETFL);
+    call!(SYS_write, far, b"x", 1);
+    show_signal("without an owner");
+    show!(SYS_fcntl, near, F_SETOWN, call!(SYS_getpid));
+    call!(SYS_write, near, b"x", 1);
+    show_read(far, 1);
+    show_signal("after output");
+    call!(SYS_write, far, b"x", 1);
+    show_signal("after input");
+    show!(SYS_ioctl, near, FIOASYNC, &0);
+    call!(SYS_write, far, b"x", 1);
+    show_signal("turned off");
+    show!(SYS_fcntl, near, F_SETFL, O_ASYNC);
+    call!(SYS_close, far);
+    show_signal("after the end");
 }

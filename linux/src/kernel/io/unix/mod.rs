@@ -32,6 +32,8 @@ pub(in crate::kernel) struct UnixSocket {
     name: Option<UnixName>,
     /// The process that has opened the socket, or has called `listen`.
     owner: Pid,
+    /// The process that `F_SETOWN` has named.
+    pub(super) signal_receiver: Option<Pid>,
     peer: Option<Peer>,
     listener: Option<Listener>,
     parcels: VecDeque<Parcel>,
@@ -67,6 +69,7 @@ impl UnixSocket {
             path: Vec::new(),
             name: None,
             owner,
+            signal_receiver: None,
             peer: None,
             listener: None,
             parcels: VecDeque::new(),
