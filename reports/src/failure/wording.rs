@@ -52,11 +52,19 @@ fn is_sync(line: &&TracedEvent) -> bool {
     line.detail == Some(Detail::Disk(DiskResult::Synced))
 }
 
+/// Returns the numbers of the lines in which a real program prints, except for the last few of the step and the followed ones.
+fn earlier_output(step: &TraceStep<'_>, followed: &BTreeSet<u64>) -> BTreeSet<u64> {
+    let is_output = |action: &str| action.starts_with("prints ");
+    let output = step.lines[1..].iter().filter(|line| line.program_action().is_some_and(is_output));
+    let earlier = output.rev().skip(MAX_NOTES).map(|line| line.line);
+    earlier.filter(|line| !followed.contains(line)).collect()
+}
+
 /// Cuts the middle out of a long action of a real program. A printed line often begins with a time, and ends with its message.
-fn shortened_action(action: &str, max_chars: usize) -> String {
+fn shortened_action(action: &str) -> String {
     let mut characters = Vec::from_iter(action.chars().map(printable));
-    if characters.len() > max_chars {
-        let cut = max_chars / 4..characters.len() - max_chars * 3 / 4;
+    if characters.len() > MAX_NOTE_CHARS {
+        let cut = MAX_NOTE_CHARS / 4..characters.len() - MAX_NOTE_CHARS * 3 / 4;
         characters.splice(cut, ['…']);
     }
     characters.into_iter().collect()
@@ -132,15 +140,19 @@ impl Narrator<'_, '_> {
     ) -> Vec<String> {
         let (mut phrases, mut prefix, mut written, mut omitted) =
             (Vec::<Phrase>::new(), "", None, 0);
+        let earlier_output = earlier_output(step, followed);
         for (index, line) in
             step.lines.iter().enumerate().filter(|it| it.0 == 0 || !it.1.is_silent())
         {
+            if earlier_output.contains(&line.line) {
+                continue;
+            }
             if index > 0 && is_sync(line) {
                 prefix = "after the sync, ";
                 continue;
             }
             let is_needed = index == 0 || followed.contains(&line.line);
-            if !is_needed && phrases.len() > MAX_PHRASES {
+            if !is_needed && line.program_action().is_none() && phrases.len() > MAX_PHRASES {
                 omitted += 1;
                 continue;
             }
@@ -174,8 +186,15 @@ impl Narrator<'_, '_> {
                 }
             }
         }
-        let omitted = (omitted > 0).then(|| format_count(omitted, "other effect"));
-        phrases.iter().map(Phrase::text).chain(omitted).collect()
+        let mut texts = Vec::from_iter(phrases.iter().map(Phrase::text));
+        if !earlier_output.is_empty() {
+            let count = format_count(earlier_output.len() as u64, "earlier line");
+            texts.insert(1, format!("prints {count}"));
+        }
+        if omitted > 0 {
+            texts.push(format_count(omitted, "other effect"));
+        }
+        texts
     }
 
     pub(super) fn timer(&self, name: &str, left_ns: u64) -> String {
@@ -213,9 +232,7 @@ impl Narrator<'_, '_> {
             (_, Some(Detail::Disk(DiskResult::Read))) => format!("the read of {value} ends"),
             (Kind::DiskDone, _) => format!("the disk reports {}", short(&line.what)),
             (Kind::Misread, _) => format!("misreads {value}"),
-            (Kind::Fact, _) if let Some(action) = line.program_action() => {
-                shortened_action(action, max_chars)
-            }
+            (Kind::Fact, _) if let Some(action) = line.program_action() => shortened_action(action),
             (Kind::Fact, _) => line
                 .logged()
                 .map_or(format!("claims {value}"), |it| format!("logs `{}`", short(it))),
