@@ -93,12 +93,11 @@ impl FaultFields<'_, '_> {
     }
 
     fn check_sigterm(&mut self, kind: FaultKind<'_>, only: &MessageFilter) {
-        match kind {
-            FaultKind::Loss(loss) if loss.ratio == Ratio::ONE => {}
-            FaultKind::Loss(_) => {
-                self.report("ratio", "each target gets the signal", Some("use `100%`"));
-            }
-            _ => self.report("only.class", "this class is a signal", Some("use `loss`")),
+        let FaultKind::Loss(loss) = kind else {
+            return self.report("only.class", "this class is a signal", Some("use `loss`"));
+        };
+        if loss.ratio != Ratio::ONE {
+            self.report("ratio", "each target gets the signal", Some("use `100%`"));
         }
         if only.peer.is_some() {
             self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));

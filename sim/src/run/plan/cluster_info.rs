@@ -1,6 +1,7 @@
 //! The facts about the cluster and the system from which random faults are chosen.
 
 use super::damage_budget::DamageBudget;
+use crate::cluster::rng::SeededRng;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MessageFilter, START_SEAM, SeamTrigger,
     SocketFault, Target, seams_with,
@@ -122,6 +123,15 @@ impl<'s> ClusterInfo<'s> {
 
     pub(super) const fn has_programs(&self) -> bool {
         !self.program_nodes.is_empty()
+    }
+
+    /// In three of four cases, returns a node with a real program as the target of a fault. The other nodes are mostly their
+    /// clients. Without such nodes, it takes no random number.
+    pub(super) fn preferred_node(&self, rng: &mut SeededRng) -> Option<u8> {
+        if !self.has_programs() || rng.word().is_multiple_of(4) {
+            return None;
+        }
+        rng.choose(&Vec::from_iter(self.program_nodes.iter())).map(|node| node.0)
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

@@ -172,6 +172,9 @@ impl<'s> FaultGenerator<'s> {
     }
 
     fn random_node(&mut self) -> Target {
+        if let Some(node) = self.cluster.preferred_node(&mut self.rng) {
+            return node.into();
+        }
         let index = self.rng.index(usize::from(self.cluster.node_count)).unwrap_or(0);
         u8::try_from(index).unwrap_or(0).into()
     }

@@ -70,6 +70,9 @@ impl Script<'_> {
     }
 
     pub(super) fn node(&mut self) -> u8 {
+        if let Some(node) = self.cluster.preferred_node(&mut self.rng) {
+            return node;
+        }
         u8::try_from(self.up_to(self.cluster.member_count.into()) - 1).unwrap_or(0)
     }
 
