@@ -29,8 +29,7 @@ impl Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Ip(packet) => packet.fmt(f),
-            Self::Exited => Ok(()),
-            Self::Sigterm => f.write_str("SIGTERM"),
+            Self::Exited | Self::Sigterm => Ok(()),
         }
     }
 }

@@ -20,7 +20,8 @@ pub(super) enum Action {
     Printed(Line),
     /// The digest of all system calls so far. It is only for the fingerprint of the run.
     Called(Fingerprint),
-    Ended(String),
+    /// An end that the test allows, or a signal that asks for one.
+    Stops(String),
     Failed(String),
 }
 
@@ -32,7 +33,7 @@ impl Debug for Fact {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
             Action::Called(_) => Ok(()),
-            Action::Ended(what) | Action::Failed(what) => write!(f, "program {what}"),
+            Action::Stops(what) | Action::Failed(what) => write!(f, "program {what}"),
         }
     }
 }

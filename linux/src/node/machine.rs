@@ -202,7 +202,7 @@ impl Process {
     }
 
     fn on_sigterm(&mut self, cx: &mut Context<'_, Self>) {
-        log(self.node(), self.elapsed, "--- gets SIGTERM");
+        cx.fact(Fact(Action::Stops("gets SIGTERM".to_owned())));
         match self.phase {
             Phase::Running => {
                 self.phase = Phase::Stopping(cx.now().after(GRACE));
@@ -244,7 +244,7 @@ impl Process {
         if let Phase::Stopping(kill_at) = self.phase
             && cx.now() >= kill_at
         {
-            cx.fact(Fact(Action::Ended(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
+            cx.fact(Fact(Action::Stops(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
             self.restart_after(MIN_DOWN_TIME, cx);
         }
         if self.is_ready || !with_history(self.node(), |history| history.is_awaited) {
@@ -341,7 +341,7 @@ impl Process {
         if !has_obeyed && !has_finished && !program.is_restarted {
             return self.fail(what, cx);
         }
-        cx.fact(Fact(Action::Ended(what)));
+        cx.fact(Fact(Action::Stops(what)));
         self.roles.clear();
         if has_obeyed {
             self.restart_after(MIN_DOWN_TIME, cx);
@@ -362,7 +362,7 @@ impl Process {
     fn restart_after(&mut self, delay: Span, cx: &mut Context<'_, Self>) {
         self.phase = Phase::Over;
         cx.watchdog(Some(delay));
-        cx.halt("its program has ended");
+        cx.halt("a restart follows");
     }
 }
 

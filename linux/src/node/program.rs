@@ -96,6 +96,9 @@ impl Program {
     }
 
     /// Adds an argument. It stays one argument, even if it has spaces.
+    ///
+    /// # Panics
+    /// If it has a zero byte, or a mistake in a placeholder.
     #[track_caller]
     pub fn arg(mut self, argument: impl AsRef<str>) -> Self {
         let argument = argument.as_ref();
@@ -114,6 +117,9 @@ impl Program {
     }
 
     /// Sets a variable of the environment.
+    ///
+    /// # Panics
+    /// If the name has a `=`, or for the reasons of [`Self::arg`].
     #[track_caller]
     pub fn env(mut self, name: &str, value: impl AsRef<str>) -> Self {
         let value = value.as_ref();
@@ -149,6 +155,9 @@ impl Program {
 
     /// Sets the number of processors that the program is told about, which is 1 by default. Many runtimes start a thread for
     /// each. Only one thread runs at a time in any case.
+    ///
+    /// # Panics
+    /// If the number is not from 1 to 64.
     #[track_caller]
     pub fn processors(self, count: u8) -> Self {
         assert!((1..=64).contains(&count), "`processors` got {count}, expected 1 to 64");
@@ -183,6 +192,9 @@ impl Program {
 
     /// Runs another program from this life of the node on, with the same disk. The first life is 1, and each restart begins
     /// the next one, whatever its cause. `program` inherits nothing, so it needs its own arguments, files and patterns.
+    ///
+    /// # Panics
+    /// If `life` is below 2.
     #[track_caller]
     pub fn upgraded_in_life(mut self, life: u32, program: Self) -> Self {
         assert!(life >= 2, "`upgraded_in_life` got {life}, but the first restart begins life 2");

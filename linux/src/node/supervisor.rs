@@ -49,7 +49,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         log(line.text());
                         with_history(node, |history| history.remember(line.clone()));
                     }
-                    Action::Ended(what) => log(&format!("--- {what}")),
+                    Action::Stops(what) => log(&format!("--- {what}")),
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));
                         let description = with_history(node, |it| it.describe(node, what));

@@ -57,16 +57,25 @@ fn a_server_without_syncs_is_caught_and_its_sound_twin_passes() {
 #[test]
 fn a_planted_bug_that_changes_nothing_is_not_caught() {
     let test = register_test(server().planted_bug("harmless", server().arg("other")));
-    failure(test, &["no property caught the planted bug `tokio/harmless`"]);
+    failure(test.lasting(Span::secs(1)), &["no property caught the planted bug `tokio/harmless`"]);
 }
 
 #[test]
 fn a_lost_write_is_explained_with_the_lines_of_the_server() {
     let test = register_test(server().arg("never-syncs"))
-        .faults([during(Fault::power_loss(2.into()), 3000, 100)])
-        .lasting(Span::secs(4));
+        .faults([
+            during(Fault::sigterm(2.into()), 0, 10),
+            during(Fault::power_loss(2.into()), 700, 10),
+        ])
+        .lasting(Span::secs(1));
     let message = panic_of(|| test.assert_holds(0..8));
-    let parts = ["linearizable", "loses power", "prints `serves the value", "files of the nodes"];
+    let parts = [
+        "linearizable",
+        "SIGTERM on n2, for 10ms",
+        "loses power",
+        "prints `serves the value",
+        "files of the nodes",
+    ];
     assert_contains(&message, &parts);
 }
 
@@ -74,10 +83,29 @@ fn a_lost_write_is_explained_with_the_lines_of_the_server() {
 fn a_refusal_in_a_test_with_clients_leaves_logs_too() {
     let message = failure(
         register_test(probe("node_ends").arg("refusal")),
-        &["n2 (db-0)", "is not simulated"],
+        &["n2 (db-0)", "sets `O_ASYNC`", "To repeat it"],
     );
     let log = std::fs::read_to_string(evidence::folder_in(&message).join("db-0/log.txt"));
     assert_contains(&log.unwrap(), &["last words"]);
+}
+
+#[test]
+fn a_sigterm_passes_clients_by() {
+    let test = register_test(server()).faults([during(Fault::sigterm(0.into()), 100, 100)]);
+    let outcome = prepared(test.lasting(Span::secs(1))).run(0);
+    assert_eq!(outcome.counts["booted"], 3);
+    assert_contains(&format!("{outcome:?}"), &["no real program of its target was running"]);
+}
+
+#[test]
+fn random_crashes_aim_at_the_server_more_than_at_its_clients() {
+    let test = prepared(register_test(server()));
+    let faults = Vec::from_iter((0..100).flat_map(|seed| test.explicit(seed).unwrap().faults));
+    let crashes_of = |node: u8| {
+        let crashes = faults.iter().filter_map(|fault| fault.crash.as_ref());
+        crashes.filter(|crash| crash.target == node.into()).count()
+    };
+    assert!(crashes_of(0) > 0 && crashes_of(2) > 2 * (crashes_of(0) + crashes_of(1)));
 }
 
 #[test]

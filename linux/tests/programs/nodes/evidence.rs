@@ -23,8 +23,9 @@ fn a_failure_leaves_the_logs_and_files_of_nodes_that_run_and_of_those_that_are_d
     let test = Process::nodes(3, probe("node_leaves_files").file("conf", "{host}"))
         .faults(faults.map(|fault| during(fault, 1000, 9000)))
         .line_invariant("nothing is wrong", (), |(), line| line.text() != "is wrong");
-    let folder = folder_in(&failure(test, &["nothing is wrong"]));
-    assert!(folder.with_file_name("index.html").exists());
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    assert!(prepared(test).trace(0, &mut Looker(folder.to_owned())).violation.is_some());
     for (host, last) in
         [("node-0", "is wrong"), ("node-1", "--- crashes"), ("node-2", "--- loses power")]
     {
@@ -34,6 +35,16 @@ fn a_failure_leaves_the_logs_and_files_of_nodes_that_run_and_of_those_that_are_d
         assert_eq!(read(folder.join(host).join("files/home/node/data/kept")), "synced");
         assert_eq!(read(folder.join(host).join("files/home/node/conf")), host);
     }
+}
+
+#[test]
+fn a_failure_names_the_folder_beside_its_page() {
+    let folder = folder_in(&failure(alone(probe("node_ends").arg("3")), &["exits with status 3"]));
+    assert!(folder.with_file_name("index.html").exists());
+    assert_contains(
+        &read(folder.join("node-0/log.txt")),
+        &[" line 1\n", "--- exits with status 3"],
+    );
 }
 
 #[test]

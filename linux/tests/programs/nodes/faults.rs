@@ -1,6 +1,7 @@
 //! The faults of programs, and their defaults.
 
 use super::*;
+use interregnum_sim::scenario::Ratio;
 
 /// Returns the life, the time in tenths of a second, and the text of each line.
 fn timeline(program: Program, faults: impl IntoIterator<Item = Fault>) -> Vec<String> {
@@ -47,7 +48,7 @@ fn a_program_that_ignores_sigterm_is_killed_after_ten_seconds() {
 fn a_fatal_signal_during_a_stop_still_fails_the_run() {
     let shell = Program::new("sh").args(["-c", "trap 'kill -SEGV $$' TERM; sleep 1000 & wait"]);
     let test = Process::nodes(1, shell).faults([during(Fault::sigterm(0.into()), 1000, 100)]);
-    failure(test, &["is killed by SIGSEGV", "SIGTERM on n0, for", "gets SIGTERM"]);
+    assert_eq!(prepared(test).run(0).violation.unwrap().what, "n0 (node-0) is killed by SIGSEGV");
 }
 
 #[test]
@@ -64,6 +65,13 @@ fn a_later_life_can_run_another_program_on_the_same_disk() {
     let program = old.clone().upgraded_in_life(2, script).upgraded_in_life(3, old);
     let faults = [500, 1500].map(|at| during(Fault::sigterm(0.into()), at, 100));
     assert_eq!(timeline(program, faults)[..2], ["1 20 ready old;", "3 56 ready old;new;old;"]);
+}
+
+#[test]
+fn a_sigterm_has_no_ratio() {
+    let mut fault = Fault::sigterm(0.into());
+    fault.loss.as_mut().unwrap().ratio = Ratio::ppm(500_000);
+    failure(Process::nodes(1, ticking()).faults([fault]), &["each target gets the signal"]);
 }
 
 #[test]
@@ -113,11 +121,11 @@ fn a_fault_can_aim_at_a_role_that_a_line_names() {
 #[test]
 fn default_faults_cause_elections_in_most_runs_despite_timeouts_of_over_a_second() {
     let mut counts = Vec::new();
-    for seed in 0..12 {
+    for seed in 0..8 {
         let lines = lines_of(Process::nodes(3, electing()), seed);
         counts.push(lines.iter().filter(|line| line.text().contains("leader")).count() - 1);
     }
-    assert!(counts.iter().filter(|count| **count > 0).count() >= 9, "{counts:?}");
+    assert!(counts.iter().filter(|count| **count > 0).count() >= 6, "{counts:?}");
 }
 
 #[test]

@@ -14,7 +14,12 @@ fn without_faults(program: Program) -> Simulation<Process> {
 
 #[test]
 fn an_exit_or_a_fatal_signal_fails_the_run_and_shows_the_last_lines() {
-    let parts = ["n0 (node-0) exits with status 0", "n0 | line 10\n", "n0 | last words\n"];
+    let parts = [
+        "n0 (node-0) exits with status 0",
+        "n0 | line 10\n",
+        "n0 | last words\n",
+        "starts: prints 18 earlier lines; prints `line 19`",
+    ];
     let message = failure(without_faults(ending("0")), &parts);
     assert!(!message.contains("| line 9\n"), "{message}");
     failure(without_faults(ending("3").may_finish()), &["exits with status 3"]);
