@@ -1,0 +1,77 @@
+//! Three nodes of ZooKeeper, and clients that write one znode with `zookeeper-client`. Each write returns a new version of it.
+
+use crate::{DEADLINE, seeds};
+use interregnum_linux::prelude::*;
+use interregnum_tokio::prelude::*;
+use std::collections::BTreeSet;
+use tokio::time::timeout;
+use zookeeper_client::{Client, Error};
+
+/// The new version, or `None` after an error.
+type Reply = Option<u64>;
+
+/// With these ticks, a follower gives up on its leader after a second.
+const SETTINGS: &str = "\
+tickTime=200
+initLimit=10
+syncLimit=5
+dataDir=./data
+clientPort=2181
+admin.enableServer=false
+{each db \n:server.{number}={host}:2888:3888}
+";
+
+fn zookeeper() -> Program {
+    Program::new("java")
+        // A run is too short to gain from the optimising compiler, or from a concurrent collector.
+        .args(["-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
+        .args(["-cp", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"])
+        .args(["org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg"])
+        .file("zoo.cfg", SETTINGS)
+        .file("data/myid", "{number}")
+        .ready_when_prints("Peer state changed: (leading|following) - broadcast")
+        .role("leader", "Peer state changed: leading", "Peer state changed: looking")
+}
+
+async fn write(session: &mut Option<Client>, server: u8) -> Result<u64, Error> {
+    let zookeeper = match session {
+        Some(zookeeper) => zookeeper,
+        None => session.insert(Client::connect(&format!("db-{server}:2181")).await?),
+    };
+    let stat = zookeeper.set_data("/", b"data", None).await?;
+    Ok(stat.version.try_into().expect("versions count from 0"))
+}
+
+/// Begins at a server of its own, and goes to the next one after each error.
+async fn client(node: Node<(), (), Reply>) {
+    let mut server = node.id().0;
+    let mut session = None;
+    loop {
+        let ((), caller) = node.next_call().await;
+        match timeout(DEADLINE, write(&mut session, server)).await {
+            Ok(Ok(version)) => caller.reply(Some(version)),
+            error => {
+                tracing::warn!("a write failed at db-{server}: {error:?}");
+                caller.reply(None);
+                session = None;
+                server = (server + 1) % 3;
+            }
+        }
+    }
+}
+
+pub(crate) fn simulation() -> Simulation<Mixed<Tokio<(), (), Reply>>> {
+    Tokio::of_kind("client", 2, client)
+        .program_kind("db", 3, zookeeper())
+        .local_clients(|_| ())
+        .uncertain_replies(Option::is_none)
+        .reply_invariant("versions differ", BTreeSet::new(), |versions, (), reply| {
+            Some(versions.insert((*reply)?))
+        })
+        .serves_within(Span::secs(60))
+}
+
+#[test]
+fn loses_no_write_and_serves_after_the_faults() {
+    simulation().assert_holds(seeds(50));
+}
