@@ -23,8 +23,8 @@ admin.enableServer=false
 
 fn zookeeper() -> Program {
     Program::new("java")
-        // A run is too short to gain from the optimising compiler, or from a concurrent collector.
-        .args(["-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
+        // Starts of the virtual machine take most of the time of a run, and these options shorten them.
+        .args(["-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xverify:none"])
         .args(["-cp", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"])
         .args(["org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg"])
         .file("zoo.cfg", SETTINGS)
@@ -68,6 +68,7 @@ pub(crate) fn simulation() -> Simulation<Mixed<Tokio<(), (), Reply>>> {
         .reply_invariant("versions differ", BTreeSet::new(), |versions, (), reply| {
             Some(versions.insert((*reply)?))
         })
+        .lasting(Span::secs(10))
         .serves_within(Span::secs(60))
 }
 
