@@ -22,7 +22,7 @@ const PATENTS: &str = "docs/patents.md";
 /// The document that gives a first command for each system.
 const BUILT_IN_SYSTEMS: &str = "docs/built-in-systems.md";
 
-const DOCUMENTS: [&str; 22] = [
+const DOCUMENTS: [&str; 23] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -36,6 +36,7 @@ const DOCUMENTS: [&str; 22] = [
     "docs/glossary.md",
     "docs/live.md",
     PATENTS,
+    "docs/programs.md",
     "docs/regent.md",
     "docs/reports.md",
     "docs/scenarios.md",
@@ -301,12 +302,15 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let examples =
         ["election", "lease", "numbers", "payments", "raft", "store_lease", "two_phase_commit"];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
+    let programs = ["examples/tickets/test.rs", "tests/foreign/servers/tests/servers/etcd.rs"];
+    let source = source + &programs.map(read).concat();
     let guide = [
         "README.md",
         "docs/your-own-protocol.md",
         "docs/systems.md",
         "docs/tokio.md",
         "docs/stores.md",
+        "docs/programs.md",
     ]
     .map(read)
     .concat();
