@@ -1,6 +1,7 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
 use crate::failures::known_as;
+use crate::programs::MAX_REDUCTION_TIME;
 use interregnum_core::Fingerprint;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::{InvestigatedFailure, Investigation};
@@ -70,6 +71,9 @@ pub(crate) fn explain(
     let notes = Notes(format!("test `{test}` has failed at `{property}`"));
     let mut investigation = Investigation::new(system, scenario, &notes);
     (investigation.reduces, investigation.records) = (true, true);
+    if has_programs {
+        investigation.max_time = MAX_REDUCTION_TIME;
+    }
     // Its runs repeat a panic of the machine hundreds of times.
     let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
     // A reduction keeps the signature, which a known failure may share.

@@ -20,13 +20,18 @@ pub(crate) struct SearchLimit<'m> {
 
 impl<'m> SearchLimit<'m> {
     /// Budgets of events end a search much sooner, unless the steps of a machine are slow.
-    const MAX_TIME: Duration = Duration::from_secs(120);
+    pub(crate) const DEFAULT_TIME: Duration = Duration::from_secs(120);
     const SECONDS_PER_REPORT: u64 = 5;
 
     /// Starts the clock for the failure of this seed.
-    pub(crate) fn new(outer: &'m dyn Monitor, seed: u64, deadline: Option<Instant>) -> Self {
+    pub(crate) fn new(
+        outer: &'m dyn Monitor,
+        seed: u64,
+        max_time: Duration,
+        deadline: Option<Instant>,
+    ) -> Self {
         let started = Instant::now();
-        let end = deadline.into_iter().fold(started + Self::MAX_TIME, Instant::min);
+        let end = deadline.into_iter().fold(started + max_time, Instant::min);
         Self {
             outer,
             seed,

@@ -29,7 +29,7 @@ use kept_run::{KeptRun, ShrunkScenario};
 use limit::SearchLimit;
 use rayon::ThreadPool;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// What to find out about a failed run. By default, it is only explained.
 #[non_exhaustive]
@@ -47,6 +47,8 @@ pub struct Investigation<'i> {
     pub campaign: Option<(&'i [(&'i Scenario, u64)], &'i ThreadPool)>,
     /// A recording of real processes, which takes the place of the scenario's run.
     pub real_run: Option<&'i dyn PreparedScenario>,
+    /// The real time for all searches, which is two minutes by default.
+    pub max_time: Duration,
     /// The searches end at this time, if it comes before their own limit. The result so far is still explained.
     pub deadline: Option<Instant>,
 }
@@ -82,6 +84,7 @@ impl<'i> Investigation<'i> {
             records,
             campaign,
             real_run,
+            max_time: SearchLimit::DEFAULT_TIME,
             deadline,
         }
     }
@@ -89,7 +92,7 @@ impl<'i> Investigation<'i> {
     /// Reduces, records and explains a run.
     pub fn investigate<'r>(&self, run: &'r mut KeptRun) -> InvestigatedFailure<'r> {
         let (&Self { system, scenario, monitor, .. }, failed) = (self, &run.outcome);
-        let limit = SearchLimit::new(monitor, failed.seed, self.deadline);
+        let limit = SearchLimit::new(monitor, failed.seed, self.max_time, self.deadline);
         let reduced = (self.reduces && failed.violation.is_some()).then(|| match self.campaign {
             Some((runs, pool)) => shrink_to_smallest(system, runs, pool, &limit),
             None => shrink_run(system, scenario, failed, &limit),
