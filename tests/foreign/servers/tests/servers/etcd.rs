@@ -88,5 +88,5 @@ fn is_linearizable_and_serves_after_the_faults() {
 #[test]
 fn serializable_reads_are_stale() {
     let failure = failure_of(simulation(GetOptions::new().with_serializable()), 0..200);
-    assert!(failure.contains("`linearizable`") && failure.contains("Reduced from"));
+    assert!(failure.contains("no order of the operations") && failure.contains("Reduced from"));
 }

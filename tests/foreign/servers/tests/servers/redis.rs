@@ -22,8 +22,11 @@ appendfsync always
 repl-diskless-sync-delay 0
 ";
 
+/// Without `known-replica`, a sentinel would need 10 s to learn of the replicas.
 const SENTINEL: &str = "\
 sentinel monitor main {address of db-0} 6379 2
+sentinel known-replica main {address of db-1} 6379
+sentinel known-replica main {address of db-2} 6379
 sentinel down-after-milliseconds main 1000
 sentinel failover-timeout main 3000
 ";
@@ -40,7 +43,7 @@ fn sentinel() -> Program {
     Program::new("redis-sentinel")
         .arg("sentinel.conf")
         .file("sentinel.conf", SENTINEL)
-        .ready_when_prints(r"\+slave")
+        .ready_when_prints(r"\+sentinel ")
 }
 
 async fn increment(
@@ -86,7 +89,8 @@ fn with_counter(test: Test) -> Test {
 pub(crate) fn with_sentinels() -> Test {
     let test = Tokio::of_kind("client", 2, |node| client(node, ask_sentinels))
         .program_kind("db", 3, server)
-        .program_kind("sentinel", 3, sentinel());
+        .program_kind("sentinel", 3, sentinel())
+        .lasting(Span::secs(10));
     with_counter(test)
 }
 
