@@ -28,6 +28,7 @@ fn compile() -> Result<BpfProgram, BackendError> {
     let anonymous = u64::from(MAP_ANONYMOUS.unsigned_abs());
     let huge = u64::from(MAP_HUGETLB.unsigned_abs());
     let free = u64::from(MADV_FREE.unsigned_abs());
+    let write = u64::from(PROT_WRITE.unsigned_abs());
     // These change only the memory and the registers of the process, in the same way in each run.
     let harmless = BTreeMap::from([
         (SYS_brk, vec![]),
@@ -37,7 +38,8 @@ fn compile() -> Result<BpfProgram, BackendError> {
         ),
         (SYS_munmap, vec![]),
         (SYS_mremap, vec![]),
-        (SYS_mprotect, vec![]),
+        // The kernel must know which mappings of files can be written to.
+        (SYS_mprotect, vec![SeccompRule::new(vec![condition(2, MaskedEq(write), 0)?])?]),
         // After `MADV_FREE`, the real need for memory would decide what a page holds. Allocators can do without it.
         (
             SYS_madvise,

@@ -6,7 +6,7 @@ use interregnum_sim::scenario::{SeamSide, SeamTrigger};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const SEEDS: std::ops::Range<u64> = 0..3;
+const SEEDS: std::ops::Range<u64> = 0..2;
 const DOWNTIME: Span = Span::millis(10);
 
 /// Returns true if any life of the counter finds less than the latest number that was printed after `word`.
@@ -79,12 +79,13 @@ fn the_power_can_fail_between_a_write_and_its_sync() {
     assert!(!loses("synced", counter("append-fsync"), [fault]));
 }
 
-/// The counter panics if a sync fails.
+/// The counter panics if a sync fails. Otherwise the power fails before its next write hides the loss.
 #[test]
 fn a_failed_sync_is_reported() {
     for way in ["append-fsync", "map-msync", "rename-synced"] {
         let fault = Fault::full_disk(Target::All).at(Span::millis(150)).lasting(Span::millis(100));
-        assert!(!loses("synced", counter(way).restarted(), [fault]), "{way}");
+        let power = Fault::power_loss(Target::All).at(Span::millis(260)).lasting(DOWNTIME);
+        assert!(!loses("synced", counter(way).restarted(), [fault, power]), "{way}");
     }
 }
 

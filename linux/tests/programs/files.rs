@@ -54,6 +54,11 @@ fn mappings_behave_as_on_linux() {
 }
 
 #[test]
+fn named_pipes_behave_as_on_linux() {
+    same_as_on_linux("files-named-pipes");
+}
+
+#[test]
 fn random_operations_behave_as_on_linux() {
     same_as_on_linux("files-random");
 }

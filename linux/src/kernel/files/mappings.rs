@@ -10,7 +10,6 @@ use super::tree::Node;
 use super::{Files, real_failure};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome, Stop};
-use crate::tracer::Mapping;
 use libc::*;
 use nix::fcntl::FallocateFlags;
 use nix::sys::memfd::{MFdFlags, memfd_create};
@@ -23,7 +22,8 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use syscalls::Sysno;
 
-pub(super) const CALLS: &[(Sysno, Handler)] = &[(Sysno::mmap, mmap), (Sysno::msync, msync)];
+pub(super) const CALLS: &[(Sysno, Handler)] =
+    &[(Sysno::mmap, mmap), (Sysno::mprotect, mprotect), (Sysno::msync, msync)];
 
 /// Each mirror takes a real descriptor, of which all runs together may have only about 1,024.
 const MAX_MIRRORS: usize = 128;
@@ -36,16 +36,8 @@ const MIRROR_PREFIX: &str = "node-file-";
 
 pub(super) struct Mirror {
     file: File,
-    access: Access,
-}
-
-/// The most that any shared mapping of a file has been allowed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Access {
-    Reading,
-    /// `mprotect` could allow writing, and the tracer does not see that call.
-    PerhapsWriting,
-    Writing,
+    /// True if a shared mapping has ever allowed writing. Databases map large files only for reading, and need no comparison.
+    may_differ: bool,
 }
 
 impl Mirror {
@@ -124,7 +116,7 @@ impl Files {
     /// Writes the sectors to the store that shared mappings have changed within a range.
     pub(super) fn absorb(&mut self, file: FileId, range: Range<u64>) -> Outcome<()> {
         let Some(mirror) = self.mirrors.get(&file) else { return Ok(()) };
-        if mirror.access == Access::Reading {
+        if !mirror.may_differ {
             return Ok(());
         }
         let end =
@@ -195,25 +187,10 @@ impl Files {
 }
 
 impl Kernel {
-    /// Returns false if a comparison of the whole file is needless. Databases map large files only for reading.
-    pub(super) fn may_have_mapped_changes(&mut self, file: FileId) -> bool {
-        let Some(mirror) = self.files.mirrors.get(&file) else { return false };
-        if mirror.access != Access::PerhapsWriting {
-            return mirror.access == Access::Writing;
-        }
-        let mut mappings = self.all_mappings();
-        mappings
-            .retain(|mapping| mapping.is_shared() && mirrored_file(&mapping.name) == Some(file));
-        mappings.is_empty() || mappings.iter().any(|mapping| mapping.permissions.contains('w'))
-    }
-
-    fn all_mappings(&self) -> Vec<Mapping> {
-        self.processes.keys().flat_map(|process| self.mappings(*process)).collect()
-    }
-
     fn close_unused_mirrors(&mut self) -> Outcome<()> {
+        let mappings = self.processes.keys().flat_map(|process| self.mappings(*process));
         let mapped: BTreeSet<_> =
-            self.all_mappings().iter().filter_map(|mapping| mirrored_file(&mapping.name)).collect();
+            mappings.filter_map(|mapping| mirrored_file(&mapping.name)).collect();
         let mut unused: Vec<_> = self.files.mirrors.keys().copied().collect();
         unused.retain(|file| !mapped.contains(file));
         for file in unused {
@@ -223,13 +200,13 @@ impl Kernel {
         Ok(())
     }
 
-    fn map_own_file(&mut self, call: &Call, file: FileId, access: Access) -> Outcome {
+    fn map_own_file(&mut self, call: &Call, file: FileId, may_write: bool) -> Outcome {
         let mut mirror = match self.files.mirrors.remove(&file) {
             Some(mirror) => mirror,
             None => self.new_mirror(file)?,
         };
-        mirror.access = mirror.access.max(access);
-        let outcome = self.map_real_file(call, &mirror.file, access != Access::Reading);
+        mirror.may_differ |= may_write && call.int(2) & PROT_WRITE != 0;
+        let outcome = self.map_real_file(call, &mirror.file, may_write);
         self.files.mirrors.insert(file, mirror);
         outcome
     }
@@ -244,7 +221,7 @@ impl Kernel {
                 "maps more than {MAX_MIRRORS} of its own files at once, which is the limit"
             )));
         }
-        Ok(Mirror { file: self.files.copy_to_memfd(file)?, access: Access::Reading })
+        Ok(Mirror { file: self.files.copy_to_memfd(file)?, may_differ: false })
     }
 }
 
@@ -273,13 +250,7 @@ fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     {
         return Err(EACCES.into());
     }
-    let access = if !is_shared || !description.is_writable() {
-        Access::Reading
-    } else if protection & (PROT_READ | PROT_WRITE) == PROT_READ {
-        Access::PerhapsWriting
-    } else {
-        Access::Writing
-    };
+    let may_write = is_shared && description.is_writable();
     match kernel.node_of(id).ok_or(ENODEV)? {
         node if device_of(node) == Some(Device::Zero) => {
             let end = call.word(5).saturating_add(call.word(1)) as u64;
@@ -287,13 +258,29 @@ fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             kernel.map_real_file(call, &zeros, true)
         }
         node if kernel.type_of(node) != S_IFREG => Err(ENODEV.into()),
-        Node::Own(file) => kernel.map_own_file(call, file, access),
+        Node::Own(file) => kernel.map_own_file(call, file, may_write),
         Node::Real(real) => {
             let file = kernel.files.tree.real.entry(real).open()?;
             kernel.map_real_file(call, &file, false)
         }
         Node::Fixed(_) | Node::Process(..) => Err(ENODEV.into()),
     }
+}
+
+/// The call gets here only if it allows writing.
+fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let result = kernel.thread_mut(call.thread).tracee.inject(Sysno::mprotect, &call.arguments)?;
+    // Even a call that fails may have changed a part of its range.
+    if kernel.files.mirrors.values().any(|mirror| !mirror.may_differ) {
+        for mapping in kernel.mappings(call.process) {
+            if let Some(file) = mirrored_file(&mapping.name)
+                && let Some(mirror) = kernel.files.mirrors.get_mut(&file)
+            {
+                mirror.may_differ |= mapping.is_shared() && mapping.permissions.contains('w');
+            }
+        }
+    }
+    Ok(result?)
 }
 
 fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {

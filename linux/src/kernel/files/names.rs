@@ -4,7 +4,7 @@ use super::paths::{MAX_PATH_BYTES, Place, UserPath};
 use super::store::{FileId, Kind};
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::tasks::Pid;
 use libc::*;
 use syscalls::Sysno;
@@ -112,9 +112,7 @@ fn mknod(kernel: &mut Kernel, path: &UserPath, mode: c_int) -> Outcome {
     match mode.cast_unsigned() & S_IFMT {
         0 | S_IFREG => make(kernel, path, Kind::Regular, mode),
         S_IFSOCK => make(kernel, path, Kind::Socket, mode),
-        S_IFIFO => {
-            Err(Stop::Unsupported("creates a named pipe, which is not simulated".to_owned()))
-        }
+        S_IFIFO => make(kernel, path, Kind::Pipe, mode),
         S_IFCHR | S_IFBLK | S_IFDIR => Err(EPERM.into()),
         _ => Err(EINVAL.into()),
     }

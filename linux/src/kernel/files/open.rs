@@ -12,10 +12,14 @@ use libc::*;
 use syscalls::Sysno;
 
 pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::open, |kernel, call| open(kernel, &UserPath::of(call, 0)?, call.int(1), call.int(2))),
-    (Sysno::openat, |kernel, call| open(kernel, &UserPath::at(call, 0)?, call.int(2), call.int(3))),
+    (Sysno::open, |kernel, call| {
+        open(kernel, call, &UserPath::of(call, 0)?, call.int(1), call.int(2))
+    }),
+    (Sysno::openat, |kernel, call| {
+        open(kernel, call, &UserPath::at(call, 0)?, call.int(2), call.int(3))
+    }),
     (Sysno::creat, |kernel, call| {
-        open(kernel, &UserPath::of(call, 0)?, O_CREAT | O_WRONLY | O_TRUNC, call.int(1))
+        open(kernel, call, &UserPath::of(call, 0)?, O_CREAT | O_WRONLY | O_TRUNC, call.int(1))
     }),
     (Sysno::openat2, |_, _| Err(ENOSYS.into())),
     (Sysno::memfd_create, memfd_create),
@@ -44,7 +48,16 @@ pub(in crate::kernel) struct Executable {
     pub(in crate::kernel) file: std::fs::File,
 }
 
-fn open(kernel: &mut Kernel, path: &UserPath, mut flags: c_int, mode: c_int) -> Outcome {
+fn open(
+    kernel: &mut Kernel,
+    call: &Call,
+    path: &UserPath,
+    mut flags: c_int,
+    mode: c_int,
+) -> Outcome {
+    if call.has_waited {
+        return kernel.await_other_end(call, kernel.object_of_call(call)?, flags);
+    }
     if flags & O_PATH != 0 {
         flags &= PATH_FLAGS;
     }
@@ -79,7 +92,12 @@ fn open(kernel: &mut Kernel, path: &UserPath, mut flags: c_int, mode: c_int) -> 
         }
         None => return Err(ENOENT.into()),
     };
-    kernel.install_file(path.process, node, flags)
+    match node {
+        Node::Own(file) if kernel.type_of(node) == S_IFIFO && flags & O_PATH == 0 => {
+            kernel.open_named_pipe(call, file.0, flags)
+        }
+        _ => kernel.install_file(path.process, node, flags),
+    }
 }
 
 /// Opens a pipe through `/proc`.
@@ -114,7 +132,7 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
         _ => kernel.require_access(node, wanted)?,
     }
     match node {
-        Node::Own(file) if flags & O_TRUNC != 0 => {
+        Node::Own(file) if flags & O_TRUNC != 0 && kind == S_IFREG => {
             kernel.change_files(|files| files.resize(file, 0))
         }
         _ => Ok(()),

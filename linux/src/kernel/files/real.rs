@@ -179,7 +179,7 @@ fn mode_of(metadata: &Metadata, is_mounted: bool) -> Option<u32> {
         S_IFREG => 0o644,
         _ => return None,
     };
-    if !is_mounted && metadata.mode() & 0o005 == 0 {
+    if !is_mounted && metadata.mode() & libc::S_IROTH == 0 {
         permissions &= 0o700;
     }
     Some(kind | permissions)

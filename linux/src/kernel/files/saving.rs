@@ -30,7 +30,7 @@ impl Files {
                     }
                     Kind::Regular => self.save_file(*file, &inner)?,
                     Kind::Link(target) => symlink(OsStr::from_bytes(target), inner)?,
-                    Kind::Socket => {}
+                    Kind::Socket | Kind::Pipe => {}
                 }
             }
         }

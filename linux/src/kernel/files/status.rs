@@ -68,6 +68,7 @@ impl Kernel {
                     Kind::Folder => S_IFDIR | attributes.mode,
                     Kind::Link(_) => S_IFLNK | attributes.mode,
                     Kind::Socket => S_IFSOCK | attributes.mode,
+                    Kind::Pipe => S_IFIFO | attributes.mode,
                 }
             }
             Node::Real(id) => self.files.tree.real.entry(id).mode,

@@ -12,17 +12,22 @@ use syscalls::Sysno;
 pub(super) const CALLS: &[(Sysno, Handler)] = &[
     (Sysno::fsync, fsync),
     (Sysno::fdatasync, fsync),
-    (Sysno::sync, sync),
-    (Sysno::syncfs, syncfs),
+    (Sysno::sync, sync_all),
+    (Sysno::syncfs, sync_all),
     (Sysno::sync_file_range, sync_file_range),
 ];
 
+/// A sector, a change of names and a length each count as one. So this allows 8 GiB.
+const MAX_CHANGES_PER_LIFE: usize = 1 << 24;
+
 /// A call that waits for the disk.
+#[derive(Default)]
 pub(super) struct SyncWait {
     pending: BTreeSet<SyncId>,
     /// The files whose earlier errors it reports, too.
     files: Vec<FileId>,
     error: Option<DiskError>,
+    ignores_errors: bool,
     /// The result of the call if all goes well.
     result: usize,
 }
@@ -55,7 +60,14 @@ impl Kernel {
         for file in &files {
             pending.extend(self.change_files(|files| files.store.sync(*file)));
         }
-        self.wait_for_disk(call, SyncWait { pending, files, error: None, result })
+        self.wait_for_disk(call, SyncWait { pending, files, result, ..SyncWait::default() })
+    }
+
+    /// Ends a call that has changed data with `result`. As on Linux, it first waits if much is being written back.
+    pub(super) fn finish_change(&mut self, call: &Call, result: usize) -> Outcome {
+        let pending = self.files.store.pending_write_back();
+        let wait = SyncWait { pending, ignores_errors: true, result, ..SyncWait::default() };
+        self.wait_for_disk(call, wait)
     }
 
     /// Returns the outcome of a call that has begun a sync in an earlier attempt.
@@ -66,6 +78,11 @@ impl Kernel {
     }
 
     fn wait_for_disk(&mut self, call: &Call, mut wait: SyncWait) -> Outcome {
+        if self.files.store.change_count() > MAX_CHANGES_PER_LIFE {
+            return Err(Stop::Unsupported(format!(
+                "changes more than {MAX_CHANGES_PER_LIFE} sectors of files in one life, which is the limit"
+            )));
+        }
         if !wait.pending.is_empty() {
             self.files.sync_waits.insert(call.thread, wait);
             return Err(Stop::Wait(vec![Channel::Sync(call.thread)], OnSignal::Continues));
@@ -75,6 +92,7 @@ impl Kernel {
         }
         match wait.error {
             None => Ok(wait.result),
+            Some(_) if wait.ignores_errors => Ok(wait.result),
             Some(DiskError::Full) => Err(ENOSPC.into()),
             Some(DiskError::Io) => Err(EIO.into()),
         }
@@ -88,9 +106,7 @@ fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let id = kernel.usable_object(call)?;
     match kernel.node_of(id) {
         Some(Node::Own(file)) => {
-            if kernel.may_have_mapped_changes(file) {
-                kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
-            }
+            kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
             kernel.sync_files(call, vec![file], 0)
         }
         Some(Node::Real(_)) => Ok(0),
@@ -98,28 +114,19 @@ fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
 }
 
-fn syncfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+fn sync_all(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    kernel.usable_object(call)?;
-    sync_all(kernel, call)
-}
-
-fn sync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    match kernel.resume_sync(call).unwrap_or_else(|| sync_all(kernel, call)) {
-        // It has no way to report an error.
-        Err(Stop::Code(_)) => Ok(0),
-        outcome => outcome,
+    if call.number == Sysno::syncfs {
+        kernel.usable_object(call)?;
     }
-}
-
-fn sync_all(kernel: &mut Kernel, call: &Call) -> Outcome {
     let pending = kernel.change_files(|files| {
         files.absorb_all_mappings();
         files.store.sync_all().into_iter().collect()
     });
-    kernel.wait_for_disk(call, SyncWait { pending, files: Vec::new(), error: None, result: 0 })
+    let ignores_errors = call.number == Sysno::sync;
+    kernel.wait_for_disk(call, SyncWait { pending, ignores_errors, ..SyncWait::default() })
 }
 
 /// It promises nothing, because it writes neither lengths nor the cache of the disk.

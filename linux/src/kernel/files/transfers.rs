@@ -127,15 +127,15 @@ impl Kernel {
         if open_flags & O_DSYNC != 0 || flags & (RWF_DSYNC | RWF_SYNC) != 0 {
             return self.sync_files(call, vec![file], count);
         }
-        Ok(count)
+        self.finish_change(call, count)
     }
 
-    fn resize_file(&mut self, file: FileId, length: u64) -> Outcome {
+    fn resize_file(&mut self, call: &Call, file: FileId, length: u64) -> Outcome {
         if length > MAX_FILE_BYTES {
             return Err(EFBIG.into());
         }
         self.change_files(|files| files.resize(file, length))?;
-        Ok(0)
+        self.finish_change(call, 0)
     }
 }
 
@@ -170,6 +170,9 @@ fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 }
 
 fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
+    }
     let length = unsigned(call, 1)?;
     let node = kernel.find(&UserPath::of(call, 0)?, 0)?;
     match kernel.type_of(node) {
@@ -178,14 +181,19 @@ fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         _ => return Err(EINVAL.into()),
     }
     let Node::Own(file) = node else { return Err(EACCES.into()) };
-    kernel.resize_file(file, length)
+    kernel.resize_file(call, file, length)
 }
 
 fn ftruncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
+    }
     let length = unsigned(call, 1)?;
     let id = kernel.usable_object(call)?;
     match kernel.own_regular_file(id) {
-        Some(file) if kernel.description(id).is_writable() => kernel.resize_file(file, length),
+        Some(file) if kernel.description(id).is_writable() => {
+            kernel.resize_file(call, file, length)
+        }
         _ => Err(EINVAL.into()),
     }
 }

@@ -30,7 +30,7 @@ pub(in crate::kernel) struct Objects {
     created_count: u64,
     /// The object that the present call of each thread has waited for.
     held: BTreeMap<Tid, ObjectId>,
-    /// Each has the name of its reading end.
+    /// A pipe without a file has the name of its reading end.
     pub(super) pipes: BTreeMap<ObjectId, Pipe>,
     pub(super) unix_names: BTreeMap<UnixName, ObjectId>,
     pub(super) signal_readers: BTreeSet<ObjectId>,
@@ -178,7 +178,7 @@ impl Kernel {
 
     /// Returns the object of the descriptor in the first argument. As on Linux, a call that waits keeps its object, even if another
     /// thread closes the descriptor or gives its number to another object.
-    pub(super) fn object_of_call(&self, call: &Call) -> Outcome<ObjectId> {
+    pub(in crate::kernel) fn object_of_call(&self, call: &Call) -> Outcome<ObjectId> {
         match self.objects.held.get(&call.thread) {
             Some(id) if call.has_waited => Ok(*id),
             _ => self.object_id(call.process, call.int(0)),

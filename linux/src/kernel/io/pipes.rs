@@ -2,9 +2,9 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use libc::*;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use syscalls::Sysno;
 
 pub(super) const CALLS: &[(Sysno, Handler)] = &[
@@ -15,28 +15,32 @@ pub(super) const CALLS: &[(Sysno, Handler)] = &[
 const DEFAULT_BYTES: usize = 64 << 10;
 /// The default of `pipe-max-size`.
 const MAX_BYTES: usize = 1 << 20;
+/// The name of a pipe with a file is this plus its inode.
+const NAMED_PIPES: u64 = 1 << 62;
 
+#[derive(Default)]
 pub(super) struct Pipe {
     bytes: VecDeque<u8>,
     capacity: usize,
-    /// `None` once that end is closed.
-    reader: Option<ObjectId>,
-    writer: Option<ObjectId>,
+    readers: BTreeSet<ObjectId>,
+    writers: BTreeSet<ObjectId>,
+    /// The ends of a named pipe that have not had a partner yet.
+    unmatched: BTreeSet<ObjectId>,
 }
 
 impl Pipe {
     pub(super) fn readiness(&self, end: ObjectId) -> c_int {
         let mut events = 0;
-        if self.reader == Some(end) && !self.bytes.is_empty() {
+        if self.readers.contains(&end) && !self.bytes.is_empty() {
             events |= EPOLLIN;
         }
-        if self.writer == Some(end) && self.room() >= PIPE_BUF {
+        if self.writers.contains(&end) && self.room() >= PIPE_BUF {
             events |= EPOLLOUT;
         }
-        if self.reader.is_none() {
+        if self.readers.is_empty() {
             events |= EPOLLERR;
         }
-        if self.writer.is_none() {
+        if self.writers.is_empty() && !self.unmatched.contains(&end) {
             events |= EPOLLHUP;
         }
         events
@@ -66,13 +70,79 @@ impl Kernel {
         let reader = self.create_object(Object::Pipe(name), flags | O_RDONLY);
         let writer = self.create_object(Object::Pipe(name), flags | O_WRONLY);
         let pipe = Pipe {
-            bytes: VecDeque::new(),
             capacity: DEFAULT_BYTES,
-            reader: Some(reader),
-            writer: Some(writer),
+            readers: [reader].into(),
+            writers: [writer].into(),
+            ..Pipe::default()
         };
         self.objects.pipes.insert(name, pipe);
         [reader, writer]
+    }
+
+    pub(in crate::kernel) fn open_named_pipe(
+        &mut self,
+        call: &Call,
+        inode: u64,
+        flags: c_int,
+    ) -> Outcome {
+        let access = flags & O_ACCMODE;
+        if access == O_ACCMODE {
+            return Err(EINVAL.into());
+        }
+        self.objects.require_room()?;
+        let name = ObjectId(NAMED_PIPES + inode);
+        let has_readers =
+            self.objects.pipes.get(&name).is_some_and(|pipe| !pipe.readers.is_empty());
+        if access == O_WRONLY && flags & O_NONBLOCK != 0 && !has_readers {
+            return Err(ENXIO.into());
+        }
+        let end = self.create_object(Object::Pipe(name), flags);
+        let empty = Pipe { capacity: DEFAULT_BYTES, ..Pipe::default() };
+        let pipe = self.objects.pipes.entry(name).or_insert(empty);
+        if access != O_WRONLY {
+            pipe.readers.insert(end);
+        }
+        if access != O_RDONLY {
+            pipe.writers.insert(end);
+        }
+        pipe.unmatched.insert(end);
+        if !pipe.readers.is_empty() && !pipe.writers.is_empty() {
+            for other in std::mem::take(&mut pipe.unmatched) {
+                self.wake(Channel::Object(other));
+            }
+        }
+        let outcome = self.await_other_end(call, end, flags);
+        self.release_object(end);
+        outcome
+    }
+
+    /// Completes the `open` of a named pipe.
+    pub(in crate::kernel) fn await_other_end(
+        &mut self,
+        call: &Call,
+        end: ObjectId,
+        flags: c_int,
+    ) -> Outcome {
+        if let Object::Pipe(name) = self.object(end)
+            && self.objects.pipes[name].unmatched.contains(&end)
+            && flags & O_NONBLOCK == 0
+        {
+            self.hold_object(call, end);
+            return Err(Stop::Wait(vec![Channel::Object(end)], OnSignal::MayRestart));
+        }
+        self.duplicate(call.process, end, flags & O_CLOEXEC != 0)
+    }
+
+    fn notify_readers(&mut self, name: ObjectId, events: c_int) {
+        for reader in self.pipe_mut(name).readers.clone() {
+            self.notify(reader, events);
+        }
+    }
+
+    fn notify_writers(&mut self, name: ObjectId, events: c_int) {
+        for writer in self.pipe_mut(name).writers.clone() {
+            self.notify(writer, events);
+        }
     }
 
     fn pipe_mut(&mut self, name: ObjectId) -> &mut Pipe {
@@ -84,42 +154,42 @@ impl Kernel {
             return Ok(0);
         }
         let pipe = self.pipe_mut(name);
-        let reader = pipe.reader.ok_or(EPIPE)?;
+        if pipe.readers.is_empty() {
+            return Err(EPIPE.into());
+        }
         let count = bytes.len().min(pipe.room());
         let is_atomic = bytes.len() <= PIPE_BUF;
         if count == 0 || (is_atomic && count < bytes.len()) {
             return Err(EAGAIN.into());
         }
         pipe.bytes.extend(&bytes[..count]);
-        self.notify(reader, EPOLLIN);
+        self.notify_readers(name, EPOLLIN);
         Ok(count)
     }
 
     pub(super) fn read_pipe(&mut self, name: ObjectId, room: usize) -> Outcome<Vec<u8>> {
         let pipe = self.pipe_mut(name);
-        if pipe.bytes.is_empty() && pipe.writer.is_some() {
+        if pipe.bytes.is_empty() && !pipe.writers.is_empty() {
             return Err(EAGAIN.into());
         }
         let was_full = pipe.room() < PIPE_BUF;
         let bytes = pipe.bytes.drain(..room.min(pipe.bytes.len())).collect();
-        if was_full && let Some(writer) = pipe.writer {
-            self.notify(writer, EPOLLOUT);
+        if was_full {
+            self.notify_writers(name, EPOLLOUT);
         }
         Ok(bytes)
     }
 
     pub(super) fn close_end_of_pipe(&mut self, name: ObjectId, end: ObjectId) {
         let pipe = self.pipe_mut(name);
-        if pipe.reader == Some(end) {
-            pipe.reader = None;
-        } else {
-            pipe.writer = None;
-        }
-        match pipe.reader.or(pipe.writer) {
-            Some(other) => self.notify(other, EPOLLERR | EPOLLHUP),
-            None => {
-                self.objects.pipes.remove(&name);
-            }
+        pipe.readers.remove(&end);
+        pipe.writers.remove(&end);
+        pipe.unmatched.remove(&end);
+        match (pipe.readers.is_empty(), pipe.writers.is_empty()) {
+            (true, true) => _ = self.objects.pipes.remove(&name),
+            (true, false) => self.notify_writers(name, EPOLLERR | EPOLLHUP),
+            (false, true) => self.notify_readers(name, EPOLLERR | EPOLLHUP),
+            (false, false) => {}
         }
     }
 
@@ -142,9 +212,7 @@ impl Kernel {
             return Err(EBUSY.into());
         }
         pipe.capacity = capacity;
-        if let Some(writer) = pipe.writer {
-            self.notify(writer, EPOLLOUT);
-        }
+        self.notify_writers(name, EPOLLOUT);
         Ok(capacity)
     }
 }

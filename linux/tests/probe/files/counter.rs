@@ -33,7 +33,6 @@ fn count() {
     if way.starts_with("map") {
         call!(SYS_ftruncate, file, 4);
         mapped = map(file, 4, PROT_READ, MAP_SHARED).cast::<u32>();
-        call!(SYS_mprotect, mapped.addr(), 4, PROT_READ | PROT_WRITE);
     }
     println!("found {number}");
     for _ in 0..ROUNDS_PER_LIFE {
@@ -41,7 +40,9 @@ fn count() {
         if way.starts_with("append") {
             call!(SYS_write, file, &[number; COPIES], COPIES * 4);
         } else if way.starts_with("map") {
+            call!(SYS_mprotect, mapped.addr(), 4, PROT_READ | PROT_WRITE);
             unsafe { mapped.write_volatile(number) };
+            call!(SYS_mprotect, mapped.addr(), 4, PROT_READ);
         } else {
             replace(number, way == "rename-synced");
         }

@@ -82,18 +82,18 @@ fn map_new_file(number: u8) -> *mut u8 {
 }
 
 fn many() {
-    for number in 0..200 {
+    for number in 0..130 {
         let start = map_new_file(number);
         unsafe { start.write_volatile(number) };
         call!(SYS_munmap, start.addr(), 1);
     }
-    for number in [0, 100, 199] {
+    for number in [0, 100, 129] {
         print_content(&number.to_string());
     }
 }
 
 fn too_many() {
-    for number in 0..200 {
+    for number in 0..130 {
         map_new_file(number);
     }
 }

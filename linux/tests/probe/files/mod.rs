@@ -5,6 +5,7 @@ mod data;
 mod locks;
 mod mappings;
 mod names;
+mod pipes;
 mod random;
 mod view;
 
@@ -17,6 +18,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[
     locks::PROBES,
     mappings::PROBES,
     names::PROBES,
+    pipes::PROBES,
     random::PROBES,
     view::PROBES,
 ];

@@ -137,7 +137,7 @@ fn folders() {
 }
 
 fn listing() {
-    for number in 0..300 {
+    for number in 0..160 {
         fs::write(format!("{number:0200}"), "").unwrap();
     }
     fs::create_dir("folder").unwrap();

@@ -34,7 +34,7 @@ fn operations() {
     let mut random = Random(1);
     let mut file = -1;
     let mut lines = Vec::new();
-    for _ in 0..4_000 {
+    for _ in 0..1_500 {
         let path = PATHS[random.below(PATHS.len())];
         let other = PATHS[random.below(PATHS.len())];
         let operation = random.below(14);

@@ -75,15 +75,20 @@ impl Content {
         let mut follows = self.length;
         self.length = self.length.max(offset + part.len() as u64);
         let mut buffer = [0; index(SECTOR_BYTES)];
+        let mut size = index(offset - base) + part.len();
         if let Some(old) = self.sectors.get(&number) {
             buffer[..old.bytes.len()].copy_from_slice(&old.bytes);
             follows = follows.min(old.follows);
+            size = size.max(old.bytes.len());
         }
         buffer[index(offset - base)..][..part.len()].copy_from_slice(part);
-        let size = index(SECTOR_BYTES.min(self.length - base));
         let sector = Sector { bytes: buffer[..size].into(), follows };
         self.sectors.insert(number, sector.clone());
         sector
+    }
+
+    pub(super) fn release_space_beyond_end(&mut self) {
+        self.reserved_bytes = self.reserved_bytes.min(self.length.next_multiple_of(SECTOR_BYTES));
     }
 
     /// Sets the length, and drops all bytes beyond it.

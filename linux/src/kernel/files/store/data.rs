@@ -47,7 +47,8 @@ impl Store {
     /// Fills a range with zeros, without changing the length. The space stays in use.
     pub(crate) fn zero(&mut self, file: FileId, range: Range<u64>) {
         let subject = self.subject(file);
-        let parts = self.inode(file).content.parts(range);
+        let content = &self.inode(file).content;
+        let parts = content.parts(range).filter(|(_, part)| part.iter().any(|byte| *byte != 0));
         let sizes: Vec<_> = parts.map(|(offset, part)| (offset, part.len())).collect();
         for (offset, size) in sizes {
             self.write_sector(file, offset, &vec![0; size], &subject);
@@ -70,7 +71,7 @@ impl Store {
     pub(crate) fn resize(&mut self, file: FileId, length: u64) -> Result<(), Full> {
         let old_length = self.inode(file).content.length;
         if length == old_length {
-            self.inode_mut(file).attributes.modified = self.now;
+            self.change_content(file, Content::release_space_beyond_end);
             return Ok(());
         }
         self.write_length(file, length, length < old_length)
@@ -87,8 +88,7 @@ impl Store {
         self.change_content(file, |content| {
             content.resize(length);
             if is_cut {
-                content.reserved_bytes =
-                    content.reserved_bytes.min(length.next_multiple_of(SECTOR_BYTES));
+                content.release_space_beyond_end();
             }
         });
         let inode = self.inode_mut(file);

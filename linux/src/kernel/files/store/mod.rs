@@ -40,6 +40,9 @@ pub(crate) const MAX_FILES: usize = 100_000;
 /// The time of the files that exist before the first life: the start of the year 2000.
 pub(crate) const FIRST_TIME: WallTime = WallTime(946_684_800_000_000_000);
 
+/// Each record has the path of its file, so the cost of a deep tree would be quadratic without this limit.
+const SHOWN_NAMES: usize = 16;
+
 /// The disk has no room for a change.
 #[derive(Debug)]
 pub(crate) struct Full;
@@ -124,21 +127,30 @@ impl Store {
 
     /// Returns the absolute path that the file got last.
     pub(crate) fn path(&self, file: FileId) -> Vec<u8> {
+        self.end_of_path(file, usize::MAX)
+    }
+
+    /// Returns the path for traces.
+    fn subject(&self, file: FileId) -> Arc<str> {
+        String::from_utf8_lossy(&self.end_of_path(file, SHOWN_NAMES)).into()
+    }
+
+    fn end_of_path(&self, file: FileId, max_names: usize) -> Vec<u8> {
+        let mut start = "/";
         let mut names = Vec::new();
         let mut next = file;
         while next != FileId::ROOT
             && let Some(inode) = self.inodes.get(&next)
         {
+            if names.len() == max_names {
+                start = ".../";
+                break;
+            }
             names.push(&*inode.name);
             next = inode.parent;
         }
         names.reverse();
-        [b"/".to_vec(), names.join(&b'/')].concat()
-    }
-
-    /// Returns the path for traces.
-    fn subject(&self, file: FileId) -> Arc<str> {
-        String::from_utf8_lossy(&self.path(file)).into()
+        [start.as_bytes(), &names.join(&b'/')].concat()
     }
 
     /// Keeps the file until [`Self::close`], even if it loses its names.

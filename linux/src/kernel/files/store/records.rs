@@ -75,7 +75,7 @@ pub(super) struct Layer {
 
 #[derive(Clone)]
 pub(super) struct Sector {
-    /// They end early if the file did so when they were written.
+    /// They end after the last one that was ever written.
     pub(super) bytes: Arc<[u8]>,
     /// The length of the file before this sector was added. The sector makes only a file of that length longer, so a prefix
     /// of the appends survives.
@@ -100,6 +100,7 @@ pub(crate) enum Kind {
     /// A symbolic link, with its target.
     Link(Name),
     Socket,
+    Pipe,
 }
 
 #[derive(Clone, Debug, StableHash)]

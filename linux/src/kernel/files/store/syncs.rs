@@ -1,15 +1,17 @@
 //! The changes that are on their way to the disk, and the syncs that make them durable.
 
 use super::Store;
-use super::records::{DiskChange, FileId, Kind, NAMES_VOLUME, Record, SyncId, Ticket};
+use super::records::{Body, DiskChange, FileId, Kind, NAMES_VOLUME, Record, SyncId, Ticket};
 use interregnum_core::{DiskError, DiskPlace, DiskSlot, Volume};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// After this many records, all volumes are synced in the background, as Linux writes back when much is unsynced. This bounds
-/// the memory of the simulated disk. They hold at most 64 MiB.
-pub(super) const WRITE_BACK_RECORDS: usize = 1 << 17;
+/// After this many changes, all volumes are synced, as Linux writes back when much is unsynced. This bounds the memory of the
+/// simulated disk. They hold at most 64 MiB.
+pub(super) const WRITE_BACK_CHANGES: usize = 1 << 17;
+/// A record of a length lists all layers of its file. This many of them count as one more change.
+const LAYERS_PER_CHANGE: usize = 4;
 
 #[derive(Default)]
 pub(super) struct Disk {
@@ -19,7 +21,11 @@ pub(super) struct Disk {
     /// The syncs that are under way, each with its volume.
     syncs: BTreeMap<SyncId, (u8, Batch)>,
     sync_count: u64,
-    records_since_write_back: usize,
+    change_count: usize,
+    /// The value of `change_count` when all volumes were last synced.
+    written_back_count: usize,
+    /// The latest sync that the store has begun by itself.
+    last_write_back: Option<SyncId>,
     /// The journal is known to be durable before this serial number.
     journal_durable_before: u64,
 }
@@ -40,7 +46,10 @@ impl Disk {
     pub(super) fn write(&mut self, file: Option<FileId>, slot: DiskSlot, record: Record) {
         let volume = file.map_or(NAMES_VOLUME, FileId::volume);
         self.mark_unsynced(volume, file, record.serial);
-        self.records_since_write_back += 1;
+        self.change_count += 1;
+        if let Body::Length { layers, .. } = &record.body {
+            self.change_count += layers.len() / LAYERS_PER_CHANGE;
+        }
         let place = DiskPlace { volume: Volume::Local(volume), slot };
         match self.changes.last_mut() {
             Some(DiskChange::Write(first, records))
@@ -80,10 +89,21 @@ impl Store {
 
     /// Returns the changes that the disk must get now, in their order.
     pub(crate) fn take_changes(&mut self) -> Vec<DiskChange> {
-        if self.disk.records_since_write_back >= WRITE_BACK_RECORDS {
-            self.sync_all();
+        if self.disk.change_count - self.disk.written_back_count >= WRITE_BACK_CHANGES {
+            self.disk.last_write_back = self.sync_all().pop();
         }
         std::mem::take(&mut self.disk.changes)
+    }
+
+    /// Returns the number of sectors, names and lengths that this life has written.
+    pub(crate) const fn change_count(&self) -> usize {
+        self.disk.change_count
+    }
+
+    /// Returns the syncs that a writer must wait for, so that it cannot outrun the disk.
+    pub(crate) fn pending_write_back(&self) -> BTreeSet<SyncId> {
+        let Some(last) = self.disk.last_write_back else { return BTreeSet::new() };
+        self.disk.syncs.range(..=last).map(|(number, _)| *number).collect()
     }
 
     /// Begins the syncs that make a file and its name durable, or all names if it is a folder.
@@ -104,7 +124,7 @@ impl Store {
 
     /// Begins the syncs that make everything durable, and returns them with those that are already under way.
     pub(crate) fn sync_all(&mut self) -> Vec<SyncId> {
-        self.disk.records_since_write_back = 0;
+        self.disk.written_back_count = self.disk.change_count;
         while let Some(volume) = self.disk.unsynced.keys().next() {
             self.disk.begin_sync(*volume, "all files".into());
         }

@@ -212,6 +212,47 @@ fn an_overwrite_may_survive_without_the_growth_before_it() {
 }
 
 #[test]
+fn an_overwrite_of_the_last_sector_brings_no_length_that_the_file_never_had() {
+    let work = |computer: &mut Computer| {
+        computer.resize("first", 2_000);
+        computer.write("first", 599, &[1]);
+    };
+    let expected = ["600x9", "599x9 1x1", "600x9 1400x0", "599x9 1x1 1400x0"]
+        .map(|runs| format!("first: {runs}"));
+    assert_leaves(work, &expected.each_ref().map(String::as_str));
+}
+
+/// RocksDB sets far more space aside than a file needs, and returns it in this way.
+#[test]
+fn a_truncation_to_the_same_length_frees_the_space_beyond_it() {
+    let mut computer = Computer::new(0);
+    let file = computer.open("first");
+    computer.store.reserve(file, 0..CAPACITY_BYTES).unwrap();
+    computer.resize("first", 600);
+    assert_eq!(computer.store.free_bytes(), CAPACITY_BYTES - 1_024);
+}
+
+#[test]
+fn traces_show_only_the_end_of_a_deep_path() {
+    let mut store = Computer::new(0).store;
+    let mut folder = FileId::ROOT;
+    for _ in 0..100 {
+        folder = store.create(folder, b"a", Kind::Folder, 0o755).unwrap();
+    }
+    assert_eq!(*store.subject(folder), format!("...{}", "/a".repeat(SHOWN_NAMES)));
+}
+
+#[test]
+fn truncations_that_pile_up_count_for_the_limit_of_changes() {
+    let mut computer = Computer::new(0);
+    for sector in 1..100 {
+        computer.resize("first", sector * SECTOR_BYTES + 1);
+        computer.resize("first", sector * SECTOR_BYTES);
+    }
+    assert!(computer.store.change_count() > 1_000);
+}
+
+#[test]
 fn a_prefix_of_the_changes_of_names_survives_and_a_renamed_file_may_be_empty() {
     let work = |computer: &mut Computer| {
         computer.write("new", 0, &[1]);
@@ -297,11 +338,16 @@ fn a_file_outlasts_the_first_folder_in_which_it_was_created() {
 #[test]
 fn much_unsynced_data_is_written_back() {
     let mut computer = Computer::new(0);
-    for _ in 0..syncs::WRITE_BACK_RECORDS {
+    for _ in 0..syncs::WRITE_BACK_CHANGES {
+        assert!(computer.store.pending_write_back().is_empty());
         computer.write("first", 0, &[1]);
     }
-    computer.settle();
-    assert!(computer.unsynced.is_empty());
+    let Some(DiskChange::Sync(_, ticket)) = computer.store.take_changes().pop() else {
+        panic!("no sync has begun");
+    };
+    assert_eq!(computer.store.pending_write_back(), [ticket.number].into());
+    computer.store.end_sync(ticket.number, None);
+    assert!(computer.store.pending_write_back().is_empty());
 }
 
 #[test]
