@@ -3,16 +3,33 @@
 use crate::support::probe;
 use interregnum_linux::prelude::*;
 use interregnum_sim::scenario::{SeamSide, SeamTrigger};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-const SEEDS: std::ops::Range<u64> = 0..2;
+/// The seeds with which nothing may be lost.
+const SEEDS: Range<u64> = 0..2;
+/// A power failure may keep everything, so the search for a loss goes on for this many seeds.
+const MAX_SEEDS: u64 = 20;
 const DOWNTIME: Span = Span::millis(10);
+
+fn loses(word: &'static str, counter: Program, faults: impl IntoIterator<Item = Fault>) -> bool {
+    loses_with(SEEDS, word, counter, faults)
+}
+
+fn can_lose(word: &'static str, way: &str, faults: &[Fault]) -> bool {
+    (0..MAX_SEEDS).any(|seed| loses_with(seed..seed + 1, word, counter(way), faults.to_vec()))
+}
 
 /// Returns true if any life of the counter finds less than the latest number that was printed after `word`.
 ///
 /// A loss does not fail the simulation, because its investigation would take many runs.
-fn loses(word: &'static str, counter: Program, faults: impl IntoIterator<Item = Fault>) -> bool {
+fn loses_with(
+    seeds: Range<u64>,
+    word: &'static str,
+    counter: Program,
+    faults: impl IntoIterator<Item = Fault>,
+) -> bool {
     let has_lost = Arc::new(AtomicBool::new(false));
     let shared = Arc::clone(&has_lost);
     Process::nodes(1, counter)
@@ -29,7 +46,7 @@ fn loses(word: &'static str, counter: Program, faults: impl IntoIterator<Item = 
             shared.fetch_or(number < *promised, Ordering::Relaxed);
             Some(true)
         })
-        .assert_holds(SEEDS);
+        .assert_holds(seeds);
     has_lost.load(Ordering::Relaxed)
 }
 
@@ -68,14 +85,14 @@ fn a_power_failure_keeps_what_is_synced() {
 #[test]
 fn a_power_failure_can_lose_what_is_not_synced() {
     for way in ["append", "append-range", "append-other-file", "map", "rename-unsynced"] {
-        assert!(loses("synced", counter(way), twice(Fault::power_loss)), "{way}");
+        assert!(can_lose("synced", way, &twice(Fault::power_loss)), "{way}");
     }
 }
 
 #[test]
 fn the_power_can_fail_between_a_write_and_its_sync() {
     let fault = at_seam(Fault::power_loss(Target::All), "sync");
-    assert!(loses("wrote", counter("append-fsync"), [fault.clone()]));
+    assert!(can_lose("wrote", "append-fsync", std::slice::from_ref(&fault)));
     assert!(!loses("synced", counter("append-fsync"), [fault]));
 }
 
