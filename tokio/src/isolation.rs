@@ -7,7 +7,7 @@ use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, log_records, logs, panics, world};
 use interregnum_core::Life;
-use interregnum_linux::{Computers, Message, PrintedRun};
+use interregnum_linux::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +17,6 @@ use std::{env, panic, thread};
 
 /// That of a main thread. Futures are large without optimisation.
 const STACK_BYTES: usize = 8 << 20;
-const DEFAULT_STEP_SECONDS: u64 = 30;
 
 #[derive(Debug)]
 pub(crate) struct Linux {
@@ -72,11 +71,6 @@ impl Linux {
             "The test `{test}` was running seed {seed:#x}. To repeat it:\n{variables} cargo test {test}\n"
         )
     }
-}
-
-fn step_seconds() -> u64 {
-    let chosen = env::var("INTERREGNUM_STEP_SECONDS").ok().and_then(|text| text.parse().ok());
-    chosen.unwrap_or(DEFAULT_STEP_SECONDS)
 }
 
 /// Returns a function to call once a second. It ends the process if a step takes too long, because nothing else stops a thread.
