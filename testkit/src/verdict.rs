@@ -7,7 +7,7 @@ use crate::failures::{Failures, known_as};
 use crate::requests::Requests;
 use interregnum_core::Machine;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, parse_seed};
-use interregnum_sim::check::common::REPEATABLE;
+use interregnum_sim::check::common::{PROGRAMS_RUN, REPEATABLE};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::run::monitor::NoMonitor;
@@ -415,6 +415,16 @@ impl Test<'_> {
             let is_new = known_as(self.known.as_deref().unwrap_or_default(), outcome).is_empty();
             outcome.violation.is_some() && !is_dropped && is_new
         })?;
+        if let Some(outcome) = &caught
+            && let Some(violation) = &outcome.violation
+            && violation.invariant == PROGRAMS_RUN.id
+            && outcome.was_never_ready()
+        {
+            return Err(format!(
+                "with the planted bug `{bug}`, a program never becomes ready, so the bug does not count as caught: {}",
+                violation.what
+            ));
+        }
         match caught {
             Some(Outcome { seed, faults, violation, .. }) => {
                 let property = violation.map(|it| it.invariant).unwrap_or_default();

@@ -28,7 +28,7 @@ use time::Time;
 
 /// The user and the group of all programs and their files. Some servers refuse to run as root.
 const USER: u32 = 1000;
-const USER_NAME: &str = "node";
+pub(crate) const USER_NAME: &str = "node";
 /// The memory that programs are told about. Some size their heaps and caches by it.
 const MEMORY_BYTES: u64 = 2 << 30;
 /// The default of `RLIMIT_NOFILE`. Some programs allocate, or call `close`, for each possible descriptor.

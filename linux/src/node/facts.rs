@@ -4,7 +4,7 @@
 
 use super::lines::{Line, escaped};
 use crate::kernel::files::{Record, Ticket};
-use interregnum_core::{DiskImage, Fingerprint, SlotContent, StableHash};
+use interregnum_core::{DiskImage, Fingerprint, FingerprintHasher, SlotContent, StableHash};
 use std::fmt::{self, Debug};
 
 /// The most characters of a line in traces and messages. Logs and properties get all of it.
@@ -18,11 +18,22 @@ pub struct Fact(pub(super) Action);
 #[derive(Clone, StableHash)]
 pub(super) enum Action {
     Printed(Line),
+    /// Further bytes of a line that has no end yet. The log gets them if a crash or the end of the run comes first.
+    Unfinished(Bytes),
     /// The digest of all system calls so far. It is only for the fingerprint of the run.
     Called(Fingerprint),
-    /// An end that the test allows, or a signal that asks for one.
+    /// An end that the test allows, also that of a child, or a signal that asks for one.
     Stops(String),
     Failed(String),
+}
+
+#[derive(Clone)]
+pub(super) struct Bytes(pub(super) Vec<u8>);
+
+impl StableHash for Bytes {
+    fn fold(&self, into: &mut FingerprintHasher) {
+        into.add_bytes(&self.0);
+    }
 }
 
 /// Reports tell a fact that begins with "program" in its own words, and leave out an empty one.
@@ -32,7 +43,7 @@ impl Debug for Fact {
             Action::Printed(line) => {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
-            Action::Called(_) => Ok(()),
+            Action::Unfinished(_) | Action::Called(_) => Ok(()),
             Action::Stops(what) | Action::Failed(what) => write!(f, "program {what}"),
         }
     }

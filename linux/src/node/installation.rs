@@ -4,8 +4,8 @@ use super::location::Location;
 use super::program::{FirstFile, Occasion, Program, path_in_node};
 use super::template::host_name;
 use crate::Hosts;
-use crate::kernel::Launch;
 use crate::kernel::files::{HOME, Layout};
+use crate::kernel::{Launch, USER_NAME};
 use interregnum_core::{Life, NodeId, NodeSet};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -70,7 +70,9 @@ impl Installation {
         let mut path = path_in_node(&program.name);
         if !program.files.contains_key(&path) {
             let location = Location::find(&program.name)?;
-            program.mounts.extend(location.mount);
+            let describe =
+                |error| format!("the files of `{}` cannot be read: {error}", location.path);
+            program.mounts.extend(location.mounts().map_err(describe)?);
             path = location.path;
         }
         self.0.push(Arc::new(Version { occasion, program, path }));
@@ -109,7 +111,7 @@ impl Version {
         let mut variables = BTreeMap::from([
             ("PATH", self.search_path()),
             ("HOME", HOME.to_owned()),
-            ("USER", "node".to_owned()),
+            ("USER", USER_NAME.to_owned()),
             ("HOSTNAME", host_name.clone()),
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),

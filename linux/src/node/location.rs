@@ -1,20 +1,24 @@
 //! Finds the binary of a program, and chooses the path at which its node sees it.
 
 use crate::kernel::files::HOME;
-use std::env;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::{env, io};
 
 const SYSTEM_FOLDERS: [&str; 4] = ["/usr", "/bin", "/sbin", "/opt"];
 /// The place of a program whose real path could differ from one checkout to the next.
 const PROGRAM_FOLDER: &str = "/program";
+/// The names beside `bin` that belong to an installation, besides those that begin with `lib`. The folder above `bin` may be a
+/// user's home, whose other content must not reach a run.
+const INSTALLED_NAMES: [&str; 9] =
+    ["bin", "conf", "etc", "include", "pyvenv.cfg", "release", "sbin", "share", "ssl"];
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Location {
     /// The path of the program in the node.
     pub(super) path: String,
-    /// A path in the node, and the real file or folder that must be there.
-    pub(super) mount: Option<(String, PathBuf)>,
+    /// A path in the node, and the real binary or the folder of an installation that belongs there.
+    mount: Option<(String, PathBuf)>,
 }
 
 impl Location {
@@ -45,9 +49,34 @@ impl Location {
         Ok(location)
     }
 
+    /// Returns the real files and folders that the program needs, each after its path in the node.
+    pub(super) fn mounts(&self) -> io::Result<Vec<(String, PathBuf)>> {
+        let Some((seen, real)) = &self.mount else { return Ok(Vec::new()) };
+        if !real.is_dir() {
+            return Ok(vec![(seen.clone(), real.clone())]);
+        }
+        let mut mounts = Vec::new();
+        for entry in real.read_dir()? {
+            let name = entry?.file_name();
+            let Some(name) = name.to_str() else { continue };
+            let part = real.join(name);
+            let is_library = name.starts_with("lib") && part.is_dir();
+            if is_library || (INSTALLED_NAMES.contains(&name) && part.exists()) {
+                mounts.push((format!("{seen}/{name}"), part.canonicalize()?));
+            }
+        }
+        // The program may be a link to a place that the node cannot see.
+        let (_, name) = self.path.rsplit_once('/').unwrap_or_default();
+        let binary = real.join("bin").join(name).canonicalize()?;
+        if !is_of_system(&binary) && !mounts.iter().any(|(_, part)| binary.starts_with(part)) {
+            mounts.push((self.path.clone(), binary));
+        }
+        Ok(mounts)
+    }
+
     /// A movable program gets a path that does not depend on its real one.
     fn choose(real: &Path, is_movable: bool) -> Option<Self> {
-        if !is_movable && SYSTEM_FOLDERS.iter().any(|folder| real.starts_with(folder)) {
+        if !is_movable && is_of_system(real) {
             return Some(Self { path: real.to_str()?.to_owned(), mount: None });
         }
         let name = real.file_name()?.to_str()?;
@@ -69,6 +98,10 @@ fn search(name: &Path) -> Option<PathBuf> {
     let mut folders = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
     folders.extend(["/usr/sbin", "/sbin"].map(PathBuf::from));
     folders.into_iter().map(|folder| folder.join(name)).find(|path| is_executable(path))
+}
+
+fn is_of_system(path: &Path) -> bool {
+    SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
 fn is_executable(path: &Path) -> bool {

@@ -1,13 +1,14 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
 use super::evidence::CALLS;
-use super::facts::{Action, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
+use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
 use super::installation::{Config, Version};
 use super::lines::{Line, OpenLine};
 use super::run::{with_history, with_run};
 use super::supervisor::log;
 use crate::kernel::files::{DiskChange, Files};
 use crate::kernel::{Ending, Kernel, Output};
+use crate::message::LOST_CHILD;
 use crate::{Computers, Hosts, Message, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
@@ -25,6 +26,9 @@ const GRACE: Span = Span::secs(10);
 const RESTART_DELAY: Span = Span::secs(1);
 /// The shortest time for which a program stays down after `SIGTERM`.
 const MIN_DOWN_TIME: Span = Span::millis(1);
+/// The statuses of a program that obeys `SIGTERM`. Some servers use 1, and shells and Java 143. Others, such as the 101 of a
+/// panic in Rust or the 2 of one in Go, mean that the stop has failed.
+const OBEDIENT_STATUSES: [u8; 3] = [0, 1, 143];
 
 /// One life of a node that runs a real [`Program`](super::Program).
 pub struct Process {
@@ -175,10 +179,10 @@ fn start_kernel(
     // This also gives the nodes their present addresses.
     net.foresee_faults(&preview);
     let mut launch = version.launch(&net.hosts, seed).expect("the configuration was checked");
-    let layout = version.layout(&net.hosts).expect("the configuration was checked");
+    let mut layout = version.layout(&net.hosts).expect("the configuration was checked");
     let host = launch.host_name.clone();
     with_run(|run| {
-        run.begin_life(node, &host, life, &layout);
+        run.begin_life(node, &host, life, &mut layout);
         launch.lists_calls = run.evidence.as_ref().is_some_and(|evidence| evidence.lists_calls);
     });
     log(
@@ -244,6 +248,7 @@ impl Process {
         if let Phase::Stopping(kill_at) = self.phase
             && cx.now() >= kill_at
         {
+            self.close_line(cx);
             cx.fact(Fact(Action::Stops(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
             self.restart_after(MIN_DOWN_TIME, cx);
         }
@@ -254,10 +259,11 @@ impl Process {
             return Some(MAX_START_TIME - self.elapsed);
         }
         let pattern = self.version.program.ready.as_ref()?;
-        self.fail(
-            format!("is not ready after {MAX_START_TIME}, because no line has `{pattern}`"),
-            cx,
+        let what = format!(
+            "is not ready after {MAX_START_TIME}, because no line has `{pattern}` (its output is no \
+             terminal, so lines may wait in a buffer; `python3 -u` or `stdbuf -oL` prevents that)"
         );
+        self.fail(what, cx);
         None
     }
 
@@ -276,6 +282,13 @@ impl Process {
                 for line in self.open_line.append(&bytes) {
                     self.on_line(&line, cx);
                 }
+                let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+                if !rest.is_empty() {
+                    cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
+                }
+            }
+            Output::Note(text) if text.starts_with(LOST_CHILD) => {
+                cx.fact(Fact(Action::Stops(text)))
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
             Output::Call(text) => with_run(|run| {
@@ -334,9 +347,11 @@ impl Process {
             },
         };
         let program = &self.version.program;
-        // Servers differ in the status with which they obey.
-        let has_obeyed = matches!(self.phase, Phase::Stopping(_))
-            && matches!(ending, Ending::Exited(_) | Ending::Killed(libc::SIGTERM));
+        let is_obedient = match ending {
+            Ending::Exited(status) => OBEDIENT_STATUSES.contains(&status),
+            Ending::Killed(signal) => signal == libc::SIGTERM,
+        };
+        let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
         if !has_obeyed && !has_finished && !program.is_restarted {
             return self.fail(what, cx);

@@ -18,7 +18,8 @@ use std::sync::Arc;
 /// | `{address of db-0}` | that of another node; this works for all four |
 /// | `{each db ,:{host}:2380}` | the text after the first `:` for each node of the kind `db`, joined by the text before it |
 ///
-/// All other braces stay as they are, as in JSON or in `${name}`. A near miss such as `{adress}` is an error.
+/// A near miss such as `{adress}` or `{member}` is an error. Other braces stay, as in JSON or in `${name}`. [`Self::raw_arg`],
+/// [`Self::raw_env`] and [`Self::raw_file`] keep all braces as text.
 ///
 /// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, and the variables of [`Self::env`].
 /// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
@@ -78,7 +79,8 @@ impl Program {
     /// path of a script that [`Self::file`] adds. The test panics at once if the program is missing.
     ///
     /// A program under `/usr`, `/bin`, `/sbin` or `/opt` keeps its path. So does one in another folder named `bin`, and the node
-    /// can read the folder above that. All others, and those in the test's own project, are in `/program`.
+    /// can read these parts of the folder above that: `bin`, `sbin`, `lib*`, `share`, `conf`, `etc`, `include`, `ssl`, `pyvenv.cfg` and
+    /// `release`. All others, and those in the test's own project, are in `/program`.
     pub fn new(name: impl Into<PathBuf>) -> Self {
         Self {
             name: name.into(),
@@ -100,10 +102,27 @@ impl Program {
     /// # Panics
     /// If it has a zero byte, or a mistake in a placeholder.
     #[track_caller]
-    pub fn arg(mut self, argument: impl AsRef<str>) -> Self {
+    pub fn arg(self, argument: impl AsRef<str>) -> Self {
         let argument = argument.as_ref();
-        assert!(!argument.contains('\0'), "the argument {argument:?} contains a zero byte");
-        self.arguments.push(parse(&format!("the argument `{argument}`"), argument));
+        self.with_argument(
+            argument,
+            parse(&format!("the argument `{argument}`"), argument, "raw_arg"),
+        )
+    }
+
+    /// Like [`Self::arg`], for a text without placeholders. All its braces stay.
+    ///
+    /// # Panics
+    /// If it has a zero byte.
+    #[track_caller]
+    pub fn raw_arg(self, argument: impl AsRef<str>) -> Self {
+        self.with_argument(argument.as_ref(), Template::raw(argument.as_ref()))
+    }
+
+    #[track_caller]
+    fn with_argument(mut self, text: &str, template: Template) -> Self {
+        assert!(!text.contains('\0'), "the argument {text:?} contains a zero byte");
+        self.arguments.push(template);
         self
     }
 
@@ -121,14 +140,28 @@ impl Program {
     /// # Panics
     /// If the name has a `=`, or for the reasons of [`Self::arg`].
     #[track_caller]
-    pub fn env(mut self, name: &str, value: impl AsRef<str>) -> Self {
+    pub fn env(self, name: &str, value: impl AsRef<str>) -> Self {
         let value = value.as_ref();
+        self.with_variable(name, value, parse(&format!("the variable `{name}`"), value, "raw_env"))
+    }
+
+    /// Like [`Self::env`], for a value without placeholders. All its braces stay.
+    ///
+    /// # Panics
+    /// If the name has a `=`, or the value a zero byte.
+    #[track_caller]
+    pub fn raw_env(self, name: &str, value: impl AsRef<str>) -> Self {
+        self.with_variable(name, value.as_ref(), Template::raw(value.as_ref()))
+    }
+
+    #[track_caller]
+    fn with_variable(mut self, name: &str, value: &str, template: Template) -> Self {
         assert!(
             !name.is_empty() && !name.contains(['=', '\0']),
             "{name:?} is no name of a variable"
         );
         assert!(!value.contains('\0'), "the variable `{name}` contains a zero byte");
-        self.environment.insert(name.to_owned(), parse(&format!("the variable `{name}`"), value));
+        self.environment.insert(name.to_owned(), template);
         self
     }
 
@@ -136,7 +169,7 @@ impl Program {
     /// in `/home/node`, and a text that begins with `#!` is executable.
     #[track_caller]
     pub fn file(mut self, path: &str, text: impl AsRef<str>) -> Self {
-        let text = parse(&format!("the file `{path}`"), text.as_ref());
+        let text = parse(&format!("the file `{path}`"), text.as_ref(), "raw_file");
         self.files.insert(path_in_node(Path::new(path)), FirstFile::Text(text));
         self
     }
@@ -166,6 +199,9 @@ impl Program {
 
     /// Says that a node is ready when it prints a line in which this regular expression is found. Clients begin when all nodes
     /// have been ready, and the times of all faults count from then. A node that is not ready after 60 s fails the run.
+    ///
+    /// Only the first start must lead to that line. To require it after the faults, use `eventually` with
+    /// [`Process::is_ready`](super::Process::is_ready).
     #[track_caller]
     pub fn ready_when_prints(self, pattern: &str) -> Self {
         Self { ready: Some(compile(pattern)), ..self }
@@ -191,7 +227,8 @@ impl Program {
     }
 
     /// Runs another program from this life of the node on, with the same disk. The first life is 1, and each restart begins
-    /// the next one, whatever its cause. `program` inherits nothing, so it needs its own arguments, files and patterns.
+    /// the next one, whatever its cause. The first files of earlier lives stay, unless `program` has others at their paths.
+    /// It inherits nothing else, so it needs its own arguments, mounts and patterns.
     ///
     /// # Panics
     /// If `life` is below 2.
@@ -229,10 +266,10 @@ impl<F: Fn(u8) -> Program> ProgramOfEachNode for F {
 }
 
 #[track_caller]
-fn parse(place: &str, text: &str) -> Template {
+fn parse(place: &str, text: &str, raw_method: &str) -> Template {
     match Template::parse(text) {
         Ok(template) => template,
-        Err(mistake) => panic!("in {place}, {mistake}"),
+        Err(mistake) => panic!("in {place}, {mistake} (`{raw_method}` keeps all braces as text)"),
     }
 }
 

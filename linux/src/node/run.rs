@@ -4,10 +4,11 @@ use super::evidence::Evidence;
 use super::facts::MAX_SHOWN_CHARS;
 use super::lines::{Line, escaped, timestamp};
 use crate::kernel::files::Layout;
-use interregnum_core::{Life, NodeId};
+use interregnum_core::{Life, NodeId, Span};
 use interregnum_sim::run::traced::LAST_LINES;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
 
 /// The most output of one node in a run.
 const MAX_MEBIBYTES: usize = 32;
@@ -33,6 +34,8 @@ pub(super) struct History {
     pub(super) is_awaited: bool,
     /// The number and the layout of the latest life.
     pub(super) latest_life: (Life, Layout),
+    /// The bytes of a line without an end, and the time of the latest ones.
+    pub(super) unfinished_line: Option<(Span, Vec<u8>)>,
     printed_bytes: usize,
     line_count: usize,
     last_lines: VecDeque<Line>,
@@ -47,17 +50,29 @@ pub(super) fn with_history<T>(node: NodeId, work: impl FnOnce(&mut History) -> T
 }
 
 impl Run {
-    pub(super) fn begin_life(&mut self, node: NodeId, host: &str, life: Life, layout: &Layout) {
+    /// Also adds the first files of earlier lives to `layout`. The disk has only the changes of those files.
+    pub(super) fn begin_life(&mut self, node: NodeId, host: &str, life: Life, layout: &mut Layout) {
         let history = self.nodes.entry(node).or_insert_with(|| History {
             host: host.to_owned(),
             is_awaited: true,
             latest_life: (life, Layout::default()),
+            unfinished_line: None,
             printed_bytes: 0,
             line_count: 0,
             last_lines: VecDeque::new(),
         });
+        let mut inherited = std::mem::take(&mut history.latest_life.1.first_files);
+        inherited.retain(|(path, _)| !is_replaced(Path::new(path), layout));
+        layout.first_files.extend(inherited);
         history.latest_life = (life, layout.clone());
     }
+}
+
+/// Returns true if a layout leaves no room for an earlier file at this path.
+fn is_replaced(earlier: &Path, layout: &Layout) -> bool {
+    let files = layout.first_files.iter().map(|(path, _)| Path::new(path));
+    let mounts = layout.mounts.iter().map(|(path, _)| Path::new(path));
+    files.chain(mounts).any(|path| path.starts_with(earlier) || earlier.starts_with(path))
 }
 
 impl History {
@@ -75,6 +90,7 @@ impl History {
     }
 
     pub(super) fn remember(&mut self, line: Line) {
+        self.unfinished_line = None;
         if self.last_lines.len() == SHOWN_LINES {
             self.last_lines.pop_front();
         }

@@ -7,7 +7,7 @@ use super::lines::Line;
 use super::machine::Process;
 use super::program::ProgramOfEachNode;
 use super::run::with_run;
-use super::supervisor::Supervisor;
+use super::supervisor::{Supervisor, log_unfinished_line};
 use crate::kernel::files::Files;
 use crate::{Computers, Message, PrintedRun};
 use interregnum_core::{Contains, DiskImage, Life, Machine, Mixed, NodeId};
@@ -219,6 +219,9 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
     }
 
     fn end_run(&self, disks: &[(NodeId, DiskImage<M::Record>)]) {
+        for node in with_run(|run| Vec::from_iter(run.nodes.keys().copied())) {
+            log_unfinished_line(node);
+        }
         with_run(|run| {
             let Some(evidence) = &mut run.evidence else { return };
             evidence.end_run();

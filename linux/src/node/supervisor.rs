@@ -7,14 +7,9 @@ use super::run::{with_history, with_run};
 use super::simulation::RunsPrograms;
 use crate::PrintedRun;
 use interregnum_core::{NodeId, Span};
-use interregnum_sim::check::{Check, Property, PropertyCounts, Report, View};
+use interregnum_sim::check::common::PROGRAMS_RUN;
+use interregnum_sim::check::{Check, PropertyCounts, Report, View};
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
-
-static PROGRAMS_RUN: Property = Property::invariant(
-    "programs run",
-    "each program becomes ready, and does not end",
-    "`restarted` and `may_finish` allow a program to end",
-);
 
 pub(super) struct Supervisor(PropertyCounts);
 
@@ -36,8 +31,10 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         let now = view.now();
         let log = |text: &str| log(node, Span::nanos(now.0), text);
         match *event {
-            Event::Crashed { why: CrashCause::Power, .. } => log("--- loses power"),
-            Event::Crashed { .. } => log("--- crashes"),
+            Event::Crashed { why, .. } => {
+                log_unfinished_line(node);
+                log(if why == CrashCause::Power { "--- loses power" } else { "--- crashes" });
+            }
             Event::Paused { .. } => log("--- is paused"),
             Event::Resumed { .. } => log("--- resumes"),
             Event::Fact { fact, .. } => {
@@ -49,6 +46,11 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         log(line.text());
                         with_history(node, |history| history.remember(line.clone()));
                     }
+                    Action::Unfinished(bytes) => with_history(node, |history| {
+                        let (at, line) = history.unfinished_line.get_or_insert_default();
+                        *at = Span::nanos(now.0);
+                        line.extend(&bytes.0);
+                    }),
                     Action::Stops(what) => log(&format!("--- {what}")),
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));
@@ -65,6 +67,14 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
 
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.0.clone()]
+    }
+}
+
+/// Logs the line that a program has begun and cannot end any more.
+pub(super) fn log_unfinished_line(node: NodeId) {
+    let unfinished = with_run(|run| run.nodes.get_mut(&node)?.unfinished_line.take());
+    if let Some((at, bytes)) = unfinished {
+        log(node, at, &String::from_utf8_lossy(&bytes));
     }
 }
 

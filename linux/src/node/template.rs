@@ -11,7 +11,6 @@ const FIELDS: [(&str, Field); 4] = [
     ("number", Field::Number),
 ];
 const EACH_FORM: &str = "`{each KIND SEPARATOR:TEXT}`";
-const RAW_HINT: &str = "A file that must keep such braces needs `raw_file`";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Template(Vec<Part>);
@@ -40,6 +39,11 @@ enum Field {
 impl Template {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         Self::parse_within(text, false)
+    }
+
+    /// Returns a text in which nothing is a placeholder.
+    pub(super) fn raw(text: &str) -> Self {
+        Self(vec![Part::Text(text.to_owned())])
     }
 
     fn parse_within(mut rest: &str, is_in_each: bool) -> Result<Self, String> {
@@ -144,7 +148,7 @@ fn placeholder(text: &str, is_in_each: bool) -> Result<Option<(Part, &str)>, Str
         return parse_each(rest).map(Some);
     }
     if nearest_name(word, ["each"]).is_some() {
-        return Err(format!("`{{{word} …}}` is no placeholder; did you mean `each`? {RAW_HINT}"));
+        return Err(format!("`{{{word} …}}` is no placeholder; did you mean `each`?"));
     }
     Ok(None)
 }
@@ -159,9 +163,7 @@ fn field_named(word: &str) -> Result<Option<Field>, String> {
         return Ok(Some(*field));
     }
     match nearest_name(word, FIELDS.map(|(name, _)| name)) {
-        Some(name) => {
-            Err(format!("`{{{word}}}` is no placeholder; did you mean `{{{name}}}`? {RAW_HINT}"))
-        }
+        Some(name) => Err(format!("`{{{word}}}` is no placeholder; did you mean `{{{name}}}`?")),
         None => Ok(None),
     }
 }

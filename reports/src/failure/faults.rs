@@ -24,6 +24,11 @@ pub(super) fn of_file(
         .find(|it| it.kind == HighlightKind::Calm && it.at_ns <= failed_at);
     let described = begun.iter().filter(|fault| fault.at_ns <= failed_at).map(describe);
     let mut lines = last_lines(described.collect(), MAX_FAULTS, "earlier fault");
+    let ready_at = outcome.start_of_faults();
+    if !lines.is_empty() && ready_at > Span::ZERO {
+        let text = "all programs are ready; the times in a scenario count from here";
+        lines.insert(0, format!("at {ready_at}: {text}"));
+    }
     if !scenario.members().changes.is_empty() {
         lines.insert(0, format!("at the start, the members are {}", scenario.founders()));
     }

@@ -20,6 +20,13 @@ pub static REPEATABLE: Property = Property::invariant(
      that the run does not seed, as `fastrand` takes its seed from the thread's id; and a real clock",
 );
 
+/// The property that real programs start, and go on running.
+pub static PROGRAMS_RUN: Property = Property::invariant(
+    "programs run",
+    "each program becomes ready after its first start, and does not end",
+    "`restarted` and `may_finish` allow a program to end; `eventually` with `Process::is_ready` requires readiness after a restart",
+);
+
 /// Returns all common properties.
 #[must_use]
 pub fn common_properties() -> [Property; 2] {

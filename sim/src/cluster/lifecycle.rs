@@ -180,6 +180,7 @@ impl<M: Machine> Cluster<M> {
         }
         let process = &mut self.processes[process_index];
         process.is_up = false;
+        process.is_asked_to_stop = false;
         process.machine = None;
         process.effect_handling = EffectHandling::Discard;
         process.backlog.clear();
@@ -363,6 +364,10 @@ impl<M: Machine> Cluster<M> {
         self.processes[process_index].faults_keeping_down.clear();
         while let Some(&fault) = self.processes[process_index].faults_keeping_paused.front() {
             self.resume(process_index, fault, driver);
+        }
+        // A correct server may take longer to stop than the calm phase allows for service.
+        if self.processes[process_index].is_asked_to_stop {
+            self.crash(process_index, CrashCause::Crash, driver);
         }
         self.restart_after_repair(process_index, driver);
     }

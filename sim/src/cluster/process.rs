@@ -26,6 +26,8 @@ pub(crate) struct Process<M: Machine> {
     /// The faults that keep the process down, and those that keep it paused.
     pub(super) faults_keeping_down: BTreeSet<u32>,
     pub(super) faults_keeping_paused: VecDeque<u32>,
+    /// True if a fault has sent `SIGTERM` to the present life.
+    pub(super) is_asked_to_stop: bool,
     /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
     pub(super) remaining_effects: VecDeque<Effect<M>>,
     /// The inputs that arrived during the pause.
@@ -53,6 +55,7 @@ impl<M: Machine> Process<M> {
             should_run: runs_from_start,
             faults_keeping_down: BTreeSet::new(),
             faults_keeping_paused: VecDeque::new(),
+            is_asked_to_stop: false,
             remaining_effects: VecDeque::new(),
             backlog: VecDeque::new(),
             timers: Vec::new(),

@@ -36,6 +36,7 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         process.faults_keeping_down.insert(fault);
+        process.is_asked_to_stop = true;
         let input = Input::Message { from: process.id, message };
         let delivery = Delivery::for_life(process.life, input, TraceMark(None));
         self.schedule_delivery(process_index, delivery, Span::ZERO, driver);

@@ -173,7 +173,8 @@ impl<S: System> Run<'_, S> {
 
     fn periods(&self) -> Periods {
         let first_fault = self.fault_states.iter().filter_map(|state| state.began_at).min();
-        let longest_start = self.system.calm_bound(self.setup).as_nanos();
+        let starts_at = self.plan.starts_at.unwrap_or(TrueTime::ZERO);
+        let longest_start = starts_at.after(self.system.calm_bound(self.setup)).0;
         let end_ns = self.timeline.time().0;
         Periods {
             latest_start_ns: first_fault.map_or(longest_start, |at| at.0.min(longest_start)),

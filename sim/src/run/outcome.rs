@@ -206,9 +206,16 @@ impl Outcome {
     pub(crate) const MS_UNTIL_READY: &str = "ms_until_ready";
     pub(crate) const NEVER_READY: &str = "never_ready";
 
-    /// Returns the time from which the times in the scenario count.
-    pub(crate) fn start_of_faults(&self) -> Span {
+    /// Returns the time from which the times in the scenario count. It is zero without real programs.
+    #[must_use]
+    pub fn start_of_faults(&self) -> Span {
         Span::millis(self.counts.get(Self::MS_UNTIL_READY).copied().unwrap_or(0))
+    }
+
+    /// Returns true if the run has ended before all its real programs were ready.
+    #[must_use]
+    pub fn was_never_ready(&self) -> bool {
+        self.counts.contains_key(Self::NEVER_READY)
     }
 
     /// Returns the time at which the calm phase began, or the end of the run if there was none.

@@ -71,6 +71,7 @@ fn a_lost_write_is_explained_with_the_lines_of_the_server() {
     let message = panic_of(|| test.assert_holds(0..8));
     let parts = [
         "linearizable",
+        "all programs are ready; the times in a scenario count from here",
         "SIGTERM on n2, for 10ms",
         "loses power",
         "prints `serves the value",
@@ -122,7 +123,7 @@ fn programs_change_the_defaults_whatever_the_order_of_calls() {
         Vec::from_iter((0..10).map(|seed| to_formatted_json(&test.explicit(seed).unwrap())))
     };
     assert_eq!(plans([0, 1, 2, 3]), plans([3, 2, 1, 0]));
-    assert_contains(&plans([1, 3, 0, 2]).concat(), &["\"20s\"", "tcp-reset", "sigterm"]);
+    assert_contains(&plans([1, 3, 0, 2]).concat(), &["\"20s\"", "tcp-reset", "signal-term"]);
     let alone = prepared(clients());
     for seed in 0..10 {
         let plan = alone.explicit(seed).unwrap();

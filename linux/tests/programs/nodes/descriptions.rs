@@ -9,6 +9,8 @@ fn a_program_gets_its_arguments_its_files_and_a_fixed_environment() {
     let program = probe("node_describes_itself")
         .args(["{host} at {address}", "conf/db.json", "/tmp/raw", "/data/shared"])
         .env("PEERS", "{each node ,:{number}={host}}")
+        .raw_arg("{host} {member}")
+        .raw_env("RAW", "{index}")
         .env("TZ", "CET")
         .file("./conf/db.json", r#"{"id": {index}, "home": "${HOME}"}"#)
         .raw_file("/tmp/raw", "{host}")
@@ -22,12 +24,14 @@ fn a_program_gets_its_arguments_its_files_and_a_fixed_environment() {
         "LANG=C.UTF-8",
         "PATH=/program:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
         "PEERS=1=node-0",
+        "RAW={index}",
         "TZ=CET",
         "USER=node",
         "node-0 at 10.0.0.1",
         r#"{"id": 0, "home": "${HOME}"}"#,
         "{host}",
         "a real file",
+        "{host} {member}",
     ];
     assert_eq!(output_of(program, 0), expected);
 }
@@ -41,19 +45,27 @@ fn a_first_file_or_a_program_in_the_path_can_be_the_program() {
 }
 
 #[test]
-fn a_program_in_a_folder_named_bin_finds_the_files_beside_that() {
+fn a_program_in_a_folder_named_bin_finds_only_its_installation_beside_that() {
     let prefix = tempfile::tempdir().unwrap();
     let path = prefix.path().join("bin/server");
     std::fs::create_dir(prefix.path().join("bin")).unwrap();
     std::fs::hard_link(env!("CARGO_BIN_EXE_probe"), &path)
         .or_else(|_| std::fs::copy(env!("CARGO_BIN_EXE_probe"), &path).map(drop))
         .unwrap();
-    let library = prefix.path().join("library");
+    std::fs::create_dir(prefix.path().join("lib")).unwrap();
+    let library = prefix.path().join("lib/library");
+    let other = prefix.path().join("notes");
+    std::fs::write(&other, "no part of it").unwrap();
     std::fs::write(&library, "its library").unwrap();
     let program = Program::new(&path).args(["node_describes_itself", library.to_str().unwrap()]);
-    let lines = output_of(program, 0);
+    let lines = output_of(program.arg(other.to_str().unwrap()), 0);
     assert_eq!(lines[0], format!("{} in /home/node", path.display()));
-    assert_eq!(lines.last().unwrap(), "its library");
+    assert_eq!(lines[lines.len() - 2..], ["its library", other.to_str().unwrap()]);
+    let link = prefix.path().join("bin/link");
+    std::fs::rename(&path, prefix.path().join("built")).unwrap();
+    std::os::unix::fs::symlink("../built", &link).unwrap();
+    let lines = output_of(Program::new(&link).arg("node_describes_itself"), 0);
+    assert_eq!(lines[0], format!("{} in /home/node", link.display()));
 }
 
 #[test]
@@ -85,6 +97,8 @@ fn mistakes_in_a_description_are_named_before_any_run() {
     assert_contains(&mount, &["`/no/folder` cannot be mounted"]);
     let placeholder = panic_of(|| ticking().file("db.yml", "bind: {adress}"));
     assert_contains(&placeholder, &["in the file `db.yml`", "did you mean `{address}`?"]);
+    assert_contains(&panic_of(|| ticking().arg("{member}")), &["`raw_arg` keeps all braces"]);
+    assert_contains(&panic_of(|| ticking().env("A", "{member}")), &["`raw_env` keeps all braces"]);
     let pattern = panic_of(|| ticking().ready_when_prints("ready ("));
     assert_contains(&pattern, &["`ready (` is no regular expression"]);
     let test = Process::of_kind("db", 2, ticking().arg("{each dbs ,:{host}}"));
@@ -95,4 +109,13 @@ fn mistakes_in_a_description_are_named_before_any_run() {
 fn a_file_that_is_no_program_is_refused() {
     let program = Program::new("start.sh").file("start.sh", "echo without its first line");
     failure(alone(program), &["n0 (node-0)", "start.sh", "Permission denied"]);
+}
+
+#[test]
+fn a_planted_bug_whose_program_does_not_start_is_not_caught() {
+    let shell = |script| Program::new("sh").args(["-c", script]).ready_when_prints("serves");
+    let mistyped = shell("echo unknown flag; exit 2");
+    let program = shell("echo serves; sleep 1000").planted_bug("mistyped", mistyped);
+    let parts = ["mistyped`, a program never becomes ready", "status 2", "n0 | unknown flag"];
+    failure(Process::nodes(1, program).random_faults([]), &parts);
 }

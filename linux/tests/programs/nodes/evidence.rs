@@ -100,3 +100,30 @@ fn neither_logs_nor_calls_nor_the_working_folder_change_a_run() {
     }
     assert_eq!(loud.matches("db-0 --- starts life 1:").count(), 1);
 }
+
+#[test]
+fn the_log_has_the_lines_that_a_crash_or_the_end_of_the_run_cuts_off() {
+    let shell = Program::new("sh").args(["-c", "printf 'whole\\nha'; printf lf; sleep 1000"]);
+    let test = Process::nodes(1, shell).faults([during(Fault::crash(0.into()), 1000, 100)]);
+    let folder = tempfile::tempdir().unwrap();
+    prepared(test).trace(0, &mut Looker(folder.path().to_owned()));
+    let log = read(folder.path().join("node-0/log.txt"));
+    let texts = log.lines().map(|line| line.trim_start().split_once(' ').unwrap().1);
+    let texts = Vec::from_iter(texts.filter(|text| !text.starts_with("--- starts")));
+    assert_eq!(texts, ["whole", "half", "--- crashes", "whole", "half"]);
+}
+
+#[test]
+fn a_child_with_a_fatal_signal_is_in_the_log_and_the_steps_but_is_no_printed_line() {
+    let script = "exec 2> /dev/null; sh -c 'kill -SEGV $$'; echo goes on; sleep 1000";
+    let test = Process::nodes(1, Program::new("sh").args(["-c", script]))
+        .random_faults([])
+        .line_invariant("nothing is printed", (), |(), line| line.text() != "goes on");
+    let note = "sh` to SIGSEGV";
+    let message = failure(test, &["nothing is printed", note]);
+    assert!(!message.contains("prints `loses"), "{message}");
+    assert_contains(
+        &read(folder_in(&message).join("node-0/log.txt")),
+        &["--- loses its process", note],
+    );
+}

@@ -52,6 +52,47 @@ fn a_fatal_signal_during_a_stop_still_fails_the_run() {
 }
 
 #[test]
+fn only_some_statuses_obey_sigterm() {
+    for (status, obeys) in [(0, true), (143, true), (2, false), (101, false), (139, false)] {
+        let script = format!("trap 'exit {status}' TERM; sleep 1000 & wait");
+        let test = Process::nodes(1, Program::new("sh").args(["-c", &script])).faults([during(
+            Fault::sigterm(0.into()),
+            1000,
+            100,
+        )]);
+        assert_eq!(prepared(test).run(0).violation.is_none(), obeys, "{status}");
+    }
+}
+
+#[test]
+fn a_stop_does_not_reach_into_the_calm_phase() {
+    let test = Process::nodes(1, ticking().arg("ignores-sigterm"))
+        .faults([during(Fault::sigterm(0.into()), 900, 50)])
+        .lasting(Span::secs(1));
+    let lines = lines_of(test, 0);
+    let restart = lines.iter().find(|line| line.life == Life(2)).unwrap();
+    assert_eq!(restart.at.as_nanos() / 100_000_000, 50);
+}
+
+#[test]
+fn a_line_without_an_end_is_kept_at_the_sigkill() {
+    let shell = Program::new("sh").args(["-c", "trap '' TERM; printf half; sleep 1000"]);
+    let lines = timeline(shell, [during(Fault::sigterm(0.into()), 1000, 11_000)]);
+    assert_eq!(lines, ["1 110 half"]);
+}
+
+#[test]
+fn a_later_program_finds_the_first_files_of_all_earlier_ones() {
+    let shell = |script| Program::new("sh").args(["-c", script]);
+    let first = shell("rm c; sleep 1000").file("a", "1").file("b", "1").file("c", "1");
+    let second = shell("sleep 1000").file("b", "2").file("d", "2");
+    let third = shell("echo * $(cat *); sleep 1000");
+    let program = first.upgraded_in_life(2, second).upgraded_in_life(3, third);
+    let faults = [500, 1500].map(|at| during(Fault::crash(0.into()), at, 100));
+    assert_eq!(timeline(program, faults), ["3 16 a b d 122"]);
+}
+
+#[test]
 fn a_restart_that_a_program_has_asked_for_does_not_hit_a_later_life() {
     let shell = Program::new("sh").args(["-c", "echo starts; [ -e was ] && sleep 1000; : > was"]);
     let lines = timeline(shell.restarted(), [during(Fault::crash(0.into()), 200, 200)]);

@@ -37,7 +37,8 @@ fn a_program_that_always_ends_at_once_is_restarted_each_second() {
 
 #[test]
 fn a_program_that_is_never_ready_fails_the_run() {
-    let parts = ["is not ready after 60s, because no line has `serving`", "| tick 57"];
+    let parts =
+        ["is not ready after 60s, because no line has `serving`", "`python3 -u`", "| tick 57"];
     failure(without_faults(ticking().ready_when_prints("serving")), &parts);
     let looping = ending("1").restarted().ready_when_prints("serving");
     let outcome = prepared(without_faults(looping)).run(0);

@@ -47,7 +47,8 @@ pub struct Pause {
 
 impl Fault {
     /// The class of [`Self::sigterm`]. In a scenario, that fault is a `loss` that has this text in `only.class`.
-    pub const SIGTERM: &str = "sigterm";
+    /// The text is not `sigterm`, because a protocol may have messages of that name.
+    pub const SIGTERM: &str = "signal-term";
 
     /// Returns a fault that sends `SIGTERM` to the real programs of `target`, and `SIGKILL` to those that still run ten seconds
     /// later. A program starts again when it has ended and the fault is over.

@@ -158,7 +158,7 @@ impl<'s> Steps<'s> {
     /// which the seed chose. Otherwise that phase leaves other seeds ten times as long to fail. The run stays the same.
     pub(super) fn end_at_failure(&self, scenario: &mut Scenario, outcome: &Outcome) {
         let (failed_at, calm_at) = (failure_time(outcome), time_until_calm(scenario));
-        let has_begun = !outcome.counts.contains_key(Outcome::NEVER_READY);
+        let has_begun = !outcome.was_never_ready();
         scenario.faults.retain(|fault| has_begun && fault.at.0 <= failed_at);
         scenario.edit_members(|members| members.changes.retain(|change| change.at.0 <= failed_at));
         let unchosen = CalmPhase { within: scenario.calm.within, ..CalmPhase::default() };
