@@ -11,11 +11,15 @@ use zookeeper_client::{Client, Error};
 type Reply = Option<u64>;
 
 /// With these ticks, a follower gives up on its leader after a second.
+///
+/// ZooKeeper does not sync its first snapshot. After an early power failure it finds only its log, and without
+/// `snapshot.trust.empty` it then exits with "No snapshot found, but there are log entries".
 const SETTINGS: &str = "\
 tickTime=200
 initLimit=10
 syncLimit=5
 dataDir=./data
+snapshot.trust.empty=true
 clientPort=2181
 admin.enableServer=false
 {each db \n:server.{number}={host}:2888:3888}
