@@ -138,7 +138,7 @@ fn membarrier(_: &mut Kernel, call: &mut Call) -> Outcome {
 
 /// Reports each mapped page as resident. The truth depends on the real computer.
 fn mincore(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.thread_mut(call.thread).tracee.inject(Sysno::mincore, &call.arguments)??;
+    kernel.thread_mut(call.thread).tracee.carry_out()??;
     let pages = call.word(1).checked_next_multiple_of(PAGE_BYTES).ok_or(ENOMEM)? / PAGE_BYTES;
     call.memory.write_bytes(call.word(2), &vec![1; pages])?;
     Ok(0)

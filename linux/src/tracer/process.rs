@@ -40,7 +40,7 @@ impl TracedProcess {
         let id =
             creator.clone_with(CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD)?;
         self.further_threads.insert(id);
-        creator.adopt_child(id, start)
+        Ok(Tracee { is_first: false, ..creator.adopt_child(id, start)? })
     }
 
     /// The new process is a child of the tracer, so no real signal goes to its creator, and nothing is left if that ends first.

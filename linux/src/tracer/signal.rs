@@ -77,8 +77,8 @@ impl Tracee {
         // If the frame is broken, the real call raises `SIGSEGV`.
         let mask = self.memory().read(address).unwrap_or(0);
         _ = self.memory().write(address, &0_u64);
-        self.proceed(Until::EndOfCall, 0)?;
-        self.finish_call(Ok(super::word(self.registers.rax)));
+        let result = self.carry_out()?;
+        self.finish_call(result);
         Ok(mask)
     }
 }

@@ -63,6 +63,8 @@ pub(crate) struct Tracee {
     pub(super) thread: Pid,
     /// The real process group. Its number is that of the process that has begun the present program.
     pub(super) group: Pid,
+    /// True for the first thread of a process.
+    pub(super) is_first: bool,
     pub(super) registers: user_regs_struct,
     /// True if the thread does not have `registers` yet.
     pub(super) has_changed: bool,
@@ -79,6 +81,7 @@ impl Tracee {
         Ok(Self {
             thread,
             group,
+            is_first: true,
             registers,
             has_changed: false,
             is_at_signal: true,
@@ -141,6 +144,19 @@ impl Tracee {
         self.has_changed = true;
     }
 
+    /// Lets the real kernel carry out the thread's call, and returns the result. The call must still be finished.
+    pub(crate) fn carry_out(&mut self) -> Result<Result<usize, c_int>, Lost> {
+        self.proceed(Until::EndOfCall, 0)?;
+        Ok(self.result())
+    }
+
+    fn result(&self) -> Result<usize, c_int> {
+        match c_int::try_from(self.registers.rax.wrapping_neg()) {
+            Ok(code @ 1..4096) => Err(code),
+            _ => Ok(word(self.registers.rax)),
+        }
+    }
+
     /// Lets the thread make its call again.
     pub(crate) const fn restart_call(&mut self) {
         self.registers.rax = self.registers.orig_rax;
@@ -160,8 +176,9 @@ impl Tracee {
     pub(super) fn proceed(&mut self, until: Until, signal: c_int) -> Result<TraceeStop, Lost> {
         self.resume(until, signal)?;
         // If a process is killed, Linux reports its first thread only after all others. So a wait for that one could last forever.
+        let awaited = if self.is_first { Pid::from_raw(-self.group.as_raw()) } else { self.thread };
         let status = loop {
-            let (thread, status) = raw::wait(Pid::from_raw(-self.group.as_raw()))?;
+            let (thread, status) = raw::wait(awaited)?;
             if libc::WIFSIGNALED(status) && libc::WTERMSIG(status) == libc::SIGSYS {
                 return Err(Lost(
                     "makes a system call of 32 bits, which is not simulated".to_owned(),
@@ -236,10 +253,7 @@ impl Tracee {
                 _ => {}
             }
         }
-        let result = match c_int::try_from(self.registers.rax.wrapping_neg()) {
-            Ok(code @ 1..4096) => Err(code),
-            _ => Ok(word(self.registers.rax)),
-        };
+        let result = self.result();
         self.registers = saved;
         self.has_changed = true;
         Ok(result)

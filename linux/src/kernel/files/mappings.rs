@@ -269,7 +269,7 @@ fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 
 /// The call gets here only if it allows writing.
 fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let result = kernel.thread_mut(call.thread).tracee.inject(Sysno::mprotect, &call.arguments)?;
+    let result = kernel.thread_mut(call.thread).tracee.carry_out()?;
     // Even a call that fails may have changed a part of its range.
     if kernel.files.mirrors.values().any(|mirror| !mirror.may_differ) {
         for mapping in kernel.mappings(call.process) {
