@@ -9,6 +9,7 @@
 use crate::{TICKETS, etcd, redis, rust_server, seeds, tickets, zookeeper};
 use etcd_client::GetOptions;
 use interregnum_linux::prelude::*;
+use interregnum_sim::run::verdict::{Verdict, judge};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::process::Command;
@@ -18,17 +19,28 @@ use std::{env, fs, thread};
 const SECOND: &str = "SERVER_SECOND_PROCESS";
 const RESULT: &str = "fingerprints.txt";
 
-fn fingerprints<M: Machine>(test: Simulation<M>, jobs: usize) -> BTreeMap<u64, Fingerprint> {
+/// Each run must pass, unless it violates the property `may_fail`.
+fn fingerprints<M: Machine>(
+    test: Simulation<M>,
+    jobs: usize,
+    may_fail: Option<&str>,
+) -> BTreeMap<u64, Fingerprint> {
     let mut scenario = None;
     let system = register(test.scenario(|own| scenario = Some(own.clone())));
-    let prepared = system.prepare(&scenario.unwrap()).unwrap();
+    let scenario = scenario.unwrap();
+    let prepared = system.prepare(&scenario).unwrap();
     let run_share = |job| {
         let mut fingerprints = BTreeMap::new();
         for seed in seeds(50).skip(job).step_by(jobs) {
             let outcome = prepared.run(seed);
-            // A server that fails at its start would also repeat.
-            let violation = outcome.violation.filter(|it| it.invariant == "programs run");
-            assert!(violation.is_none(), "seed {seed}: {violation:#?}");
+            let verdict = judge(&scenario, &outcome).verdict;
+            let violated = outcome.violation.as_ref().map(|it| it.invariant.as_str());
+            let is_expected = violated.is_some() && violated == may_fail;
+            assert!(
+                verdict == Verdict::Passed || is_expected,
+                "seed {seed}: {verdict:?}, {:#?}",
+                outcome.violation
+            );
             fingerprints.insert(seed, outcome.fingerprint);
         }
         fingerprints
@@ -39,11 +51,11 @@ fn fingerprints<M: Machine>(test: Simulation<M>, jobs: usize) -> BTreeMap<u64, F
     })
 }
 
-fn assert_repeats<M: Machine>(test: Simulation<M>) {
+fn assert_repeats<M: Machine>(test: Simulation<M>, may_fail: Option<&str>) {
     if env::var_os(SECOND).is_some() {
-        fs::write(RESULT, format!("{:?}", fingerprints(test, 2))).unwrap();
+        fs::write(RESULT, format!("{:?}", fingerprints(test, 2, may_fail))).unwrap();
     } else {
-        let first = fingerprints(test, 1);
+        let first = fingerprints(test, 1, may_fail);
         assert_eq!(BTreeSet::from_iter(first.values()).len(), first.len(), "seeds must differ");
         assert_eq!(format!("{first:?}"), result_of_second_process());
     }
@@ -73,17 +85,17 @@ fn result_of_second_process() -> String {
 
 #[test]
 fn etcd_repeats() {
-    assert_repeats(etcd::simulation(GetOptions::new()));
+    assert_repeats(etcd::simulation(GetOptions::new()), None);
 }
 
 #[test]
 fn redis_repeats() {
-    assert_repeats(redis::with_sentinels());
+    assert_repeats(redis::with_sentinels(), Some("no acknowledged write is lost"));
 }
 
 #[test]
-fn zookeeper_repeats() {
-    assert_repeats(zookeeper::simulation());
+fn zookeeper_passes_and_repeats() {
+    assert_repeats(zookeeper::simulation(), None);
 }
 
 #[test]
@@ -92,5 +104,5 @@ fn the_rust_server_repeats() {
         Some(_) => env::current_dir().unwrap().join("tickets"),
         None => PathBuf::from(TICKETS),
     };
-    assert_repeats(tickets::simulation(rust_server(binary)));
+    assert_repeats(tickets::simulation(rust_server(binary)), None);
 }
