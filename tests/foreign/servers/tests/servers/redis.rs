@@ -97,7 +97,8 @@ pub(crate) fn with_sentinels() -> Test {
 /// A master replies before a replica has the write, and the sentinels may promote that replica.
 #[test]
 fn a_failover_loses_acknowledged_writes() {
-    let failure = failure_of(with_sentinels(), 0..200);
+    let test = with_sentinels().random_faults([ChaosKind::Partition, ChaosKind::Crash]);
+    let failure = failure_of(test, 0..200);
     assert!(failure.contains("`no acknowledged write is lost`"));
     let (_, reduction) = failure.split_once("Reduced from ").unwrap();
     let (_, result) = reduction.split_once(" to ").unwrap();
