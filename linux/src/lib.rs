@@ -1,4 +1,11 @@
 //! Runs unchanged Linux programs as the nodes of a test. `docs/programs.md` is the guide.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `node` | `Program` for tests, and the machine that stands for one life of a program |
+//! | `kernel` | the answers to system calls: threads, signals, clocks, descriptors and files |
+//! | `tracer` | the control of real processes, and all unsafe code |
+//! | `net`, `computers`, `message` | TCP, UDP and host names, which tokio nodes use, too, and what outlasts a crash |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 

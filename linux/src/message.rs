@@ -33,7 +33,3 @@ impl Debug for Message {
         }
     }
 }
-
-/// The first words of the kernel's note on a child that has crashed. Unlike other notes, it also belongs in the node's log.
-#[cfg(target_arch = "x86_64")]
-pub(crate) const LOST_CHILD: &str = "loses its process";

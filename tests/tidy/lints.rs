@@ -26,7 +26,7 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let crates_with_unsafe = ["linux/Cargo.toml", "linux/tests/Cargo.toml", "tokio/Cargo.toml"];
     let may_be_unsafe = [
         "linux/src/tracer/raw.rs",
-        "linux/tests/probe/main.rs",
+        "linux/tests/probe/lib.rs",
         "tokio/src/c_library/mod.rs",
         "tokio/tests/programs/escapes.rs",
     ];

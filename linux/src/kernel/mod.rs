@@ -60,6 +60,11 @@ pub(crate) enum Output {
     Note(String),
     /// One line for the list of system calls.
     Call(String),
+    /// A process that does not end the node has been killed by a fault or by `abort`.
+    ChildCrashed {
+        program: String,
+        signal: c_int,
+    },
     /// The first process has failed, or the last one has ended.
     Ended(Ending),
     /// The run cannot go on. The text continues the name of the node.

@@ -8,7 +8,6 @@ use super::run::{with_history, with_run};
 use super::supervisor::log;
 use crate::kernel::files::{DiskChange, Files};
 use crate::kernel::{Ending, Kernel, Output};
-use crate::message::LOST_CHILD;
 use crate::{Computers, Hosts, Message, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
@@ -195,6 +194,13 @@ fn start_kernel(
     Ok((host, Kernel::start(launch, net, files, cx.now(), cx.wall())?))
 }
 
+fn signal_name(number: libc::c_int) -> String {
+    match Signal::try_from(number) {
+        Ok(signal) => signal.to_string(),
+        Err(_) => format!("signal {number}"),
+    }
+}
+
 fn refuse(node: NodeId, at: Span, what: &str) -> ! {
     log(node, at, &format!("--- {what}"));
     refuse_run(with_history(node, |history| history.describe(node, what)))
@@ -287,8 +293,13 @@ impl Process {
                     cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
                 }
             }
-            Output::Note(text) if text.starts_with(LOST_CHILD) => {
-                cx.fact(Fact(Action::Stops(text)))
+            Output::ChildCrashed { program, signal } => {
+                let what = format!(
+                    "loses its process `{}` to {}",
+                    program.escape_debug(),
+                    signal_name(signal)
+                );
+                cx.fact(Fact(Action::Stops(what)));
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
             Output::Call(text) => with_run(|run| {
@@ -341,10 +352,7 @@ impl Process {
     fn on_end(&mut self, ending: Ending, cx: &mut Context<'_, Self>) {
         let what = match ending {
             Ending::Exited(status) => format!("exits with status {status}"),
-            Ending::Killed(number) => match Signal::try_from(number) {
-                Ok(signal) => format!("is killed by {signal}"),
-                Err(_) => format!("is killed by signal {number}"),
-            },
+            Ending::Killed(signal) => format!("is killed by {}", signal_name(signal)),
         };
         let program = &self.version.program;
         let is_obedient = match ending {

@@ -12,6 +12,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[&[
     ("polls", polls),
     ("signals-all", signals_all),
     ("stays", stays),
+    ("container", container),
 ]];
 
 fn call_of_32_bits() {
@@ -72,4 +73,33 @@ fn stays() {
     unsafe { libc::fork() };
     std::thread::spawn(computes);
     computes();
+}
+
+/// Runs the further arguments as a command, and forbids `personality` as some containers do. It is only for the real kernel.
+fn container() {
+    use libc::*;
+    let instruction = |code: u32, skipped_if_false, k| sock_filter {
+        code: code.try_into().unwrap(),
+        jt: 0,
+        jf: skipped_if_false,
+        k,
+    };
+    let mut filter = [
+        instruction(BPF_LD | BPF_W | BPF_ABS, 0, 0),
+        instruction(BPF_JMP | BPF_JEQ | BPF_K, 1, SYS_personality.try_into().unwrap()),
+        instruction(BPF_RET | BPF_K, 0, SECCOMP_RET_ERRNO | EPERM.unsigned_abs()),
+        instruction(BPF_RET | BPF_K, 0, SECCOMP_RET_ALLOW),
+    ];
+    call!(SYS_prctl, PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    assert_eq!(
+        call!(
+            SYS_seccomp,
+            SECCOMP_SET_MODE_FILTER,
+            0,
+            &sock_fprog { len: 4, filter: filter.as_mut_ptr() }
+        ),
+        0
+    );
+    let command = Vec::from_iter(std::env::args().skip(2));
+    std::process::Command::new(&command[0]).args(&command[1..]).status().unwrap();
 }

@@ -128,6 +128,17 @@ fn a_program_that_computes_without_end_meets_a_limit() {
     }
 }
 
+#[test]
+fn a_container_that_forbids_tracing_is_told_what_to_allow() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_probe"));
+    command.arg("container").arg(env::current_exe().unwrap());
+    let output =
+        command.args(["--exact", "tasks::a_program_sees_no_real_process"]).output().unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
+    assert!(printed.contains("the real call `personality` fails"), "{printed}");
+    assert!(printed.contains("--security-opt seccomp=unconfined"), "{printed}");
+}
+
 /// Returns the state and the parent of a process.
 fn state_and_parent(id: &str) -> Option<(String, String)> {
     let status = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;

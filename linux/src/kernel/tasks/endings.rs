@@ -3,10 +3,8 @@
 use super::{INIT, Pid, SignalInfo, Tid, as_result};
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use crate::kernel::{Ending, Kernel, Output};
-use crate::message::LOST_CHILD;
 use crate::tracer::Tracee;
 use libc::*;
-use nix::sys::signal::Signal;
 use std::collections::BTreeMap;
 use syscalls::Sysno;
 
@@ -226,12 +224,10 @@ impl Kernel {
         if (has_failed || self.processes.is_empty()) && !self.is_over {
             self.outputs.push(Output::Ended(ending));
             self.is_over = true;
-        } else if let Ending::Killed(number @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT)) =
+        } else if let Ending::Killed(signal @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT)) =
             ending
-            && let Ok(signal) = Signal::try_from(number)
         {
-            let program = program.escape_debug();
-            self.outputs.push(Output::Note(format!("{LOST_CHILD} `{program}` to {signal}")));
+            self.outputs.push(Output::ChildCrashed { program, signal });
         }
         for (orphan, signal) in orphans {
             if signal != 0 {
