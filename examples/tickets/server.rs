@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> io::Result<()> {
-    let replies_early = env::args().any(|arg| arg == "--replies-early");
+    let syncs = !env::args().any(|arg| arg == "--no-sync");
     let log = OpenOptions::new().create(true).append(true).open("tickets.log").await?;
     // This makes the name of a new file durable.
     File::open(".").await?.sync_all().await?;
@@ -18,26 +18,19 @@ async fn main() -> io::Result<()> {
     println!("listening");
     loop {
         let (stream, _) = listener.accept().await?;
-        tokio::spawn(give_ticket(stream, Arc::clone(&log), replies_early));
+        tokio::spawn(give_ticket(stream, Arc::clone(&log), syncs));
     }
 }
 
 /// Appends one byte to the log, and replies with its new length.
-async fn give_ticket(
-    mut stream: TcpStream,
-    log: Arc<Mutex<File>>,
-    replies_early: bool,
-) -> io::Result<()> {
+async fn give_ticket(mut stream: TcpStream, log: Arc<Mutex<File>>, syncs: bool) -> io::Result<()> {
     let mut log = log.lock().await;
     log.write_all(b".").await?;
     log.flush().await?;
     let ticket = log.metadata().await?.len();
     println!("gives ticket {ticket}");
-    if replies_early {
-        stream.write_u64(ticket).await?;
-        log.sync_data().await
-    } else {
+    if syncs {
         log.sync_data().await?;
-        stream.write_u64(ticket).await
     }
+    stream.write_u64(ticket).await
 }

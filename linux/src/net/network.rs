@@ -9,6 +9,7 @@ use crate::net::tcp::{Connection, Phase};
 use interregnum_core::{Life, LocalTime, NodeId, Span};
 use libc::c_int;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::{Ipv4Addr, SocketAddr};
 
 /// Simulated descriptors have this bit, which no real one has. Below it come the node, its life and a count.
 pub const SIMULATED: c_int = 1 << 30;
@@ -231,7 +232,15 @@ impl Network {
     }
 
     fn receive_open(&mut self, node: NodeId, route: Route, peer: Id, limit: u64) -> bool {
-        let Some(descriptor) = self.receiver(Protocol::Tcp, route) else { return false };
+        let Some(descriptor) = self.receiver(Protocol::Tcp, route) else {
+            let local = SocketAddr::from((Ipv4Addr::LOCALHOST, route.to.port()));
+            if self.receiver(Protocol::Tcp, Route { to: local, ..route }).is_some() {
+                self.wire
+                    .notes
+                    .push(format!("it listens only at {local}, which other nodes cannot reach"));
+            }
+            return false;
+        };
         if let Role::Listener(listener) = &self.sockets[&descriptor].role
             && listener.queue.len() > listener.backlog
         {

@@ -139,7 +139,8 @@ fn serve_register() {
     log.set_len(size_of_val(records) as u64).unwrap();
     let value = records.last().map_or(0, |last| u64::from_le_bytes(*last));
     let register = Mutex::new((log, value));
-    let listener = TcpListener::bind("0.0.0.0:7000").unwrap();
+    let ip = if arguments() == ["loopback"] { "127.0.0.1" } else { "0.0.0.0" };
+    let listener = TcpListener::bind((ip, 7000)).unwrap();
     println!("serves the value {value}");
     thread::scope(|scope| {
         for stream in listener.incoming().flatten() {

@@ -51,7 +51,15 @@ pub(super) fn register_test(server: Program) -> Test {
 #[test]
 fn a_server_without_syncs_is_caught_and_its_sound_twin_passes() {
     let server = server().planted_bug("never-syncs", server().arg("never-syncs"));
-    register_test(server).assert_holds(0..17);
+    register_test(server)
+        .random_faults([ChaosKind::Crash, ChaosKind::PowerLoss])
+        .assert_holds(0..17);
+}
+
+#[test]
+fn a_server_that_listens_only_on_loopback_is_named() {
+    let test = register_test(server().arg("loopback")).random_faults([]).lasting(Span::millis(100));
+    failure(test, &["it listens only at 127.0.0.1:7000, which other nodes cannot reach"]);
 }
 
 #[test]
