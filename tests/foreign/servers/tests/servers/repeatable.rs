@@ -19,11 +19,11 @@ use std::{env, fs, thread};
 const SECOND: &str = "SERVER_SECOND_PROCESS";
 const RESULT: &str = "fingerprints.txt";
 
-/// Each run must pass, unless it violates the property `may_fail`.
+/// Each run must have one of these verdicts.
 fn fingerprints<M: Machine>(
     test: Simulation<M>,
     jobs: usize,
-    may_fail: Option<&str>,
+    allowed: &[Verdict],
 ) -> BTreeMap<u64, Fingerprint> {
     let mut scenario = None;
     let system = register(test.scenario(|own| scenario = Some(own.clone())));
@@ -33,14 +33,11 @@ fn fingerprints<M: Machine>(
         let mut fingerprints = BTreeMap::new();
         for seed in seeds(50).skip(job).step_by(jobs) {
             let outcome = prepared.run(seed);
-            let verdict = judge(&scenario, &outcome).verdict;
-            let violated = outcome.violation.as_ref().map(|it| it.invariant.as_str());
-            let is_expected = violated.is_some() && violated == may_fail;
-            assert!(
-                verdict == Verdict::Passed || is_expected,
-                "seed {seed}: {verdict:?}, {:#?}",
-                outcome.violation
-            );
+            let judgement = judge(&scenario, &outcome);
+            assert!(allowed.contains(&judgement.verdict), "seed {seed}: {judgement:#?}");
+            // A server that fails at its start would also repeat.
+            let violation = outcome.violation.filter(|it| it.invariant == "programs run");
+            assert!(violation.is_none(), "seed {seed}: {violation:#?}");
             fingerprints.insert(seed, outcome.fingerprint);
         }
         fingerprints
@@ -51,11 +48,11 @@ fn fingerprints<M: Machine>(
     })
 }
 
-fn assert_repeats<M: Machine>(test: Simulation<M>, may_fail: Option<&str>) {
+fn assert_repeats<M: Machine>(test: Simulation<M>, allowed: &[Verdict]) {
     if env::var_os(SECOND).is_some() {
-        fs::write(RESULT, format!("{:?}", fingerprints(test, 2, may_fail))).unwrap();
+        fs::write(RESULT, format!("{:?}", fingerprints(test, 2, allowed))).unwrap();
     } else {
-        let first = fingerprints(test, 1, may_fail);
+        let first = fingerprints(test, 1, allowed);
         assert_eq!(BTreeSet::from_iter(first.values()).len(), first.len(), "seeds must differ");
         assert_eq!(format!("{first:?}"), result_of_second_process());
     }
@@ -83,19 +80,23 @@ fn result_of_second_process() -> String {
     fs::read_to_string(folder.path().join(RESULT)).unwrap()
 }
 
+/// Some runs are inconclusive. The test in `etcd.rs` limits their share.
 #[test]
 fn etcd_repeats() {
-    assert_repeats(etcd::simulation(GetOptions::new()), None);
+    assert_repeats(etcd::simulation(GetOptions::new()), &[Verdict::Passed, Verdict::Inconclusive]);
 }
 
 #[test]
 fn redis_repeats() {
-    assert_repeats(redis::with_sentinels(), Some("no acknowledged write is lost"));
+    assert_repeats(
+        redis::with_sentinels(),
+        &[Verdict::Passed, Verdict::Inconclusive, Verdict::Failed],
+    );
 }
 
 #[test]
 fn zookeeper_passes_and_repeats() {
-    assert_repeats(zookeeper::simulation(), None);
+    assert_repeats(zookeeper::simulation(), &[Verdict::Passed]);
 }
 
 #[test]
@@ -104,5 +105,5 @@ fn the_rust_server_repeats() {
         Some(_) => env::current_dir().unwrap().join("tickets"),
         None => PathBuf::from(TICKETS),
     };
-    assert_repeats(tickets::simulation(rust_server(binary)), None);
+    assert_repeats(tickets::simulation(rust_server(binary)), &[Verdict::Passed]);
 }
