@@ -4,7 +4,7 @@ use crate::{DEADLINE, failure_of, seeds};
 use etcd_client::{Client, Error, GetOptions};
 use interregnum_linux::prelude::*;
 use interregnum_tokio::prelude::*;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
 pub(crate) enum Call {
@@ -52,6 +52,8 @@ async fn client(node: Node<(), Call, Reply>, options: GetOptions) -> Result<(), 
                 Ok(Ok(value)) => caller.reply(Some(value)),
                 error => {
                     tracing::warn!("{call:?} failed at db-{server}: {error:?}");
+                    // Each uncertain write makes the check of linearizability harder, and a server that is down refuses at once.
+                    sleep(DEADLINE).await;
                     caller.reply(None);
                     break;
                 }
