@@ -80,7 +80,7 @@ fn result_of_second_process() -> String {
     fs::read_to_string(folder.path().join(RESULT)).unwrap()
 }
 
-/// Some runs are inconclusive. The test in `etcd.rs` limits their share.
+/// A run may be inconclusive. The test in `etcd.rs` limits their share.
 #[test]
 fn etcd_repeats() {
     assert_repeats(etcd::simulation(GetOptions::new()), &[Verdict::Passed, Verdict::Inconclusive]);
