@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 14] = [
+const LAYERS: [(&str, &[&str]); 15] = [
     (
         "interregnum",
         &[
@@ -22,7 +22,7 @@ const LAYERS: [(&str, &[&str]); 14] = [
         ],
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
-    ("interregnum-wasi", &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-wasi", &["interregnum-files", "interregnum-sim", "interregnum-core"]),
     (
         "interregnum-tokio",
         &[
@@ -33,13 +33,17 @@ const LAYERS: [(&str, &[&str]); 14] = [
             "interregnum-assertions",
         ],
     ),
-    ("interregnum-linux", &["interregnum-testkit", "interregnum-sim", "interregnum-core"]),
+    (
+        "interregnum-linux",
+        &["interregnum-testkit", "interregnum-files", "interregnum-sim", "interregnum-core"],
+    ),
     (
         "interregnum-testkit",
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
     ),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
     ("interregnum-sim", &["interregnum-scenario", "interregnum-core", "interregnum-assertions"]),
+    ("interregnum-files", &["interregnum-core"]),
     ("interregnum-scenario", &["interregnum-core"]),
     ("interregnum-regent", &["interregnum-host", "interregnum-core"]),
     ("interregnum-host", &["interregnum-core"]),

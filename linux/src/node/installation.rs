@@ -75,6 +75,9 @@ impl Installation {
             program.mounts.extend(location.mounts().map_err(describe)?);
             path = location.path;
         }
+        if let Some(first) = self.0.first() {
+            program.level = first.program.level;
+        }
         self.0.push(Arc::new(Version { occasion, program, path }));
         for (inner, replacement) in replacements {
             let both = Occasion {
@@ -142,6 +145,10 @@ impl Version {
             };
             first_files.push((path.clone(), bytes));
         }
-        Ok(Layout { first_files, mounts: Vec::from_iter(self.program.mounts.clone()) })
+        Ok(Layout {
+            first_files,
+            mounts: Vec::from_iter(self.program.mounts.clone()),
+            level: self.program.level,
+        })
     }
 }

@@ -2,6 +2,7 @@
 
 use super::template::Template;
 use crate::kernel::files::HOME;
+use interregnum_files::Level;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -47,6 +48,7 @@ pub struct Program {
     /// The real paths, by those that the node sees.
     pub(super) mounts: BTreeMap<String, PathBuf>,
     pub(super) processors: u8,
+    pub(super) level: Level,
     pub(super) ready: Option<Regex>,
     pub(super) roles: Vec<Role>,
     pub(super) is_restarted: bool,
@@ -89,6 +91,7 @@ impl Program {
             files: BTreeMap::new(),
             mounts: BTreeMap::new(),
             processors: 1,
+            level: Level::Linux,
             ready: None,
             roles: Vec::new(),
             is_restarted: false,
@@ -195,6 +198,12 @@ impl Program {
     pub fn processors(self, count: u8) -> Self {
         assert!((1..=64).contains(&count), "`processors` got {count}, expected 1 to 64");
         Self { processors: count, ..self }
+    }
+
+    /// Lets a power failure leave any state of the node's files that POSIX allows. By default, it leaves only states that ext4,
+    /// XFS or btrfs can leave. This belongs to the disk, so it also holds for upgrades and planted bugs.
+    pub fn posix_files(self) -> Self {
+        Self { level: Level::Posix, ..self }
     }
 
     /// Says that a node is ready when it prints a line in which this regular expression is found. Clients begin when all nodes

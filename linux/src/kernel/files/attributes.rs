@@ -2,11 +2,11 @@
 
 use super::paths::UserPath;
 use super::processes::Part;
-use super::store::Attributes;
 use super::tree::Node;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::{Kernel, USER};
 use interregnum_core::WallTime;
+use interregnum_files::Attributes;
 use libc::*;
 use syscalls::Sysno;
 

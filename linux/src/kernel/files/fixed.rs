@@ -1,10 +1,10 @@
 //! The devices, links and texts that the kernel makes up, apart from the folders of processes.
 
 use super::layout::HOME;
-use super::store::Name;
 use crate::kernel::tasks::Pid;
 use crate::kernel::{Kernel, MEMORY_BYTES, USER, USER_NAME};
 use interregnum_core::{FingerprintHasher, StableHash};
+use interregnum_files::Name;
 use std::fmt::Write;
 
 pub(super) struct FixedFile {

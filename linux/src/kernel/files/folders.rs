@@ -1,10 +1,10 @@
 //! The calls that list folders, and those about the working folder.
 
 use super::paths::{MAX_PATH_BYTES, UserPath};
-use super::store::{Name, index};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
+use interregnum_files::{Name, index};
 use libc::*;
 use syscalls::Sysno;
 

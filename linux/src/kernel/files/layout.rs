@@ -2,8 +2,8 @@
 
 use super::Files;
 use super::fixed::FIXED_FILES;
-use super::store::{FileId, FirstFiles, Kind};
 use super::tree::{Node, Tree};
+use interregnum_files::{FileId, FirstFiles, Kind, Level};
 use std::path::{Path, PathBuf};
 
 /// The working folder of the first process, and the home of the user.
@@ -25,6 +25,8 @@ pub(crate) struct Layout {
     pub(crate) first_files: Vec<(String, Vec<u8>)>,
     /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
     pub(crate) mounts: Vec<(String, PathBuf)>,
+    /// It is the same in all lives.
+    pub(crate) level: Level,
 }
 
 struct Builder {
@@ -35,7 +37,7 @@ struct Builder {
 impl Layout {
     /// An error continues the name of the node.
     pub(super) fn build(&self) -> Result<(FirstFiles, Tree), String> {
-        let mut builder = Builder { files: FirstFiles::new(), tree: Tree::new() };
+        let mut builder = Builder { files: FirstFiles::new(self.level), tree: Tree::new() };
         builder.add_system()?;
         // A mount may lie inside one with a shorter path.
         let mut mounts: Vec<_> = self.mounts.iter().collect();

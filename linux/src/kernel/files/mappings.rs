@@ -4,12 +4,12 @@
 //! store learns of changes through a mapping by comparison, before a sync and at a crash.
 
 use super::fixed::Device;
-use super::store::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
 use super::transfers::device_of;
 use super::tree::Node;
 use super::{Files, real_failure};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use interregnum_files::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
 use libc::*;
 use nix::fcntl::FallocateFlags;
 use nix::sys::memfd::{MFdFlags, memfd_create};

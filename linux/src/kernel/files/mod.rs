@@ -14,24 +14,23 @@ mod real;
 mod regular;
 mod saving;
 mod status;
-mod store;
 mod syncs;
 mod transfers;
 mod tree;
 
+pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
-pub(crate) use store::{DiskChange, Record, Ticket};
 
 use super::call::{Handler, Stop};
 use super::tasks::Tid;
 use super::{Kernel, Output};
 use interregnum_core::{DiskImage, DiskPlace, Life};
+use interregnum_files::{Cache, FileId, Full, Store};
 use locks::Locks;
 use mappings::Mirror;
 use std::collections::BTreeMap;
-use store::{FileId, Full, Store};
 use syncs::SyncWait;
 use syscalls::Sysno;
 use tree::Tree;
@@ -66,7 +65,7 @@ pub(crate) struct Files {
 /// What the real kernel would keep when all processes of a node crash, but the simulated disk does not have yet.
 #[derive(Default)]
 pub(crate) struct Leftovers {
-    writes: Vec<(DiskPlace, Record)>,
+    cache: Cache,
     /// `None` if the computer has just started.
     boot_id: Option<u64>,
 }
@@ -82,7 +81,7 @@ impl Files {
     ) -> Result<Self, String> {
         let (first_files, tree) = layout.build()?;
         let mut files = Self {
-            store: first_files.recover(image, &leftovers.writes, life, seed)?,
+            store: first_files.recover(image, &leftovers.cache, life, seed)?,
             tree,
             locks: Locks::default(),
             mirrors: BTreeMap::new(),
@@ -113,9 +112,9 @@ impl Files {
     pub(crate) fn take_leftovers(&mut self) -> Leftovers {
         self.absorb_all_mappings();
         self.take_changes();
-        let mut leftovers = Leftovers { writes: Vec::new(), boot_id: Some(self.boot_id) };
+        let mut leftovers = Leftovers { cache: self.store.cache(), boot_id: Some(self.boot_id) };
         if self.keeps_whole_step {
-            leftovers.writes.clone_from(&self.latest_writes);
+            leftovers.cache.latest_writes.clone_from(&self.latest_writes);
         }
         leftovers
     }

@@ -1,11 +1,11 @@
 //! The calls that create, remove and move names.
 
 use super::paths::{MAX_PATH_BYTES, Place, UserPath};
-use super::store::{FileId, Kind};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::tasks::Pid;
+use interregnum_files::{FileId, Kind};
 use libc::*;
 use syscalls::Sysno;
 

@@ -2,12 +2,12 @@
 
 use super::paths::{Place, UserPath};
 use super::processes::Part;
-use super::store::{FileId, Kind, Name};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::io::{Object, ObjectId};
 use crate::kernel::tasks::Pid;
+use interregnum_files::{FileId, Kind, Name};
 use libc::*;
 use syscalls::Sysno;
 

@@ -1,10 +1,10 @@
 //! The folders `/proc/PID`. The use of memory and processors in them is made up, because the real one differs between runs.
 
-use super::store::number_of;
 use super::tree::Node;
 use crate::kernel::io::Object;
 use crate::kernel::tasks::{Pid, Process, Tid};
 use crate::kernel::{Kernel, MAX_DESCRIPTORS, USER};
+use interregnum_files::number_of;
 use libc::{S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK, c_int};
 use std::fmt::Write;
 

@@ -1,10 +1,10 @@
 //! The real files that a node can read. Each is looked up once in a life.
 
 use super::real_failure;
-use super::store::{FIRST_TIME, Name, number_of};
 use super::tree::Node;
 use crate::kernel::call::Outcome;
 use interregnum_core::WallTime;
+use interregnum_files::{FIRST_TIME, Name, number_of};
 use libc::{EACCES, O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
 use std::collections::BTreeMap;
 use std::ffi::OsStr;

@@ -1,7 +1,7 @@
 //! Copies the files of a node into a real folder.
 
 use super::Files;
-use super::store::{FileId, Kind};
+use interregnum_files::{FileId, Kind};
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io;

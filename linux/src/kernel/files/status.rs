@@ -3,11 +3,13 @@
 use super::fixed::{FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
-use super::store::{CAPACITY_BYTES, FIRST_TIME, FileId, Kind, MAX_FILES, SECTOR_BYTES, number_of};
 use super::tree::Node;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::{Kernel, USER};
 use interregnum_core::WallTime;
+use interregnum_files::{
+    CAPACITY_BYTES, FIRST_TIME, FileId, Kind, MAX_FILES, SECTOR_BYTES, number_of,
+};
 use libc::*;
 use syscalls::Sysno;
 

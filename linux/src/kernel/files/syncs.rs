@@ -1,10 +1,10 @@
 //! The calls that wait until changes are durable.
 
-use super::store::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use interregnum_core::{DiskError, DiskOutcome};
+use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
 use std::collections::BTreeSet;
 use syscalls::Sysno;

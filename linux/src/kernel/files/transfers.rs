@@ -3,11 +3,11 @@
 use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::UserPath;
 use super::real_failure;
-use super::store::{FileId, MAX_FILE_BYTES, index};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::io::ObjectId;
+use interregnum_files::{FileId, MAX_FILE_BYTES, index};
 use libc::*;
 use std::os::unix::fs::FileExt;
 use syscalls::Sysno;

@@ -5,9 +5,9 @@
 use super::fixed::FIXED_FILES;
 use super::processes::Part;
 use super::real::{RealFiles, RealId};
-use super::store::{FileId, Kind, Name};
 use crate::kernel::Kernel;
 use crate::kernel::tasks::Pid;
+use interregnum_files::{FileId, Kind, Name};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A file of any type.

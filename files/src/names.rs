@@ -1,24 +1,38 @@
 //! Changes of names and attributes, and their journal.
 
-use super::records::{Attributes, Body, Edit, FileId, Kind, NAMES_VOLUME, Name};
-use super::{Full, Inode, Store};
-use interregnum_core::DiskSlot;
+use crate::records::{
+    Attributes, Body, Edit, FILE_VOLUMES, FileId, Kind, NAMES_VOLUME, Name, NameChange, Record,
+    names_slot,
+};
+use crate::{Full, Inode, Store};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The journal is rewritten when it has this many records more than twice the number of names.
 const SPARE_RECORDS: usize = 1_000;
 
 #[derive(Default)]
-pub(super) struct Journal {
+pub(crate) struct Journal {
     /// The serial number of its last record.
-    pub(super) last: Option<u64>,
-    pub(super) record_count: usize,
+    pub(crate) last: Option<u64>,
+    /// The serial number of its last checkpoint.
+    pub(crate) checkpoint: Option<u64>,
+    /// The number of records from that checkpoint on.
+    pub(crate) record_count: usize,
+    /// The volumes that have its records.
+    pub(crate) volumes: BTreeSet<u8>,
+    /// The records that this life has found and accepted, also those before the checkpoint.
+    pub(crate) replayed: Vec<Record>,
     /// The names of the first files, each after its folder.
-    pub(super) first_names: Vec<(FileId, Name)>,
+    pub(crate) first_names: Vec<(FileId, Name)>,
 }
 
 impl Store {
     /// Creates a file under a name that is free.
-    pub(crate) fn create(
+    ///
+    /// # Errors
+    /// Fails if the disk has no room for another file or name.
+    pub fn create(
         &mut self,
         folder: FileId,
         name: &[u8],
@@ -30,12 +44,15 @@ impl Store {
         let mut edits = self.introduce(folder);
         edits.push(Edit::Attributes(file, attributes));
         edits.push(Edit::Name { folder, name: name.into(), file: Some(file) });
-        self.commit(edits, format!("create {}", self.subject_in(folder, name)));
+        self.commit(folder, self.subject_in(folder, name), NameChange::Create, &edits);
         Ok(file)
     }
 
     /// Creates a file that the disk never sees. The caller opens it at once. `label` stands for its name.
-    pub(crate) fn create_unnamed(&mut self, label: &[u8], mode: u32) -> Result<FileId, Full> {
+    ///
+    /// # Errors
+    /// Fails if the disk has no room for another file or name.
+    pub fn create_unnamed(&mut self, label: &[u8], mode: u32) -> Result<FileId, Full> {
         let file = self.new_file_id()?;
         let attributes =
             Attributes { kind: Kind::Regular, mode, modified: self.now, accessed: self.now };
@@ -47,52 +64,65 @@ impl Store {
         if self.free_files() == 0 {
             return Err(Full);
         }
-        Ok(FileId(self.new_area()?.0))
+        // While there are few files, each gets a volume of its own, so that the sync of another file does not cover it.
+        let mut used_volumes = BTreeSet::new();
+        if self.inodes.len() < FILE_VOLUMES.into() {
+            used_volumes.extend(self.inodes.keys().map(|file| file.volume()));
+        }
+        loop {
+            let file = FileId(self.new_area()?.0);
+            if !used_volumes.contains(&file.volume()) {
+                return Ok(file);
+            }
+        }
     }
 
     /// Gives a file that has a name a further one, which is free.
-    pub(crate) fn link(&mut self, file: FileId, folder: FileId, name: &[u8]) -> Result<(), Full> {
+    ///
+    /// # Errors
+    /// Fails if the disk has no room for another file or name.
+    pub fn link(&mut self, file: FileId, folder: FileId, name: &[u8]) -> Result<(), Full> {
         if self.free_files() == 0 {
             return Err(Full);
         }
         let mut edits = [self.introduce(file), self.introduce(folder)].concat();
         edits.push(Edit::Name { folder, name: name.into(), file: Some(file) });
-        self.commit(
-            edits,
-            format!("link {} to {}", self.subject_in(folder, name), self.subject(file)),
-        );
+        let change = NameChange::Link { target: self.subject(file) };
+        self.commit(folder, self.subject_in(folder, name), change, &edits);
         Ok(())
     }
 
     /// Removes the name of a file or of an empty folder.
-    pub(crate) fn remove(&mut self, folder: FileId, name: &[u8]) {
-        let edits = vec![Edit::Name { folder, name: name.into(), file: None }];
-        self.commit(edits, format!("remove {}", self.subject_in(folder, name)));
+    pub fn remove(&mut self, folder: FileId, name: &[u8]) {
+        let edits = [Edit::Name { folder, name: name.into(), file: None }];
+        self.commit(folder, self.subject_in(folder, name), NameChange::Remove, &edits);
     }
 
     /// Moves a name, which replaces another file or an empty folder at its new place.
-    pub(crate) fn rename(&mut self, from: (FileId, &[u8]), to: (FileId, &[u8])) {
+    pub fn rename(&mut self, from: (FileId, &[u8]), to: (FileId, &[u8])) {
         let file = self.inode(from.0).entries[from.1];
         let mut edits = [self.introduce(file), self.introduce(to.0)].concat();
         edits.push(Edit::Name { folder: to.0, name: to.1.into(), file: Some(file) });
         edits.push(Edit::Name { folder: from.0, name: from.1.into(), file: None });
-        let old = self.subject_in(from.0, from.1);
-        let new = self.subject_in(to.0, to.1);
-        self.commit(edits, format!("rename {old} to {new}"));
+        let change = NameChange::Rename { from: self.subject_in(from.0, from.1) };
+        self.commit(to.0, self.subject_in(to.0, to.1), change, &edits);
     }
 
-    pub(crate) fn set_attributes(&mut self, file: FileId, attributes: Attributes) {
+    /// Changes the mode and the times.
+    pub fn set_attributes(&mut self, file: FileId, attributes: Attributes) {
         if self.inode(file).links == 0 {
             self.inode_mut(file).attributes = attributes;
             return;
         }
         let mut edits = self.introduce(file);
         edits.push(Edit::Attributes(file, attributes));
-        self.commit(edits, format!("set the mode or times of {}", self.subject(file)));
+        self.commit(file, self.subject(file), NameChange::Attributes, &edits);
     }
 
-    fn subject_in(&self, folder: FileId, name: &[u8]) -> String {
-        format!("{}/{}", self.subject(folder).trim_end_matches('/'), String::from_utf8_lossy(name))
+    /// Like [`Self::subject`], for a name that need not exist.
+    pub fn subject_in(&self, folder: FileId, name: &[u8]) -> Arc<str> {
+        let folder = self.subject(folder);
+        format!("{}/{}", folder.trim_end_matches('/'), String::from_utf8_lossy(name)).into()
     }
 
     /// Returns the edits that add a first file and its folders to the journal, because a later life may have other first files.
@@ -110,15 +140,22 @@ impl Store {
             next = inode.parent;
         }
         edits.reverse();
+        if edits.is_empty() && !self.level.orders_names() {
+            // The record that has created the file may be lost.
+            edits.push(Edit::Attributes(file, self.inode(file).attributes.clone()));
+        }
         edits
     }
 
-    fn commit(&mut self, edits: Vec<Edit>, subject: String) {
-        let serial = self.append_to_journal(&edits, subject);
+    /// Where names have no order, a sync of `owner` makes the change durable.
+    fn commit(&mut self, owner: FileId, path: Arc<str>, change: NameChange, edits: &[Edit]) {
+        let volume = if self.level.orders_names() { NAMES_VOLUME } else { owner.volume() };
+        let serial = self.append_to_journal(volume, path, change, edits);
         let mut unlinked = Vec::new();
-        for edit in &edits {
+        for edit in edits {
             unlinked.extend(self.apply(edit, serial));
         }
+        self.note_volume(volume, edits);
         for file in unlinked {
             if self.inode(file).links == 0 {
                 self.erase_after_removal(file);
@@ -126,23 +163,46 @@ impl Store {
             }
         }
         if self.journal.record_count > SPARE_RECORDS + 2 * self.name_count {
-            self.rewrite_journal();
+            self.write_checkpoint();
+            if !self.level.orders_names() {
+                // No sync of a folder would end the old records.
+                self.disk.begin_sync(NAMES_VOLUME, "".into(), false);
+            }
         }
     }
 
     /// Returns the serial number of the new record.
-    fn append_to_journal(&mut self, edits: &[Edit], subject: String) -> u64 {
-        let body = Body::Names { previous: self.journal.last, edits: edits.into() };
-        let record = self.new_record(subject.into(), body);
+    fn append_to_journal(
+        &mut self,
+        volume: u8,
+        path: Arc<str>,
+        change: NameChange,
+        edits: &[Edit],
+    ) -> u64 {
+        let body = Body::Names { previous: self.journal.last, change, edits: edits.into() };
+        let record = self.new_record(path, body);
         let serial = record.serial;
-        self.disk.write(None, DiskSlot(serial), record);
+        self.disk.write(volume, names_slot(serial), record);
         self.journal.last = Some(serial);
         self.journal.record_count += 1;
+        self.journal.volumes.insert(volume);
         serial
     }
 
+    /// Lets the sync of each folder that a record changes cover the volume of that record.
+    pub(crate) fn note_volume(&mut self, volume: u8, edits: &[Edit]) {
+        for edit in edits {
+            if let Edit::Name { folder, .. } = edit
+                && ![NAMES_VOLUME, folder.volume()].contains(&volume)
+                && let Some(inode) = self.inodes.get_mut(folder)
+            {
+                inode.other_volumes.insert(volume);
+            }
+        }
+    }
+
     /// Changes the memory, and returns the file that has lost a name by it.
-    pub(super) fn apply(&mut self, edit: &Edit, serial: u64) -> Option<FileId> {
+    pub(crate) fn apply(&mut self, edit: &Edit, serial: u64) -> Option<FileId> {
         match edit {
             Edit::Attributes(file, attributes) => {
                 let inode = self
@@ -200,7 +260,7 @@ impl Store {
     }
 
     /// Replaces the journal by one record with all differences from the first files.
-    pub(super) fn rewrite_journal(&mut self) {
+    pub(crate) fn write_checkpoint(&mut self) {
         let mut attributes = Vec::new();
         let mut names = Vec::new();
         for (folder, name) in &self.journal.first_names {
@@ -220,9 +280,17 @@ impl Store {
         }
         // Names need their inodes, and change the times of their folders.
         let edits = [attributes.as_slice(), &names, &attributes].concat();
-        self.journal.last = None;
         self.journal.record_count = 0;
-        let serial = self.append_to_journal(&edits, "all names".to_owned());
-        self.disk.erase_after_sync(NAMES_VOLUME, NAMES_VOLUME, DiskSlot(0)..DiskSlot(serial));
+        let serial =
+            self.append_to_journal(NAMES_VOLUME, "/".into(), NameChange::Checkpoint, &edits);
+        self.erase_before_checkpoint(serial);
+    }
+
+    /// Ends the records that a checkpoint replaces, once it is durable.
+    pub(crate) fn erase_before_checkpoint(&mut self, serial: u64) {
+        self.journal.checkpoint = Some(serial);
+        for volume in &self.journal.volumes {
+            self.disk.erase_after_sync(NAMES_VOLUME, *volume, names_slot(0)..names_slot(serial));
+        }
     }
 }

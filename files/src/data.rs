@@ -1,25 +1,43 @@
 //! Changes of the content of a file. Callers keep all offsets within `MAX_FILE_BYTES`.
 
-use super::records::{Body, FileId, Layer, SECTOR_BYTES};
-use super::{Content, Full, Store, index};
+use crate::records::{Area, Body, FileId, Layer, SECTOR_BYTES, Sector, Size};
+use crate::{Content, Full, Store, index};
 use std::ops::Range;
 use std::sync::Arc;
 
 impl Store {
     /// Writes as many of the bytes as fit on the disk, and returns their number.
-    pub(crate) fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
+    ///
+    /// # Errors
+    /// Fails if not even the first byte fits.
+    pub fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
         let subject = self.subject(file);
+        let old_length = self.inode(file).content.length;
         let mut written = 0;
         while written < bytes.len() {
             let at = offset + written as u64;
             if !self.has_room(file, at / SECTOR_BYTES) {
-                return if written == 0 { Err(Full) } else { Ok(written) };
+                break;
             }
             let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(bytes.len() - written);
             self.write_sector(file, at, &bytes[written..][..size], &subject);
             written += size;
         }
-        Ok(written)
+        if self.inode(file).content.length > old_length {
+            if offset > old_length {
+                self.inode_mut(file).appended_from = offset;
+            }
+            self.record_append(file);
+        }
+        if written == 0 && !bytes.is_empty() { Err(Full) } else { Ok(written) }
+    }
+
+    fn record_append(&mut self, file: FileId) {
+        self.inode_mut(file).length_at = self.last_serial;
+        if !self.level.orders_appends() && self.inode(file).links > 0 {
+            let area = *self.inode_mut(file).length_area.get_or_insert(Area(file.0));
+            self.record_length(file, area);
+        }
     }
 
     fn has_room(&self, file: FileId, sector: u64) -> bool {
@@ -32,20 +50,34 @@ impl Store {
 
     fn write_sector(&mut self, file: FileId, offset: u64, part: &[u8], subject: &Arc<str>) {
         let sector = self.change_content(file, |content| content.write_sector(offset, part));
-        let inode = self.inode(file);
-        if inode.links == 0 {
-            return;
+        if self.inode(file).links > 0 {
+            let changed = offset..offset + part.len() as u64;
+            self.record_sector(file, file.volume(), sector, changed, Arc::clone(subject));
         }
-        let number = offset / SECTOR_BYTES;
+    }
+
+    /// Passes the sector that contains the bytes `changed` to a volume of the disk.
+    pub(crate) fn record_sector(
+        &mut self,
+        file: FileId,
+        volume: u8,
+        sector: Sector,
+        changed: Range<u64>,
+        subject: Arc<str>,
+    ) {
+        let inode = self.inode_mut(file);
+        let number = changed.start / SECTOR_BYTES;
         let begun = inode.layers.partition_point(|layer| layer.first_sector <= number);
         let slot = inode.layers[begun - 1].area.sectors_from(number).start;
-        let changed = offset..offset + part.len() as u64;
-        let record = self.new_record(Arc::clone(subject), Body::Data { file, sector, changed });
-        self.disk.write(Some(file), slot, record);
+        let is_first = !std::mem::replace(&mut inode.is_written, true);
+        let reserved_bytes = inode.content.reserved_bytes;
+        let body = Body::Data { file, sector, changed, reserved_bytes, is_first };
+        let record = self.new_record(subject, body);
+        self.disk.write(volume, slot, record);
     }
 
     /// Fills a range with zeros, without changing the length. The space stays in use.
-    pub(crate) fn zero(&mut self, file: FileId, range: Range<u64>) {
+    pub fn zero(&mut self, file: FileId, range: Range<u64>) {
         let subject = self.subject(file);
         let content = &self.inode(file).content;
         let parts = content.parts(range).filter(|(_, part)| part.iter().any(|byte| *byte != 0));
@@ -55,8 +87,11 @@ impl Store {
         }
     }
 
-    /// Sets space aside for a range, without changing the length. Only this life knows of it.
-    pub(crate) fn reserve(&mut self, file: FileId, range: Range<u64>) -> Result<(), Full> {
+    /// Sets space aside for a range, without changing the length. The disk learns of it with the next change of the file.
+    ///
+    /// # Errors
+    /// Fails if the disk has not that much space.
+    pub fn reserve(&mut self, file: FileId, range: Range<u64>) -> Result<(), Full> {
         let content = &self.inode(file).content;
         let used = content.used_bytes();
         let end = range.end.next_multiple_of(SECTOR_BYTES);
@@ -68,17 +103,25 @@ impl Store {
         Ok(())
     }
 
-    pub(crate) fn resize(&mut self, file: FileId, length: u64) -> Result<(), Full> {
+    /// Sets the length.
+    ///
+    /// # Errors
+    /// Fails if this life has set millions of lengths.
+    pub fn resize(&mut self, file: FileId, length: u64) -> Result<(), Full> {
         let old_length = self.inode(file).content.length;
         if length == old_length {
             self.change_content(file, Content::release_space_beyond_end);
             return Ok(());
         }
+        let next_serial = self.last_serial + 1;
+        let inode = self.inode_mut(file);
+        inode.resized_at = next_serial;
+        inode.is_written = false;
         self.write_length(file, length, length < old_length)
     }
 
     /// Sets the length with a record of its own. `is_cut` is true if the disk may have bytes beyond that length.
-    pub(super) fn write_length(
+    pub(crate) fn write_length(
         &mut self,
         file: FileId,
         length: u64,
@@ -92,6 +135,7 @@ impl Store {
             }
         });
         let inode = self.inode_mut(file);
+        inode.appended_from = length;
         if inode.links == 0 {
             return Ok(());
         }
@@ -111,13 +155,25 @@ impl Store {
             let stump = inode.content.sectors.get(&first_sector).cloned();
             inode.layers.push(Layer { area, first_sector, stump });
         }
-        let body = Body::Length { file, length, layers: inode.layers.as_slice().into() };
-        let record = self.new_record(self.subject(file), body);
-        self.disk.write(Some(file), area.length_slot().start, record);
+        self.record_length(file, area);
         for slots in unused {
             self.disk.erase_after_sync(file.volume(), file.volume(), slots);
         }
         Ok(())
+    }
+
+    fn record_length(&mut self, file: FileId, area: Area) {
+        let inode = self.inode(file);
+        let size = Size {
+            length: inode.content.length,
+            reserved_bytes: inode.content.reserved_bytes,
+            resized_at: inode.resized_at,
+            appended_from: inode.appended_from,
+        };
+        let body = Body::Length { file, size, layers: inode.layers.as_slice().into() };
+        let record = self.new_record(self.subject(file), body);
+        self.inode_mut(file).length_at = record.serial;
+        self.disk.write(file.volume(), area.length_slot().start, record);
     }
 
     /// Keeps the time of the file and the used space up to date.

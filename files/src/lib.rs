@@ -1,55 +1,65 @@
-//! A file system in memory that writes each change to the simulated disk, and recovers from it.
+//! A file system in memory that writes each change to the simulated disk, and recovers from it. Real programs and
+//! WebAssembly modules both keep their files in it. [`Level`] says which states a power failure can leave.
 //!
-//! A power failure leaves a state that ext4, XFS or btrfs can leave:
+//! This crate knows nothing of system calls, processes or real files. Its callers check that an operation is allowed.
 //!
-//! - Any subset of the overwritten sectors survives.
-//! - A prefix of the appends to each file survives.
-//! - Each change of names is atomic, and a prefix of these changes survives.
-//! - Changes of names, changes of lengths and the data of different files have no order among each other.
-//! - A sync of a file also makes its name durable.
-//!
-//! This folder knows nothing of system calls, processes or real files. Its callers check that an operation is allowed.
+//! | module | holds |
+//! | --- | --- |
+//! | `content`, `data`, `names` | files and folders in memory, and their changes |
+//! | `records`, `syncs` | the layout on the simulated disk, and the changes that are on their way to it |
+//! | `recovery`, `recovered_content` | the files with which a life begins |
+//! | `level`, `losses` | the rules of power failures, and the description of what one has taken |
 
 mod content;
 mod data;
+mod level;
+mod losses;
 mod names;
 mod records;
+mod recovered_content;
 mod recovery;
 mod syncs;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use content::Content;
-pub(crate) use records::{
-    Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, Name, Record, SECTOR_BYTES, SyncId,
-    Ticket,
+pub use content::Content;
+pub use level::{Level, Rule};
+pub use losses::{Loss, losses};
+pub use records::{
+    Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, Name, RareChange, Record, SECTOR_BYTES,
+    SyncId, Ticket,
 };
-pub(crate) use recovery::FirstFiles;
+pub use recovery::{Cache, FirstFiles};
 
 use interregnum_core::{DiskError, FingerprintHasher, StableHash, WallTime};
 use names::Journal;
 use records::{Area, Body, COUNTER_BITS, Layer};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use syncs::Disk;
 
 /// The space for data. Holes do not count.
-pub(crate) const CAPACITY_BYTES: u64 = 1 << 30;
+pub const CAPACITY_BYTES: u64 = 1 << 30;
 /// The limit for the number of inodes, and for the number of names.
-pub(crate) const MAX_FILES: usize = 100_000;
+pub const MAX_FILES: usize = 100_000;
 /// The time of the files that exist before the first life: the start of the year 2000.
-pub(crate) const FIRST_TIME: WallTime = WallTime(946_684_800_000_000_000);
+pub const FIRST_TIME: WallTime = WallTime(946_684_800_000_000_000);
 
 /// Each record has the path of its file, so the cost of a deep tree would be quadratic without this limit.
 const SHOWN_NAMES: usize = 16;
 
 /// The disk has no room for a change.
 #[derive(Debug)]
-pub(crate) struct Full;
+pub struct Full;
 
-pub(crate) struct Store {
+/// The files of one life of a node.
+pub struct Store {
+    level: Level,
     /// The time that changes get.
-    pub(crate) now: WallTime,
+    pub now: WallTime,
+    /// True while a fault makes the disk full, however little it holds.
+    pub is_full: bool,
+    has_damage: bool,
     inodes: BTreeMap<FileId, Inode>,
     name_count: usize,
     used_bytes: u64,
@@ -59,15 +69,18 @@ pub(crate) struct Store {
     disk: Disk,
 }
 
-pub(crate) struct Inode {
-    pub(crate) attributes: Attributes,
-    pub(crate) content: Content,
+/// A file or a folder.
+pub struct Inode {
+    /// Its kind, mode and times.
+    pub attributes: Attributes,
+    /// The bytes of a regular file.
+    pub content: Content,
     /// The names in a folder.
-    pub(crate) entries: BTreeMap<Name, FileId>,
+    pub entries: BTreeMap<Name, FileId>,
     /// The number of its names. Without a name, its changes do not reach the disk.
-    pub(crate) links: u32,
+    pub links: u32,
     /// The folder in which it got its latest name. That folder may be gone.
-    pub(crate) parent: FileId,
+    pub parent: FileId,
     name: Name,
     open_count: u32,
     /// False for a first file that the journal does not mention.
@@ -79,6 +92,18 @@ pub(crate) struct Inode {
     layers: Vec<Layer>,
     /// The area with its latest record of a length.
     length_area: Option<Area>,
+    /// The serial number of the latest change of its length that was no append.
+    resized_at: u64,
+    /// The serial number of the latest record that its length depends on.
+    length_at: u64,
+    /// Its records up to this serial number are known to be durable. `None` before the first sync of this life.
+    synced_through: Option<u64>,
+    /// Only appends without a hole have filled the file from this offset to its end.
+    appended_from: u64,
+    /// True if it was written since its length was last set, and in this life.
+    is_written: bool,
+    /// The volumes other than its own that may have unsynced changes of the names in this folder.
+    other_volumes: BTreeSet<u8>,
     /// The error of a failed sync, until the next sync of this file reports it.
     error: Option<DiskError>,
 }
@@ -98,6 +123,12 @@ impl Inode {
             attributes_at: 0,
             layers: vec![Layer { area: Area(id.0), first_sector: 0, stump: None }],
             length_area: None,
+            resized_at: 0,
+            length_at: 0,
+            synced_through: None,
+            appended_from: 0,
+            is_written: false,
+            other_volumes: BTreeSet::new(),
             error: None,
         }
     }
@@ -105,33 +136,45 @@ impl Inode {
 
 impl Store {
     /// Returns true if the file has a name or is open.
-    pub(crate) fn exists(&self, file: FileId) -> bool {
+    pub fn exists(&self, file: FileId) -> bool {
         self.inodes.contains_key(&file)
     }
 
-    pub(crate) fn inode(&self, file: FileId) -> &Inode {
+    /// Returns a file that [exists](Self::exists).
+    pub fn inode(&self, file: FileId) -> &Inode {
         &self.inodes[&file]
+    }
+
+    /// Returns true if this life has found a damaged or unreadable sector in a file.
+    pub const fn has_damage(&self) -> bool {
+        self.has_damage
     }
 
     fn inode_mut(&mut self, file: FileId) -> &mut Inode {
         self.inodes.get_mut(&file).expect("the file has a name or is open")
     }
 
-    pub(crate) const fn free_bytes(&self) -> u64 {
-        CAPACITY_BYTES.saturating_sub(self.used_bytes)
+    /// Returns the space that is left for data.
+    pub const fn free_bytes(&self) -> u64 {
+        if self.is_full { 0 } else { CAPACITY_BYTES.saturating_sub(self.used_bytes) }
     }
 
-    pub(crate) fn free_files(&self) -> usize {
-        MAX_FILES.saturating_sub(self.inodes.len().max(self.name_count))
+    /// Returns the number of files and names that can still be added.
+    pub fn free_files(&self) -> usize {
+        if self.is_full {
+            0
+        } else {
+            MAX_FILES.saturating_sub(self.inodes.len().max(self.name_count))
+        }
     }
 
-    /// Returns the absolute path that the file got last.
-    pub(crate) fn path(&self, file: FileId) -> Vec<u8> {
+    /// Returns the path under which the file got its latest name.
+    pub fn path(&self, file: FileId) -> Vec<u8> {
         self.end_of_path(file, usize::MAX)
     }
 
-    /// Returns the path for traces.
-    fn subject(&self, file: FileId) -> Arc<str> {
+    /// Returns the path for traces and for the patterns of faults.
+    pub fn subject(&self, file: FileId) -> Arc<str> {
         String::from_utf8_lossy(&self.end_of_path(file, SHOWN_NAMES)).into()
     }
 
@@ -154,11 +197,12 @@ impl Store {
     }
 
     /// Keeps the file until [`Self::close`], even if it loses its names.
-    pub(crate) fn open(&mut self, file: FileId) {
+    pub fn open(&mut self, file: FileId) {
         self.inode_mut(file).open_count += 1;
     }
 
-    pub(crate) fn close(&mut self, file: FileId) {
+    /// Undoes one call of [`Self::open`].
+    pub fn close(&mut self, file: FileId) {
         self.inode_mut(file).open_count -= 1;
         self.drop_if_unused(file);
     }
@@ -180,21 +224,21 @@ impl Store {
         Ok(self.last_area)
     }
 
-    fn new_record(&mut self, subject: Arc<str>, body: Body) -> Record {
+    fn new_record(&mut self, path: Arc<str>, body: Body) -> Record {
         self.last_serial += 1;
-        Record { serial: self.last_serial, time: self.now, subject, body }
+        Record { serial: self.last_serial, time: self.now, path, body }
     }
 }
 
 /// Returns a number of 48 bits that stands for a name in a folder.
-pub(crate) fn number_of(folder: u64, name: &[u8]) -> u64 {
+pub fn number_of(folder: u64, name: &[u8]) -> u64 {
     let mut hasher = FingerprintHasher::new();
     (folder, name).fold(&mut hasher);
-    u64::try_from(hasher.fingerprint().0 >> 80).expect("48 bits remain")
+    (hasher.fingerprint().0 >> 80) as u64
 }
 
 /// Converts a size or a position within memory.
 #[expect(clippy::cast_possible_truncation, reason = "all supported targets have 64 bits")]
-pub(crate) const fn index(value: u64) -> usize {
+pub const fn index(value: u64) -> usize {
     value as usize
 }

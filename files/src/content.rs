@@ -1,35 +1,37 @@
 //! The bytes of a file in memory. Holes cost nothing.
 
-use super::index;
-use super::records::{SECTOR_BYTES, Sector};
+use crate::index;
+use crate::records::{SECTOR_BYTES, Sector, Source};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// The bytes of a file.
 #[derive(Default)]
-pub(crate) struct Content {
-    pub(super) length: u64,
+pub struct Content {
+    pub(crate) length: u64,
     /// The sectors by their numbers. They share their bytes with the records on the disk.
-    pub(super) sectors: BTreeMap<u64, Sector>,
+    pub(crate) sectors: BTreeMap<u64, Sector>,
     /// The space that is set aside for the file. Its sectors use this up first.
-    pub(super) reserved_bytes: u64,
+    pub(crate) reserved_bytes: u64,
 }
 
 impl Content {
-    pub(crate) const fn length(&self) -> u64 {
+    /// Returns the length in bytes, with all holes.
+    pub const fn length(&self) -> u64 {
         self.length
     }
 
     /// Returns the space that the file takes on the disk.
-    pub(crate) fn used_bytes(&self) -> u64 {
+    pub fn used_bytes(&self) -> u64 {
         self.reserved_bytes.max(self.sector_bytes())
     }
 
-    pub(super) fn sector_bytes(&self) -> u64 {
+    pub(crate) fn sector_bytes(&self) -> u64 {
         self.sectors.len() as u64 * SECTOR_BYTES
     }
 
     /// Returns at most `room` bytes.
-    pub(crate) fn read(&self, offset: u64, room: usize) -> Vec<u8> {
+    pub fn read(&self, offset: u64, room: usize) -> Vec<u8> {
         let count = self.length.saturating_sub(offset).min(room as u64);
         let mut bytes = vec![0; index(count)];
         for (at, part) in self.parts(offset..offset + count) {
@@ -38,10 +40,22 @@ impl Content {
         bytes
     }
 
+    /// Returns true if the disk cannot read a sector in this range.
+    pub fn is_unreadable(&self, range: Range<u64>) -> bool {
+        let mut sectors = self.sectors.range(sectors_of(&range));
+        sectors.any(|(_, sector)| sector.source == Source::Unreadable)
+    }
+
+    /// Returns true if a write to this range would take further space on the disk.
+    pub fn needs_space(&self, range: Range<u64>) -> bool {
+        let numbers = sectors_of(&range);
+        let new_count = numbers.end - numbers.start - self.sectors.range(numbers).count() as u64;
+        new_count > 0 && self.sector_bytes() + new_count * SECTOR_BYTES > self.reserved_bytes
+    }
+
     /// Returns the stored bytes within a range, each part after its offset. The rest of the range is zeros.
-    pub(super) fn parts(&self, range: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
-        let numbers = range.start / SECTOR_BYTES..range.end.div_ceil(SECTOR_BYTES);
-        self.sectors.range(numbers).filter_map(move |(number, sector)| {
+    pub(crate) fn parts(&self, range: Range<u64>) -> impl Iterator<Item = (u64, &[u8])> {
+        self.sectors.range(sectors_of(&range)).filter_map(move |(number, sector)| {
             let base = number * SECTOR_BYTES;
             let start = range.start.max(base);
             let end = range.end.min(base + sector.bytes.len() as u64);
@@ -51,10 +65,10 @@ impl Content {
     }
 
     /// Passes all stored bytes to `write`, in parts of about 64 KiB at most, each after its offset.
-    pub(crate) fn copy_to<E>(
-        &self,
-        mut write: impl FnMut(u64, &[u8]) -> Result<(), E>,
-    ) -> Result<(), E> {
+    ///
+    /// # Errors
+    /// Returns the first error of `write`.
+    pub fn copy_to<E>(&self, mut write: impl FnMut(u64, &[u8]) -> Result<(), E>) -> Result<(), E> {
         let mut start = 0;
         let mut run = Vec::new();
         for (offset, part) in self.parts(0..self.length) {
@@ -69,7 +83,7 @@ impl Content {
     }
 
     /// Writes bytes that lie within one sector, and returns that sector.
-    pub(super) fn write_sector(&mut self, offset: u64, part: &[u8]) -> Sector {
+    pub(crate) fn write_sector(&mut self, offset: u64, part: &[u8]) -> Sector {
         let number = offset / SECTOR_BYTES;
         let base = number * SECTOR_BYTES;
         let mut follows = self.length;
@@ -82,17 +96,17 @@ impl Content {
             size = size.max(old.bytes.len());
         }
         buffer[index(offset - base)..][..part.len()].copy_from_slice(part);
-        let sector = Sector { bytes: buffer[..size].into(), follows };
+        let sector = Sector { bytes: buffer[..size].into(), follows, source: Source::Write };
         self.sectors.insert(number, sector.clone());
         sector
     }
 
-    pub(super) fn release_space_beyond_end(&mut self) {
+    pub(crate) fn release_space_beyond_end(&mut self) {
         self.reserved_bytes = self.reserved_bytes.min(self.length.next_multiple_of(SECTOR_BYTES));
     }
 
     /// Sets the length, and drops all bytes beyond it.
-    pub(super) fn resize(&mut self, length: u64) {
+    pub(crate) fn resize(&mut self, length: u64) {
         self.length = length;
         self.sectors.split_off(&length.div_ceil(SECTOR_BYTES));
         let kept = index(length % SECTOR_BYTES);
@@ -102,4 +116,9 @@ impl Content {
             last.bytes = last.bytes[..kept].into();
         }
     }
+}
+
+/// Returns the numbers of the sectors that contain these bytes.
+pub(crate) const fn sectors_of(bytes: &Range<u64>) -> Range<u64> {
+    bytes.start / SECTOR_BYTES..bytes.end.div_ceil(SECTOR_BYTES)
 }

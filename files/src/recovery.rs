@@ -1,0 +1,277 @@
+//! Builds the files of a life from the first files and the disk.
+
+use crate::names::Journal;
+use crate::records::{
+    Area, Attributes, Body, COUNTER_BITS, Edit, FileId, Kind, MAX_LIVES, NAMES_VOLUME, NameChange,
+    Record, SECTOR_BYTES,
+};
+use crate::syncs::Disk;
+use crate::{FIRST_TIME, Inode, Level, Store, index, number_of};
+use interregnum_core::{DiskImage, DiskPlace, DiskSlot, Life, SlotContent, Volume};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// A serial number consists of the life, and of this many bits for a counter.
+const SERIAL_BITS: u32 = 40;
+
+/// The files that count as durable before the first life. The disk holds only the differences from them.
+pub struct FirstFiles(Store);
+
+/// What the real kernel would keep when all processes of a node crash, but the simulated disk does not have.
+#[derive(Clone, Default)]
+pub struct Cache {
+    /// The last writes of a life. The next life makes those that have not reached the disk.
+    pub latest_writes: Vec<(DiskPlace, Record)>,
+    unwritten: BTreeMap<DiskPlace, Record>,
+    names_synced_on_linux: u64,
+}
+
+/// The content of a slot that is not empty.
+#[derive(Clone, Copy)]
+pub(crate) enum Found<'r> {
+    Record(&'r Record),
+    /// A record that only the cache has, because its sync has failed.
+    Unwritten(&'r Record),
+    Damaged,
+    Unreadable,
+}
+
+impl<'r> Found<'r> {
+    pub(crate) const fn record(self) -> Option<&'r Record> {
+        match self {
+            Self::Record(record) | Self::Unwritten(record) => Some(record),
+            Self::Damaged | Self::Unreadable => None,
+        }
+    }
+}
+
+/// The slots that are not empty, by their volumes. The copy of a sector stands in the place of its original.
+#[derive(Default)]
+pub(crate) struct Slots<'r>(BTreeMap<(u8, DiskSlot), Found<'r>>);
+
+impl<'r> Slots<'r> {
+    pub(crate) fn within(
+        &self,
+        volume: u8,
+        slots: Range<DiskSlot>,
+    ) -> impl Iterator<Item = (DiskSlot, Found<'r>)> {
+        self.0
+            .range((volume, slots.start)..(volume, slots.end))
+            .map(|(place, found)| (place.1, *found))
+    }
+
+    /// Returns each record after its volume and its slot.
+    pub(crate) fn records(&self) -> impl Iterator<Item = (u8, DiskSlot, &'r Record)> {
+        self.0.iter().filter_map(|((volume, slot), found)| Some((*volume, *slot, found.record()?)))
+    }
+
+    /// Returns false if the slot already has a record that is at least as new.
+    fn add(&mut self, place: DiskPlace, found: Found<'r>) -> bool {
+        let file = found.record().and_then(Record::file);
+        let key = (file.map_or(volume_of(place), FileId::volume), place.slot);
+        let serial_of = |found: &Found<'_>| found.record().map(|record| record.serial);
+        let is_newer = self.0.get(&key).is_none_or(|old| serial_of(old) < serial_of(&found));
+        if is_newer {
+            self.0.insert(key, found);
+        }
+        is_newer
+    }
+}
+
+fn volume_of(place: DiskPlace) -> u8 {
+    let Volume::Local(volume) = place.volume else { unreachable!("files use no shared disk") };
+    volume
+}
+
+impl FirstFiles {
+    /// Begins with an empty root folder. All lives of a node must have the same level.
+    pub fn new(level: Level) -> Self {
+        let root =
+            Inode { links: 1, ..Inode::new(FileId::ROOT, first_attributes(Kind::Folder, 0o755)) };
+        Self(Store {
+            level,
+            now: FIRST_TIME,
+            is_full: false,
+            has_damage: false,
+            inodes: BTreeMap::from([(FileId::ROOT, root)]),
+            name_count: 0,
+            used_bytes: 0,
+            last_area: Area(0),
+            last_serial: 0,
+            journal: Journal::default(),
+            disk: Disk::default(),
+        })
+    }
+
+    /// Returns the file with this name in a folder.
+    pub fn find(&self, folder: FileId, name: &[u8]) -> Option<FileId> {
+        self.0.inode(folder).entries.get(name).copied()
+    }
+
+    /// Adds a file, unless its name is taken by one of the same kind. Returns `None` if it is taken by another kind.
+    pub fn add(&mut self, folder: FileId, name: &[u8], kind: Kind, mode: u32) -> Option<FileId> {
+        let store = &mut self.0;
+        if let Some(file) = store.inode(folder).entries.get(name) {
+            return (store.inode(*file).attributes.kind == kind).then_some(*file);
+        }
+        // The number depends on the path, so that the disk's records still fit if a later life has other first files.
+        let mut file = FileId(number_of(folder.0, name) % (1 << COUNTER_BITS));
+        while file < FileId::ROOT || store.exists(file) {
+            file = FileId((file.0 + 1) % (1 << COUNTER_BITS));
+        }
+        store.inodes.insert(file, Inode::new(file, first_attributes(kind, mode)));
+        store.apply(&Edit::Name { folder, name: name.into(), file: Some(file) }, 0);
+        store.journal.first_names.push((folder, name.into()));
+        Some(file)
+    }
+
+    /// Sets the content of a regular file.
+    pub fn fill(&mut self, file: FileId, bytes: &[u8]) {
+        let content = &mut self.0.inode_mut(file).content;
+        content.resize(0);
+        for part in bytes.chunks(index(SECTOR_BYTES)) {
+            content.write_sector(content.length, part);
+        }
+    }
+
+    /// Applies the disk. Damaged sectors become noise, which `seed` chooses.
+    ///
+    /// # Errors
+    /// Fails after thousands of lives. The text continues the name of the node.
+    pub fn recover(
+        self,
+        image: &DiskImage<Record>,
+        cache: &Cache,
+        life: Life,
+        seed: u64,
+    ) -> Result<Store, String> {
+        let mut store = self.0;
+        // The first files have the numbers of life 0.
+        let era = u64::from(life.0) + 1;
+        if era >= MAX_LIVES {
+            return Err(format!("has started {} times, which is the limit for its files", life.0));
+        }
+        store.last_area = Area(era << COUNTER_BITS);
+        store.last_serial = era << SERIAL_BITS;
+        let slots = store.read_slots(image, cache);
+        store.replay_journal(&slots);
+        store.drop_unreachable();
+        store.read_contents(&slots, seed);
+        Ok(store)
+    }
+}
+
+const fn first_attributes(kind: Kind, mode: u32) -> Attributes {
+    Attributes { kind, mode, modified: FIRST_TIME, accessed: FIRST_TIME }
+}
+
+impl Store {
+    /// Returns what the next life needs unless the power fails. The caller adds the latest writes.
+    pub fn cache(&self) -> Cache {
+        Cache {
+            latest_writes: Vec::new(),
+            unwritten: self.disk.unwritten.clone(),
+            names_synced_on_linux: self.disk.names_synced_on_linux,
+        }
+    }
+
+    fn read_slots<'r>(&mut self, image: &'r DiskImage<Record>, cache: &'r Cache) -> Slots<'r> {
+        let mut slots = Slots::default();
+        let mut newest = 0;
+        for (place, content) in image.iter() {
+            let found = match content {
+                SlotContent::Intact { home, record } if *home == place => {
+                    newest = newest.max(record.serial);
+                    // After a crash, any record may still be unsynced.
+                    self.disk.mark_unsynced(volume_of(place), record.file(), record.serial);
+                    Found::Record(record)
+                }
+                SlotContent::Unreadable => Found::Unreadable,
+                _ => Found::Damaged,
+            };
+            slots.add(place, found);
+        }
+        for (place, record) in &cache.unwritten {
+            if slots.add(*place, Found::Unwritten(record)) {
+                self.disk.unwritten.insert(*place, record.clone());
+            }
+        }
+        for (place, record) in &cache.latest_writes {
+            if record.serial > newest {
+                slots.add(*place, Found::Record(record));
+                self.disk.write(volume_of(*place), place.slot, record.clone());
+            }
+        }
+        self.disk.names_synced_on_linux = cache.names_synced_on_linux;
+        slots
+    }
+
+    fn replay_journal(&mut self, slots: &Slots<'_>) {
+        let mut records: Vec<_> = slots.records().filter(|(.., it)| it.file().is_none()).collect();
+        records.sort_by_key(|(.., record)| record.serial);
+        let mut chain = Vec::new();
+        let mut checkpoint = None;
+        for (volume, _, record) in records {
+            let Body::Names { previous, change, edits } = &record.body else { continue };
+            self.journal.volumes.insert(volume);
+            if *change == NameChange::Checkpoint {
+                chain.clear();
+                checkpoint = Some(record.serial);
+            } else if self.level.orders_names() && *previous != self.journal.last {
+                continue;
+            }
+            chain.push((volume, record, edits));
+            self.journal.last = Some(record.serial);
+            self.journal.replayed.push(record.clone());
+        }
+        self.journal.record_count = chain.len();
+        if let Some(serial) = checkpoint {
+            self.erase_before_checkpoint(serial);
+        }
+        for (volume, record, edits) in chain {
+            self.now = record.time;
+            for edit in edits.iter() {
+                self.apply(edit, record.serial);
+            }
+            self.note_volume(volume, edits);
+        }
+    }
+
+    /// Keeps the files to which a path leads, and counts their names anew.
+    fn drop_unreachable(&mut self) {
+        let mut all = std::mem::take(&mut self.inodes);
+        self.inodes.extend(all.remove_entry(&FileId::ROOT));
+        self.name_count = 0;
+        let mut unvisited = vec![FileId::ROOT];
+        while let Some(folder) = unvisited.pop() {
+            for (name, file) in self.inode(folder).entries.clone() {
+                if let Some(inode) = all.remove(&file) {
+                    self.inodes.insert(file, Inode { links: 0, parent: folder, name, ..inode });
+                    unvisited.push(file);
+                } else if self.inode(file).attributes.kind == Kind::Folder {
+                    // Other first files or a lost rename have given a folder a second name.
+                    self.inode_mut(folder).entries.remove(&name);
+                    continue;
+                }
+                self.inode_mut(file).links += 1;
+                self.name_count += 1;
+            }
+        }
+    }
+
+    /// Erases the areas that no file needs.
+    pub(crate) fn collect_garbage(&mut self, slots: &Slots<'_>) {
+        let mut handled = BTreeSet::new();
+        for inode in self.inodes.values() {
+            handled.extend(inode.layers.iter().map(|layer| layer.area).chain(inode.length_area));
+        }
+        for (volume, slot, record) in slots.records() {
+            let Some(file) = record.file() else { continue };
+            let area = Area::of(slot);
+            if handled.insert(area) {
+                let awaited = if self.exists(file) { volume } else { NAMES_VOLUME };
+                self.disk.erase_after_sync(awaited, volume, area.slots());
+            }
+        }
+    }
+}
