@@ -1,8 +1,11 @@
 //! Tests of the files that a program sees while nothing fails.
 
-use crate::support::{failure_of, output_of, printed_by, probe, same_as_on_linux};
+use crate::support::{
+    failure_of, output_of, printed_by, probe, same_as_on_linux, same_as_on_linux_with,
+};
 use interregnum_linux::prelude::*;
 use std::fs;
+use std::ops::Range;
 use std::os::unix::fs::symlink;
 use std::os::unix::net::UnixListener;
 
@@ -60,7 +63,19 @@ fn named_pipes_behave_as_on_linux() {
 
 #[test]
 fn random_operations_behave_as_on_linux() {
-    same_as_on_linux("files-random");
+    compare_random_operations(0..3);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn many_random_operations_behave_as_on_linux() {
+    compare_random_operations(3..150);
+}
+
+fn compare_random_operations(seeds: Range<u64>) {
+    for seed in seeds {
+        same_as_on_linux_with(&format!("files-random {seed}"), seed..seed + 1);
+    }
 }
 
 #[test]

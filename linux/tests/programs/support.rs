@@ -2,32 +2,44 @@
 
 use interregnum_linux::prelude::*;
 use std::io::Read;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 const PROBE: &str = env!("CARGO_BIN_EXE_probe");
+/// The later differences often follow from the first ones.
+const MAX_SHOWN_DIFFERENCES: usize = 10;
 
-/// Returns the program that runs a probe.
+/// Returns the program that runs a probe. Arguments may follow the name, after spaces.
 pub(crate) fn probe(name: &str) -> Program {
-    Program::new(PROBE).arg(name)
+    Program::new(PROBE).args(name.split(' '))
 }
 
 /// Requires that a probe prints the same lines on the real kernel and, with several seeds, under the tracer.
 #[track_caller]
 pub(crate) fn same_as_on_linux(probe: &str) {
+    same_as_on_linux_with(probe, 0..3);
+}
+
+#[track_caller]
+pub(crate) fn same_as_on_linux_with(probe: &str, seeds: Range<u64>) {
     let real = printed_on_linux(probe);
     assert!(!real.is_empty(), "`{probe}` prints nothing");
-    for seed in 0..3 {
+    for seed in seeds {
         let traced = printed_by(probe, seed);
-        let mut differences = String::new();
+        let mut differences = Vec::new();
         for index in 0..real.len().max(traced.len()) {
             let [real, traced] = [&real, &traced].map(|lines| lines.get(index));
             if real != traced {
-                differences +=
-                    &format!("line {}\n   Linux: {real:?}\n  traced: {traced:?}\n", index + 1);
+                differences.push(format!(
+                    "line {}\n   Linux: {real:?}\n  traced: {traced:?}\n",
+                    index + 1
+                ));
             }
         }
+        differences.truncate(MAX_SHOWN_DIFFERENCES);
+        let differences = differences.concat();
         assert!(differences.is_empty(), "`{probe}` differs with seed {seed}:\n{differences}");
     }
 }
@@ -37,7 +49,7 @@ fn printed_on_linux(probe: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let (mut reader, writer) = std::io::pipe().unwrap();
     let mut child = Command::new(PROBE)
-        .arg(probe)
+        .args(probe.split(' '))
         .current_dir(&folder)
         .env_clear()
         .env("PATH", "/usr/bin:/bin")

@@ -1,6 +1,6 @@
 //! The calls that create, remove and move names.
 
-use super::paths::{MAX_PATH_BYTES, Place, UserPath};
+use super::paths::{LastLink, MAX_PATH_BYTES, Place, UserPath};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
@@ -97,7 +97,7 @@ impl Kernel {
     }
 
     fn free_place(&mut self, path: &UserPath) -> Outcome<Place> {
-        let place = self.locate(path, false)?;
+        let place = self.locate(path, LastLink::Keep)?;
         if place.node.is_none() { Ok(place) } else { Err(EEXIST.into()) }
     }
 }
@@ -153,7 +153,7 @@ fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
         return Err(EINVAL.into());
     }
     let is_for_folder = flags == AT_REMOVEDIR;
-    let place = kernel.locate(path, false)?;
+    let place = kernel.locate(path, LastLink::Keep)?;
     match &*place.name {
         b"" if is_for_folder => return Err(EBUSY.into()),
         b"." if is_for_folder => return Err(EINVAL.into()),
@@ -178,12 +178,18 @@ fn rename(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> 
     if flags != 0 && !keeps_target {
         return Err(EINVAL.into());
     }
-    let from = kernel.locate(old, false)?;
-    let to = kernel.locate(new, false)?;
-    if !from.has_plain_name() || (!to.has_plain_name() && !keeps_target) {
+    let from = kernel.locate(old, LastLink::Keep)?;
+    let to = kernel.locate(new, LastLink::Keep)?;
+    if !from.has_plain_name() {
         return Err(EBUSY.into());
     }
+    if !to.has_plain_name() {
+        return Err(if keeps_target { EEXIST } else { EBUSY }.into());
+    }
     let node = from.node.ok_or(ENOENT)?;
+    if kernel.status(to.folder).links == 0 {
+        return Err(ENOENT.into());
+    }
     if keeps_target && to.node.is_some() {
         return Err(EEXIST.into());
     }

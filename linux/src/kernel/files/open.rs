@@ -1,6 +1,6 @@
 //! Opens and closes files.
 
-use super::paths::{Place, UserPath};
+use super::paths::{LastLink, Place, UserPath};
 use super::processes::Part;
 use super::tree::Node;
 use crate::kernel::Kernel;
@@ -69,12 +69,14 @@ fn open(
     }
     kernel.free_descriptor(path.process, 0)?;
     let is_exclusive = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
-    let follows = if path.text.ends_with(b"/") {
-        flags & O_CREAT == 0
+    let last_link = if (flags & O_NOFOLLOW != 0 || is_exclusive) && !path.text.ends_with(b"/") {
+        LastLink::Keep
+    } else if flags & O_CREAT != 0 {
+        LastLink::FollowWithoutSlash
     } else {
-        flags & O_NOFOLLOW == 0 && !is_exclusive
+        LastLink::Follow
     };
-    let place = kernel.locate(path, follows)?;
+    let place = kernel.locate(path, last_link)?;
     if flags & O_CREAT != 0 && place.must_be_folder && place.has_plain_name() {
         return Err(EISDIR.into());
     }
@@ -225,8 +227,8 @@ impl Kernel {
         process: Pid,
         path: &[u8],
     ) -> Outcome<u64> {
-        let place =
-            self.locate(&UserPath { process, folder: AT_FDCWD, text: path.to_vec() }, false)?;
+        let path = UserPath { process, folder: AT_FDCWD, text: path.to_vec() };
+        let place = self.locate(&path, LastLink::Keep)?;
         if place.node.is_some() {
             return Err(EADDRINUSE.into());
         }

@@ -63,6 +63,15 @@ impl Place {
     }
 }
 
+/// The treatment of a symbolic link that is the last name of a path.
+#[derive(Clone, Copy)]
+pub(super) enum LastLink {
+    Keep,
+    Follow,
+    /// `O_CREAT` refuses a name before a slash without a look at it, also within the target of a link.
+    FollowWithoutSlash,
+}
+
 impl Kernel {
     /// Returns the file at a path. `flags` may have `AT_SYMLINK_NOFOLLOW` and `AT_EMPTY_PATH`.
     pub(super) fn find(&mut self, path: &UserPath, flags: c_int) -> Outcome<Node> {
@@ -70,7 +79,7 @@ impl Kernel {
             return self.start_of(path);
         }
         let follows = flags & AT_SYMLINK_NOFOLLOW == 0 || path.text.ends_with(b"/");
-        let place = self.locate(path, follows)?;
+        let place = self.locate(path, if follows { LastLink::Follow } else { LastLink::Keep })?;
         let node = place.node.ok_or(ENOENT)?;
         if place.must_be_folder && !self.is_folder(node) {
             return Err(ENOTDIR.into());
@@ -78,14 +87,14 @@ impl Kernel {
         Ok(node)
     }
 
-    /// Follows a path up to its last name, which need not exist. If that is a symbolic link, `follows` says whether to go on.
-    pub(super) fn locate(&mut self, path: &UserPath, follows: bool) -> Outcome<Place> {
+    /// Follows a path up to its last name, which need not exist.
+    pub(super) fn locate(&mut self, path: &UserPath, last_link: LastLink) -> Outcome<Place> {
         let start = match path.text.first() {
             None => return Err(ENOENT.into()),
             Some(b'/') => Node::ROOT,
             Some(_) => self.start_of(path)?,
         };
-        self.walk(path.process, start, &path.text, follows, &mut 0)
+        self.walk(path.process, start, &path.text, last_link, &mut 0)
     }
 
     fn start_of(&self, path: &UserPath) -> Outcome<Node> {
@@ -114,7 +123,7 @@ impl Kernel {
         process: Pid,
         start: Node,
         text: &[u8],
-        follows: bool,
+        last_link: LastLink,
         link_count: &mut u32,
     ) -> Outcome<Place> {
         let start = if text.starts_with(b"/") { Node::ROOT } else { start };
@@ -126,8 +135,11 @@ impl Kernel {
             let node = self.step(folder, name)?;
             place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
             let Some(node) = node else { continue };
-            if !follows && names.peek().is_none() {
-                break;
+            let treatment = if names.peek().is_none() { last_link } else { LastLink::Follow };
+            match treatment {
+                LastLink::Keep => break,
+                LastLink::FollowWithoutSlash if text.ends_with(b"/") => break,
+                _ => {}
             }
             if let Some(target) = self.jump_of(node)? {
                 place.node = Some(target);
@@ -136,7 +148,7 @@ impl Kernel {
                 if *link_count > MAX_LINKS {
                     return Err(ELOOP.into());
                 }
-                place = self.walk(process, folder, &target, true, link_count)?;
+                place = self.walk(process, folder, &target, treatment, link_count)?;
             }
         }
         place.must_be_folder |= text.ends_with(b"/");

@@ -91,6 +91,9 @@ fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 fn copy_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let input = kernel.object_id(call.process, call.int(0))?;
     let output = kernel.object_id(call.process, call.int(2))?;
+    if (kernel.description(input).flags | kernel.description(output).flags) & O_PATH != 0 {
+        return Err(EBADF.into());
+    }
     if call.int(5) != 0 {
         return Err(EINVAL.into());
     }

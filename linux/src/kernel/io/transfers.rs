@@ -117,6 +117,10 @@ impl Transfer {
 fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let transfer = Transfer::new(kernel, call, false)?;
     let Transfer { id, ref buffers, offset, .. } = transfer;
+    // Linux passes an empty `read` on to the object, but no empty vectored call.
+    if buffers.length == 0 && !matches!(call.number, Sysno::read | Sysno::pread64) {
+        return Ok(0);
+    }
     let object = kernel.object(id);
     if let Object::File(_) = object {
         let bytes = kernel.read_file(call, id, buffers.length.min(MAX_FILE_BYTES), offset)?;

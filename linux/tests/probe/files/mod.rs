@@ -11,6 +11,7 @@ mod view;
 
 use libc::*;
 use std::ffi::CStr;
+use std::hash::{DefaultHasher, Hasher};
 
 pub(crate) const PROBES: &[&[crate::Probe]] = &[
     counter::PROBES,
@@ -48,6 +49,19 @@ fn status_of(file: i64) -> stat {
     let mut status: stat = unsafe { std::mem::zeroed() };
     assert_eq!(call!(SYS_fstat, file, &mut status), 0);
     status
+}
+
+/// Returns the two halves of a buffer, for a vectored call.
+fn vectors(bytes: &mut [u8]) -> [iovec; 2] {
+    let (first, second) = bytes.split_at_mut(bytes.len() / 2);
+    [first, second].map(|half| iovec { iov_base: half.as_mut_ptr().cast(), iov_len: half.len() })
+}
+
+/// It is the same in all processes of one binary.
+fn checksum(bytes: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(bytes);
+    hasher.finish()
 }
 
 /// Runs `work` in a child, which then exits. The caller waits for it with [`join`].

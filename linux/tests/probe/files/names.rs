@@ -1,6 +1,6 @@
 //! Paths, folders, links and attributes.
 
-use super::{file_with, opened, print_content, status_of};
+use super::{file_with, opened, print_content, status_of, vectors};
 use libc::*;
 use std::ffi::CString;
 use std::fs;
@@ -57,6 +57,8 @@ fn links() {
     show!(SYS_symlink, c"loop", c"loop");
     show!(SYS_symlink, c"made", c"dangling");
     show!(SYS_open, c"loop", O_RDONLY);
+    show!(SYS_symlink, c"loop/", c"slash");
+    show!(SYS_open, c"slash", O_CREAT, 0o644);
     show!(SYS_open, c"soft", O_NOFOLLOW);
     show!(SYS_open, c"dangling", O_CREAT | O_EXCL, 0o644);
     show!(SYS_open, c"dangling", O_CREAT, 0o644);
@@ -101,6 +103,7 @@ fn rename() {
     show!(SYS_rename, c"full", c"full/inner/deeper");
     show!(SYS_rename, c"full/inner", c"full");
     show!(SYS_rename, c"full/.", c"other");
+    show!(SYS_renameat2, AT_FDCWD, c"missing", AT_FDCWD, c"full/.", RENAME_NOREPLACE);
     let inner = opened(c"full/inner", O_RDONLY);
     show!(SYS_rename, c"full/", c"empty/");
     show!(SYS_renameat, AT_FDCWD, c"b", inner, c"../moved");
@@ -128,10 +131,13 @@ fn folders() {
     show!(SYS_getcwd, &mut [0_u8; 4], 4);
     let inner = opened(c".", O_RDONLY);
     show!(SYS_read, inner, &mut [0_u8; 4], 4);
+    show!(SYS_readv, inner, &vectors(&mut []), 2);
+    show!(SYS_copy_file_range, inner, 0, opened(c".", O_PATH), 0, 1, 0);
     show!(SYS_unlinkat, top, c"renamed/inner", AT_REMOVEDIR);
     show!(SYS_getcwd, &mut [0_u8; 400], 400);
     show!(SYS_open, c"new", O_CREAT, 0o644);
     show!(SYS_mkdirat, inner, c"new", 0o755);
+    show!(SYS_renameat, top, c"file", inner, c"new/");
     show!(SYS_fchdir, top);
     show!(SYS_rmdir, c"renamed");
 }
