@@ -255,6 +255,18 @@ pub enum DiskError {
     Full,
 }
 
+/// The way in which a system call of a real program uses a file. Syncs are effects, so they are not among these.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FileOperation {
+    /// It reads data.
+    Read,
+    /// It needs further space on the disk.
+    Grow,
+    /// It changes data, a length or a name, and needs no further space.
+    Change,
+}
+
 pub use crate::compat::disk::*;
 
 #[cfg(test)]

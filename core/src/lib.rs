@@ -128,7 +128,9 @@ pub mod recovery;
 #[cfg(feature = "register")]
 pub mod register;
 
-pub use disk::{DiskError, DiskImage, DiskPlace, DiskSlot, RecordRange, SlotContent, Volume};
+pub use disk::{
+    DiskError, DiskImage, DiskPlace, DiskSlot, FileOperation, RecordRange, SlotContent, Volume,
+};
 pub use explore::{Explorable, PendingMessage, PossibleEvents};
 pub use fingerprint::{Fingerprint, FingerprintHasher, HashedByDebug, StableHash};
 pub use hex_dump::HexDump;

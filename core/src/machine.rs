@@ -328,6 +328,8 @@ pub struct Preview {
     pub is_cut_off: bool,
     /// True if [`Context::has_fault`] would now say that the process has no free descriptor.
     pub lacks_descriptors: bool,
+    /// False if [`Context::file_error`] is sure to return `None` in this step.
+    pub has_disk_faults: bool,
 }
 
 /// For each node, the number of times that it has restarted with another address.
@@ -388,6 +390,10 @@ pub trait Host<M: Machine> {
     /// Returns true if a fault of this class hits the request of this process. On real computers none does.
     fn has_fault(&mut self, _class: &'static str, _peer: ProcessId) -> bool {
         false
+    }
+    /// Returns the error that a fault gives an operation on a file. On real computers none does.
+    fn file_error(&mut self, _operation: crate::FileOperation, _path: &str) -> Option<DiskError> {
+        None
     }
 
     /// Emits [`Effect::Send`]. This method and the following ones let a host handle the most frequent effects without
@@ -452,6 +458,14 @@ macro_rules! forward_all_but_emit {
 
         fn has_fault(&mut self, class: &'static str, peer: $crate::ProcessId) -> bool {
             self.$host.has_fault(class, peer)
+        }
+
+        fn file_error(
+            &mut self,
+            operation: $crate::FileOperation,
+            path: &str,
+        ) -> Option<$crate::DiskError> {
+            self.$host.file_error(operation, path)
         }
     };
 }

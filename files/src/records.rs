@@ -237,6 +237,16 @@ impl Record {
         }
     }
 
+    /// Returns true for a sector of a file.
+    pub const fn is_data(&self) -> bool {
+        matches!(self.body, Body::Data { .. })
+    }
+
+    /// Returns a number that is higher for each later record of the node.
+    pub const fn serial(&self) -> u64 {
+        self.serial
+    }
+
     /// Returns the path of the file. For a rename, it is the new one.
     pub fn path(&self) -> &str {
         &self.path

@@ -184,17 +184,20 @@ impl Store {
         syncs
     }
 
-    /// Begins the syncs that make these bytes of a regular file durable. If its length or its name may not be durable yet, they
-    /// cover the whole file.
+    /// Begins the syncs that make these bytes of a file durable. If its length or its name may not be durable yet, they cover the
+    /// whole file.
     pub fn sync_range(&mut self, file: FileId, range: Range<u64>) -> Vec<SyncId> {
         let inode = self.inode(file);
         let numbers = sectors_of(&range);
         let is_outside = |(_, record): &(DiskPlace, Record)| match &record.body {
-            Body::Data { changed, .. } => !numbers.contains(&(changed.start / SECTOR_BYTES)),
+            Body::Data { file: own, changed, .. } => {
+                *own == file && !numbers.contains(&(changed.start / SECTOR_BYTES))
+            }
             _ => false,
         };
         let unsynced = self.disk.unsynced.get(&file.volume());
         if inode.links == 0
+            || inode.attributes.kind != Kind::Regular
             || inode.synced_through < Some(inode.length_at)
             || self.sync_must_cover_name(file)
             || !unsynced.is_some_and(|batch| batch.sectors.iter().any(is_outside))

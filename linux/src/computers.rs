@@ -71,12 +71,12 @@ impl Computers {
 
 #[cfg(target_arch = "x86_64")]
 impl Computers {
-    pub(crate) fn keep_leftovers(node: NodeId, leftovers: Leftovers) {
-        with_computer(node, |computer| computer.leftovers = leftovers);
+    pub(crate) fn with_leftovers<T>(node: NodeId, work: impl FnOnce(&mut Leftovers) -> T) -> T {
+        with_computer(node, |computer| work(&mut computer.leftovers))
     }
 
     pub(crate) fn take_leftovers(node: NodeId) -> Leftovers {
-        with_computer(node, |computer| std::mem::take(&mut computer.leftovers))
+        Self::with_leftovers(node, std::mem::take)
     }
 }
 

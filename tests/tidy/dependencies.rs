@@ -42,7 +42,15 @@ const LAYERS: [(&str, &[&str]); 15] = [
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
     ),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
-    ("interregnum-sim", &["interregnum-scenario", "interregnum-core", "interregnum-assertions"]),
+    (
+        "interregnum-sim",
+        &[
+            "interregnum-scenario",
+            "interregnum-files",
+            "interregnum-core",
+            "interregnum-assertions",
+        ],
+    ),
     ("interregnum-files", &["interregnum-core"]),
     ("interregnum-scenario", &["interregnum-core"]),
     ("interregnum-regent", &["interregnum-host", "interregnum-core"]),

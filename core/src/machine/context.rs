@@ -156,6 +156,16 @@ impl<'h, M: Machine> Context<'h, M> {
         self.host.has_fault(class, peer)
     }
 
+    /// Returns the error that a fault of the disk gives a system call of a real program now. Unlike a machine, a program learns
+    /// at once that a read or a write has failed.
+    pub fn file_error(
+        &mut self,
+        operation: crate::FileOperation,
+        path: &str,
+    ) -> Option<crate::DiskError> {
+        self.host.file_error(operation, path)
+    }
+
     /// See [`Preview`].
     pub fn preview(&mut self) -> Preview {
         self.host.preview()

@@ -1,6 +1,7 @@
 //! A system call, and the ways in which an attempt at it ends.
 
 use super::Kernel;
+use super::files::Question;
 use super::io::ObjectId;
 use super::tasks::{Pid, Tid};
 use crate::Error;
@@ -59,6 +60,8 @@ pub(super) enum Stop {
     Code(c_int),
     /// The thread waits until one of the channels is woken, or until the deadline of the call.
     Wait(Vec<Channel>, OnSignal),
+    /// The handler is called again at once, with the answer.
+    Asks(Question),
     /// The run ends with an error. The text continues the name of the program, such as "uses `MSG_OOB`, which is not simulated".
     Unsupported(String),
     /// The call does not return to its caller, because the thread has ended, runs another program or leaves a handler.

@@ -37,7 +37,7 @@ impl Kernel {
             }
             Err(Stop::Wait(..)) => format!("{call} waits"),
             Err(Stop::Unsupported(_)) => format!("{call} is not simulated"),
-            Err(Stop::Gone) => call,
+            Err(Stop::Gone | Stop::Asks(_)) => call,
         }));
     }
 }

@@ -1,12 +1,13 @@
 //! Lets threads take turns. A turn runs a thread to its next call, or makes one attempt at that call.
 
-use super::call::{Call, Channel, OnSignal, Stop};
+use super::call::{Call, Channel, OnSignal, Outcome, Stop};
+use super::files::Question;
 use super::tasks::Tid;
 use super::time::Alarm;
 use super::{Kernel, Output, dispatch};
 use crate::earlier;
 use crate::tracer::{Event, Lost, TICKS_PER_SECOND};
-use interregnum_core::{LocalTime, Span};
+use interregnum_core::{DiskError, LocalTime, Span};
 use interregnum_sim::cluster::rng::SeededRng;
 use libc::{EINTR, ENOSYS};
 use std::collections::BTreeSet;
@@ -21,6 +22,9 @@ const CALLS_PER_SLOWDOWN: u64 = 1000;
 /// A thread that yields or spins rests for this time, and once more for each time since it last waited.
 const BACK_OFF: Span = Span::micros(10);
 const MAX_BACK_OFF: Span = Span::millis(10);
+
+/// Returns the error that a fault of the disk gives a call.
+type AskDisk<'a> = &'a mut dyn FnMut(&Question) -> Option<DiskError>;
 
 pub(super) struct Scheduler {
     /// The threads that can take a turn. If the one with the last turn can go on, it is at the end.
@@ -70,7 +74,7 @@ impl Scheduler {
 
 impl Kernel {
     /// Handles the timers that are due, also those of the network, and runs the threads until all of them wait or their time is up.
-    pub(crate) fn run(&mut self) {
+    pub(crate) fn run(&mut self, ask_disk: AskDisk<'_>) {
         if self.net.next_timer().is_some_and(|at| at <= self.net.now()) {
             self.net.on_timer();
         }
@@ -83,7 +87,7 @@ impl Kernel {
             let Some(thread) = self.scheduler.choose(&mut self.rng) else { return };
             let process = self.thread(thread).process;
             self.thread_mut(thread).is_runnable = false;
-            if let Err(Lost(what)) = self.take_turn(thread) {
+            if let Err(Lost(what)) = self.take_turn(thread, ask_disk) {
                 self.refuse(process, &what);
             }
             if self.scheduler.runnable.is_empty() {
@@ -110,13 +114,13 @@ impl Kernel {
         }
     }
 
-    fn take_turn(&mut self, thread: Tid) -> Result<(), Lost> {
+    fn take_turn(&mut self, thread: Tid, ask_disk: AskDisk<'_>) -> Result<(), Lost> {
         // `SIGCONT` wakes all threads of a stopped process.
         if self.process(self.thread(thread).process).is_stopped {
             return Ok(());
         }
         match self.thread_mut(thread).call.take() {
-            Some(call) => self.attempt(call),
+            Some(call) => self.attempt(call, ask_disk),
             None => self.run_program(thread),
         }
     }
@@ -171,10 +175,23 @@ impl Kernel {
         });
     }
 
-    fn attempt(&mut self, mut call: Call) -> Result<(), Lost> {
+    fn dispatch(&mut self, call: &mut Call, ask_disk: AskDisk<'_>) -> Outcome {
+        self.files.faults.answers.clear();
+        loop {
+            match dispatch::attempt(self, call) {
+                Err(Stop::Asks(question)) => {
+                    let answer = ask_disk(&question);
+                    self.files.faults.answers.push((question, answer));
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    fn attempt(&mut self, mut call: Call, ask_disk: AskDisk<'_>) -> Result<(), Lost> {
         let id = call.thread;
         let description = self.describe(&call);
-        let outcome = dispatch::attempt(self, &mut call);
+        let outcome = self.dispatch(&mut call, ask_disk);
         self.digest.add_word(
             u64::from(id.0.unsigned_abs()) << 32 | u64::from(call.number.id().unsigned_abs()),
         );
@@ -193,6 +210,7 @@ impl Kernel {
             Err(Stop::Code(code)) => self.finish_call(id, Err(code)),
             Err(Stop::Wait(channels, on_signal)) => return self.wait(call, channels, on_signal),
             Err(Stop::Unsupported(what)) => return Err(Lost(what)),
+            Err(Stop::Asks(_)) => unreachable!("each question has been answered"),
             Err(Stop::Gone) => {}
         }
         self.wake_thread(id);

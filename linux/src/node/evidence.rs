@@ -12,12 +12,17 @@ use std::path::{Path, PathBuf};
 pub(super) const LOG: &str = "log.txt";
 pub(super) const CALLS: &str = "calls.txt";
 
+/// Each copy takes as much space as the files of its node.
+const MAX_SAVED_POWER_FAILURES: usize = 4;
+
 pub(super) struct Evidence {
     folder: PathBuf,
     pub(super) lists_calls: bool,
     /// True once a machine that is dropped holds the last state of its node's files.
     pub(super) is_run_over: bool,
     lists: BTreeMap<PathBuf, BufWriter<File>>,
+    /// For each host, the folders with its files after its latest power failures.
+    after_power_failures: BTreeMap<String, Vec<PathBuf>>,
     /// True after the first error, which is the only one that is shown.
     has_failed: bool,
 }
@@ -30,6 +35,7 @@ impl Evidence {
             lists_calls: !calls.is_empty() && calls != "0",
             is_run_over: false,
             lists: BTreeMap::new(),
+            after_power_failures: BTreeMap::new(),
             has_failed: false,
         }
     }
@@ -57,7 +63,21 @@ impl Evidence {
         let folder = self.folder_of(host).join("files");
         // The machine of a node that has crashed in the last step may have saved its own view already.
         let _ = fs::remove_dir_all(&folder);
-        self.warn_of(fs::create_dir_all(&folder).and_then(|()| files.save(&folder)));
+        self.warn_of(files.save(&folder));
+    }
+
+    pub(super) fn save_after_power_failure(&mut self, host: &str, at: Span, files: &Files) {
+        let name = format!("files-after-power-failure-at-{}s", timestamp(at).trim_start());
+        let folder = self.folder_of(host).join(name);
+        let saved = self.after_power_failures.entry(host.to_owned()).or_default();
+        if saved.contains(&folder) {
+            return;
+        }
+        saved.push(folder.clone());
+        if saved.len() > MAX_SAVED_POWER_FAILURES {
+            let _ = fs::remove_dir_all(saved.remove(0));
+        }
+        self.warn_of(files.save(&folder));
     }
 
     pub(super) fn end_run(&mut self) {

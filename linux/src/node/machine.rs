@@ -131,6 +131,9 @@ impl Machine for Process {
         if process.version.program.ready.is_none() {
             process.become_ready();
         }
+        for line in with_history(node, |history| history.unseen_lines.clone()) {
+            cx.fact(Fact(Action::Printed(line)));
+        }
         process.run(cx);
         process
     }
@@ -229,7 +232,8 @@ impl Process {
         if self.phase == Phase::Over {
             return;
         }
-        self.kernel.run();
+        self.kernel.files.faults.are_possible = cx.preview().has_disk_faults;
+        self.kernel.run(&mut |question| cx.file_error(question.operation, &question.path));
         self.kernel.net.report_faults(cx);
         for output in std::mem::take(&mut self.kernel.outputs) {
             self.pass_on(output, cx);
@@ -341,6 +345,7 @@ impl Process {
             self.become_ready();
         }
         self.lines.push(line.clone());
+        with_history(self.node(), |history| history.unseen_lines.push_back(line.clone()));
         cx.fact(Fact(Action::Printed(line)));
     }
 
@@ -361,7 +366,9 @@ impl Process {
         };
         let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
-        if !has_obeyed && !has_finished && !program.is_restarted {
+        // Many databases stop on purpose when their disk fails.
+        let may_stop = program.is_restarted || self.kernel.has_met_disk_fault();
+        if !has_obeyed && !has_finished && !may_stop {
             return self.fail(what, cx);
         }
         cx.fact(Fact(Action::Stops(what)));
@@ -400,7 +407,14 @@ impl Drop for Process {
             }
         });
         Computers::keep_network(&self.kernel.net);
-        Computers::keep_leftovers(self.node(), self.kernel.files.take_leftovers());
+        let leftovers = self.kernel.files.take_leftovers();
+        if !leftovers.keep_whole_step() {
+            let life = self.kernel.net.life;
+            with_history(self.node(), |history| {
+                history.unseen_lines.retain(|line| line.life != life)
+            });
+        }
+        Computers::with_leftovers(self.node(), |kept| *kept = leftovers);
     }
 }
 

@@ -7,6 +7,7 @@
 //! | `machine` | the steps of a kernel, and the end of its program |
 //! | `lines`, `facts` | what a program prints, and what its machine reports |
 //! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
+//! | `operations` | the check that a storage engine keeps what it has acknowledged |
 //! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
 
 mod evidence;
@@ -15,6 +16,7 @@ mod installation;
 mod lines;
 mod location;
 mod machine;
+mod operations;
 mod program;
 mod run;
 mod simulation;

@@ -36,6 +36,9 @@ pub(super) struct History {
     pub(super) latest_life: (Life, Layout),
     /// The bytes of a line without an end, and the time of the latest ones.
     pub(super) unfinished_line: Option<(Span, Vec<u8>)>,
+    /// The lines that no check has seen yet. If the files keep the whole step in which a crash has fallen, the lines of that step
+    /// must count, too. The next life passes them on.
+    pub(super) unseen_lines: VecDeque<Line>,
     printed_bytes: usize,
     line_count: usize,
     last_lines: VecDeque<Line>,
@@ -57,6 +60,7 @@ impl Run {
             is_awaited: true,
             latest_life: (life, Layout::default()),
             unfinished_line: None,
+            unseen_lines: VecDeque::new(),
             printed_bytes: 0,
             line_count: 0,
             last_lines: VecDeque::new(),
@@ -91,6 +95,7 @@ impl History {
 
     pub(super) fn remember(&mut self, line: Line) {
         self.unfinished_line = None;
+        self.unseen_lines.pop_front();
         if self.last_lines.len() == SHOWN_LINES {
             self.last_lines.pop_front();
         }

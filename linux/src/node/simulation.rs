@@ -1,18 +1,21 @@
 //! Makes a [`Simulation`] of real programs.
 
 use super::evidence::Evidence;
-use super::facts::{Action, Fact, FileRecord, unwrap_disk};
+use super::facts::{Action, Fact, FileRecord, FileTicket, unwrap_disk};
 use super::installation::{Config, Installation};
 use super::lines::Line;
 use super::machine::Process;
+use super::operations::{Ledgers, lists_data};
 use super::program::ProgramOfEachNode;
 use super::run::with_run;
-use super::supervisor::{Supervisor, log_unfinished_line};
-use crate::kernel::files::Files;
+use super::supervisor::{Supervisor, log, log_unfinished_line};
+use crate::kernel::files::{Files, Leftovers};
 use crate::{Computers, Message, PrintedRun};
-use interregnum_core::{Contains, DiskImage, Life, Machine, Mixed, NodeId};
+use interregnum_core::mixed::Erased;
+use interregnum_core::{Contains, DiskImage, DiskPlace, Life, Machine, Mixed, NodeId, Span};
+use interregnum_files::Loss;
 use interregnum_sim::check::Check;
-use interregnum_sim::cluster::{Kernels, OperatingSystem, RealPrograms};
+use interregnum_sim::cluster::{Kernels, OperatingSystem, ProgramOutputs, RealPrograms};
 use interregnum_sim::scenario::SocketFault;
 use interregnum_testkit::{Condition, NodeKinds, ProgramSupport, Simulation};
 use std::fmt::Debug;
@@ -22,6 +25,8 @@ use std::{io, panic, thread};
 
 /// The kind of all nodes in a test without kinds.
 const ONLY_KIND: &str = "node";
+/// The time that a storage engine has to list its data after the faults.
+const MAX_RECOVERY_TIME: Span = Span::secs(10);
 /// That of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
@@ -78,13 +83,25 @@ impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M
 /// Adds properties of the lines that real programs print.
 pub trait ProgramLines {
     /// Requires that `holds` is true for each line. It gets a memory, and each line of all nodes and lives once, in the order of
-    /// their times. A line that would have come after a crash is not among them.
+    /// their times. A line that would have come after a crash is not among them, unless the files keep what was written with it.
     fn line_invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
         self,
         name: &str,
         memory: T,
         holds: impl Fn(&mut T, &Line) -> C + Send + Sync + 'static,
     ) -> Self;
+
+    /// Requires that the data of a storage engine holds each acknowledged operation, and each other one whole or not at all.
+    /// Its program prints these lines, in which names, keys and values have no spaces:
+    ///
+    /// | line | meaning |
+    /// | --- | --- |
+    /// | `@begin NAME KEY=VALUE ...` | An operation begins, which sets these keys atomically. `KEY=` removes a key. |
+    /// | `@ack NAME` | The engine has acknowledged the latest operation with this name, in this life or an earlier one. |
+    /// | `@found KEY=VALUE ...` | This is all the data. Each life must print it before its first operation. |
+    ///
+    /// Operations on one key must not overlap in time. Each node has data of its own.
+    fn durable_operations(self) -> Self;
 }
 
 impl<M: RunsPrograms> ProgramLines for Simulation<M> {
@@ -95,6 +112,16 @@ impl<M: RunsPrograms> ProgramLines for Simulation<M> {
         holds: impl Fn(&mut T, &Line) -> C + Send + Sync + 'static,
     ) -> Self {
         self.fact_invariant(name, line_in::<M>, memory, holds)
+    }
+
+    fn durable_operations(self) -> Self {
+        let has_listed_data = |machine: &M| {
+            machine.as_process().is_none_or(|process| process.lines().iter().any(lists_data))
+        };
+        self.line_invariant("operations are durable", Ledgers::default(), Ledgers::follow)
+            .eventually("the data is found again", MAX_RECOVERY_TIME, move |cluster| {
+                cluster.all(has_listed_data)
+            })
     }
 }
 
@@ -158,6 +185,10 @@ pub trait RunsPrograms: Machine<Message: Contains<Message>> {
     fn as_fact(fact: &Self::Fact) -> Option<&Fact>;
     /// Returns the record of a program.
     fn as_record(record: &Self::Record) -> Option<&FileRecord>;
+    /// Returns the ticket of a program.
+    fn as_ticket(ticket: &Self::Ticket) -> Option<&FileTicket>;
+    /// Undoes [`Self::as_record`].
+    fn record_of(record: FileRecord) -> Self::Record;
 }
 
 impl RunsPrograms for Process {
@@ -172,6 +203,14 @@ impl RunsPrograms for Process {
     fn as_record(record: &FileRecord) -> Option<&FileRecord> {
         Some(record)
     }
+
+    fn as_ticket(ticket: &FileTicket) -> Option<&FileTicket> {
+        Some(ticket)
+    }
+
+    fn record_of(record: FileRecord) -> FileRecord {
+        record
+    }
 }
 
 impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
@@ -185,6 +224,14 @@ impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
 
     fn as_record(record: &Self::Record) -> Option<&FileRecord> {
         record.get()
+    }
+
+    fn as_ticket(ticket: &Self::Ticket) -> Option<&FileTicket> {
+        ticket.get()
+    }
+
+    fn record_of(record: FileRecord) -> Self::Record {
+        Erased::new(record)
     }
 }
 
@@ -216,6 +263,50 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
 
     fn sigterm(&self) -> M::Message {
         Contains::lower(Message::Sigterm)
+    }
+
+    fn outputs(&self) -> ProgramOutputs<M> {
+        ProgramOutputs {
+            record: |record| Some(&M::as_record(record)?.0),
+            ticket: |ticket| Some(&M::as_ticket(ticket)?.0),
+            is_line: |fact| line_in::<M>(fact).is_some(),
+        }
+    }
+
+    fn take_cached_writes(&self, node: NodeId) -> Vec<(DiskPlace, M::Record)> {
+        let writes = Computers::with_leftovers(node, Leftovers::take_writes);
+        writes
+            .into_iter()
+            .map(|(place, record)| (place, M::record_of(FileRecord(record))))
+            .collect()
+    }
+
+    fn see_power_failure(
+        &self,
+        node: NodeId,
+        at: Span,
+        before: &DiskImage<M::Record>,
+        after: &DiskImage<M::Record>,
+    ) -> Vec<Loss> {
+        let [before, after] = [before, after].map(|disk| unwrap_disk(disk, M::as_record));
+        let latest_life = with_run(|run| Some(run.nodes.get(&node)?.latest_life.clone()));
+        let Some((life, layout)) = latest_life else { return Vec::new() };
+        let next_life = Life(life.0 + 1);
+        let leftovers = Computers::take_leftovers(node);
+        // The next start reports an error of the recovery.
+        let losses = layout.losses([&before, &after], &leftovers, next_life).unwrap_or_default();
+        for loss in &losses {
+            log(node, at, &format!("--- {}", loss.words));
+        }
+        with_run(|run| {
+            if let Some(evidence) = &mut run.evidence
+                && let Ok(files) =
+                    Files::recover(&layout, &after, Leftovers::default(), next_life, 0)
+            {
+                evidence.save_after_power_failure(&run.nodes[&node].host, at, &files);
+            }
+        });
+        losses
     }
 
     fn end_run(&self, disks: &[(NodeId, DiskImage<M::Record>)]) {

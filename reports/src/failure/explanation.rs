@@ -7,6 +7,7 @@ use super::debug_tree::outline;
 use super::evidence::{PlacedEvidence, last_lines};
 use super::faults;
 use super::kept_run::KeptRun;
+use super::losses;
 use super::selection::{Origin, select};
 use super::standstill::Repetitions;
 use super::steps::Steps;
@@ -45,6 +46,9 @@ pub struct Explanation {
     pub steps: Vec<Step>,
     /// Evidence that belongs to no step. For a failure of liveness, also the oldest open call and each state.
     pub leads: Vec<String>,
+    /// If power failures have taken changes of files: the level that this needs, and the rules that allow it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub file_rules: Vec<String>,
     /// The names of the further processes of a node, such as `p1 is store`. Empty if there is only one.
     pub processes: String,
     /// The run that the other fields describe, if it is not the original one.
@@ -195,12 +199,14 @@ impl Explanation {
         let open_call = narrator.oldest_open_call().filter(|_| is_stall && origin.steps.is_empty());
         origin.steps.retain(|step| Some(*step) != failing);
         origin.steps.extend(failing.or(open_call));
-        let chosen = select(&steps, &origin);
+        let mut chosen = select(&steps, &origin);
+        chosen.extend(losses::latest_steps_with_losses(&steps, &trace.power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
         explanation.sentence = sentence(what, &narrator.names);
         let faults = violation.faults.iter().map(|fault| sentence(fault, &narrator.names));
         explanation.faults = last_lines(faults.collect(), faults::MAX_FAULTS, "earlier fault");
+        explanation.file_rules = losses::rules(&trace.power_failures);
         explanation.leads = evidence.rest(&chosen, MAX_LEADS);
         explanation.leads.extend(printed.lines().skip(1).map(str::to_owned));
         let states = stall.iter().flat_map(|stall| narrator.standstill(outcome, violation, stall));
@@ -276,13 +282,17 @@ fn tell(
         };
         let tells_timer =
             |timer: &str| is_stall || fires(timer) || evidence.is_some() && timer != "()";
+        let what = match losses::power_failure_in(step, &trace.power_failures) {
+            Some(failure) => losses::describe(failure),
+            None => round_times(&narrator.describe(step, &followed, &tells_timer)),
+        };
         Step {
             at_ns: line.at_ns,
             process: step.actor().to_owned(),
             kind: line.text.kind.clone(),
             peer: line.peer.clone(),
             cause: chosen.iter().position(|other| Some(*other) == step.cause),
-            what: round_times(&narrator.describe(step, &followed, &tells_timer)),
+            what,
             change: round_times(&narrator.change(step)),
             evidence,
             has_bug: step.has_bug(),

@@ -5,7 +5,7 @@ use interregnum_core::{NodeId, NodeSet, Span, store};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
-use interregnum_sim::scenario::{Clocks, Fault, Ratio, Scenario, SocketFault};
+use interregnum_sim::scenario::{Clocks, Fault, FileTarget, Ratio, Scenario, SocketFault};
 use serde_json::Value;
 
 /// The most faults. The latest ones are listed.
@@ -76,9 +76,20 @@ fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> Str
         None if fault.partition.is_some() => {
             format!("partition: nothing gets through {whom}{}", details(fault))
         }
+        None if let Some(files) = fault.file_target() => {
+            let kind = fault.kind_name().replace('_', " ");
+            format!("{kind} on {whom}{}{}", limits(&files), details(&fault.without_file_target()))
+        }
         None => format!("{} on {whom}{}", fault.kind_name().replace('_', " "), details(fault)),
     };
     format!("at {}: {what}", Span::nanos(*at_ns))
+}
+
+/// Says how a fault of files is limited. The step of a power failure tells its losses.
+fn limits(files: &FileTarget) -> String {
+    let path =
+        files.path.as_ref().map(|path| format!(", for the files `{path}`")).unwrap_or_default();
+    if files.once { path + ", once" } else { path }
 }
 
 /// Says in words what a fault of sockets does to the nodes `whom`. Returns `None` for other faults.

@@ -10,6 +10,7 @@ pub mod explanation;
 mod faults;
 pub(crate) mod kept_run;
 pub(crate) mod limit;
+mod losses;
 mod selection;
 mod standstill;
 mod steps;

@@ -29,9 +29,10 @@ pub use decode::decode_settings;
 pub use fault::{
     AffectedDisks, Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep,
     CloggedLinks, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault, FaultKind, FaultyDisks,
-    HeldMessages, LinkKind, MessageFilter, MessageShare, Partition, PartitionShape, Pause,
-    PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes,
-    SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
+    FileTarget, HeldMessages, LinkKind, LostChanges, MessageFilter, MessageShare, Partition,
+    PartitionShape, PathPattern, Pause, PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger,
+    SlowDisk, SlowMessages, SlowNodes, SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM,
+    seams_with,
 };
 pub use hash::scenario_hash;
 pub use layout::{format_json, to_formatted_json};

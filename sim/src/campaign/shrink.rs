@@ -3,12 +3,14 @@
 //! | module | content |
 //! | --- | --- |
 //! | `search` | runs candidates, keeps the smallest, and decides when to stop |
+//! | `losses` | shrinks the lists of what the power failures of real programs lose |
 //! | `steps` | changes a scenario into a candidate |
 //!
 //! The result is a scenario with listed faults, so it keeps its meaning when the choice of random faults changes. The
 //! search is seeded, and its effort is counted in runs and events, not by a clock. The result is therefore the same on
 //! every machine.
 
+mod losses;
 mod search;
 mod steps;
 

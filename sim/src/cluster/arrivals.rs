@@ -84,13 +84,13 @@ impl<M: Machine> Cluster<M> {
     #[inline(never)]
     pub(super) fn complete_sync(&mut self, sync: LocalSync<M>, driver: &mut impl Driver<M>) {
         let LocalSync { process_index, life, volume, sync_point, ticket } = sync;
-        if self.interrupt_at_sync(process_index, life, SeamSide::Before, driver) {
+        if self.interrupt_at_sync(process_index, life, &ticket, SeamSide::Before, driver) {
             return;
         }
         let disk = self.processes[process_index].id.node;
         let (outcome, cause) =
-            self.end_sync((process_index, life), disk, volume, sync_point, driver);
-        self.interrupt_at_sync(process_index, life, SeamSide::After, driver);
+            self.end_sync((process_index, life), disk, volume, (sync_point, &ticket), driver);
+        self.interrupt_at_sync(process_index, life, &ticket, SeamSide::After, driver);
         let process = &self.processes[process_index];
         // This fast path saves 2.5 % of the instructions of steady `paxos`.
         if self.can_receive(process) && process.life == life {
@@ -184,7 +184,8 @@ impl<M: Machine> Cluster<M> {
         let event = delivery.event_at(process.id);
         let seam = if self.seam_watches.is_empty() { None } else { driver.seam_at(&event) };
         if seam.is_some()
-            && let Some(interruption) = self.reach_seam(process_index, SeamSide::Before, &[seam])
+            && let Some(interruption) =
+                self.reach_seam(process_index, SeamSide::Before, &[seam], None)
         {
             self.interrupt(process_index, interruption, driver);
             // A paused process receives this input first when it resumes.
@@ -197,7 +198,8 @@ impl<M: Machine> Cluster<M> {
         driver.set_cause(delivery.cause);
         driver.see(self, &event);
         if seam.is_some()
-            && let Some(interruption) = self.reach_seam(process_index, SeamSide::After, &[seam])
+            && let Some(interruption) =
+                self.reach_seam(process_index, SeamSide::After, &[seam], None)
         {
             self.plan_interruption(process_index, interruption);
         }

@@ -6,7 +6,7 @@ use super::{Cluster, Driver, Miss};
 use crate::cluster::clock::ClockChange;
 use crate::cluster::event::{Event, Harm};
 use crate::cluster::rng::SeededRng;
-use crate::scenario::Ratio;
+use crate::scenario::{PathPattern, Ratio};
 use interregnum_core::{DiskPlace, DiskSlot, LocalTime, Machine, NodeId, SlotContent, Volume};
 use litemap::LiteMap;
 use std::ops::RangeInclusive;
@@ -16,6 +16,8 @@ use std::ops::RangeInclusive;
 pub(crate) struct RecordSelector {
     /// The kind of the records. `None` selects every kind.
     pub(crate) kind: Option<String>,
+    /// The files of a real program. `None` selects all.
+    pub(crate) files: Option<PathPattern>,
     /// The slots, on any volume.
     pub(crate) slots: RangeInclusive<u64>,
     /// The number of records to select, from the highest slots in use. `None` selects all.
@@ -115,6 +117,7 @@ impl<M: Machine> Cluster<M> {
         let selected = contents
             .filter(|(slot, content)| selector.slots.contains(&slot.0) && is_selected(content));
         let mut slots: Vec<_> = selected.map(|(slot, _)| slot).collect();
+        slots.retain(|slot| self.may_be_damaged(node, volume, *slot, selector.files.as_ref()));
         let excess = selector.highest.map_or(0, |highest| slots.len().saturating_sub(highest));
         slots.drain(..excess);
         slots

@@ -7,8 +7,8 @@
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
 use super::storage::SyncPoint;
 use super::{
-    Cluster, Delivery, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Miss, PendingAction,
-    TraceMark,
+    Cluster, Delivery, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Miss,
+    PendingAction, TraceMark,
 };
 use crate::cluster::event::{Event, Harm};
 use interregnum_core::{
@@ -68,8 +68,8 @@ impl<M: Machine> Cluster<M> {
     ) -> DiskOutcome<M::Record> {
         if driver.has_disk_faults() {
             let record_kind = self.record_kind_at(disk, volume, slot);
-            let read = DiskOperation::Read;
-            match driver.disk_fault_effect(self, disk, requester.node, read, record_kind) {
+            let read = DiskAccess { record_kind, ..DiskAccess::of(DiskOperation::Read) };
+            match driver.disk_fault_effect(self, disk, requester.node, read) {
                 DiskFaultEffect::Fails { error, .. } => return DiskOutcome::Failed(error),
                 DiskFaultEffect::Stale { fault } => {
                     if let Some(content) = self.volume(disk, volume).read_stale(slot) {
@@ -112,11 +112,22 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) -> DiskChange<M::Record> {
         let DiskChange { by, cause, kind } = change;
-        let (operation, record_kind) = match &kind {
-            ChangeKind::Write(stored) => (DiskOperation::Write, (self.record_kind)(&stored.record)),
-            _ => (DiskOperation::Erase, ""),
-        };
-        let effect = driver.disk_fault_effect(self, disk, by.node, operation, record_kind);
+        let mut access = DiskAccess::of(DiskOperation::Erase);
+        if let ChangeKind::Write(stored) = &kind {
+            access = DiskAccess::of(DiskOperation::Write);
+            access.record_kind = (self.record_kind)(&stored.record);
+            if let Some(record) = (self.program_outputs.record)(&stored.record)
+                && record.is_data()
+            {
+                access.operation = DiskOperation::WriteBack;
+                access.path = Some(record.path());
+            }
+        }
+        // A file system protects names and lengths by its journal.
+        if self.program_nodes.contains(disk) && access.path.is_none() {
+            return DiskChange { by, cause, kind };
+        }
+        let effect = driver.disk_fault_effect(self, disk, by.node, access);
         let kind = match (effect, kind) {
             (DiskFaultEffect::Fails { error, .. }, _) => ChangeKind::Failed(error),
             (DiskFaultEffect::Lost { fault }, ChangeKind::Write(stored)) => {
@@ -144,9 +155,9 @@ impl<M: Machine> Cluster<M> {
         except: DiskSlot,
         random_bits: u64,
     ) -> Option<DiskSlot> {
-        let storage = self.volume(disk, volume);
-        let used_slots: Vec<_> =
-            storage.contents().map(|(slot, _)| slot).filter(|slot| *slot != except).collect();
+        let mut used_slots: Vec<_> =
+            self.volume(disk, volume).contents().map(|(slot, _)| slot).collect();
+        used_slots.retain(|slot| *slot != except && self.may_be_damaged(disk, volume, *slot, None));
         let index = random_bits.checked_rem(u64::try_from(used_slots.len()).ok()?)?;
         used_slots.get(usize::try_from(index).ok()?).copied()
     }
@@ -159,7 +170,7 @@ impl<M: Machine> Cluster<M> {
         (process_index, life): (usize, u32),
         disk: NodeId,
         volume: u8,
-        sync_point: SyncPoint,
+        (sync_point, ticket): (SyncPoint, &M::Ticket),
         driver: &mut impl Driver<M>,
     ) -> (DiskOutcome<M::Record>, TraceMark) {
         let (requester, earlier_mark) = (self.processes[process_index].id, driver.latest_mark());
@@ -175,7 +186,7 @@ impl<M: Machine> Cluster<M> {
         };
         if driver.has_disk_faults()
             && let DiskFaultEffect::Fails { error: new_error, survivors } =
-                driver.disk_fault_effect(self, disk, requester.node, DiskOperation::Sync, "")
+                self.effect_on_sync(disk, requester.node, ticket, driver)
         {
             self.fail_sync(notified, (disk, volume), sync_point, survivors, driver);
             error = Some(new_error);
@@ -186,6 +197,19 @@ impl<M: Machine> Cluster<M> {
         }
         let cause = Some(driver.latest_mark()).filter(|mark| *mark != earlier_mark);
         (error.map_or(DiskOutcome::Synced, DiskOutcome::Failed), cause.unwrap_or_default())
+    }
+
+    #[cold]
+    fn effect_on_sync(
+        &mut self,
+        disk: NodeId,
+        requester: NodeId,
+        ticket: &M::Ticket,
+        driver: &mut impl Driver<M>,
+    ) -> DiskFaultEffect {
+        let path = self.synced_path(ticket);
+        let access = DiskAccess { path: path.as_deref(), ..DiskAccess::of(DiskOperation::Sync) };
+        driver.disk_fault_effect(self, disk, requester, access)
     }
 
     /// Drops the changes that a failed sync covers, except for the survivors.
@@ -291,7 +315,8 @@ impl<M: Machine> Cluster<M> {
         }
         faults_with_effect.into_iter().for_each(|fault| self.record_fault_effect(fault));
         self.processes[process_index].has_misread_disk = false;
-        if driver.has_disk_faults() {
+        // A real program meets errors in its own calls of `read`.
+        if driver.has_disk_faults() && !self.program_nodes.contains(node) {
             self.apply_read_faults(process_index, &mut image, driver);
         }
         image
@@ -314,8 +339,8 @@ impl<M: Machine> Cluster<M> {
             for slot in used.chain(changed).collect::<BTreeSet<_>>() {
                 let at = DiskPlace { volume: Volume::Local(volume), slot };
                 let record_kind = self.record_kind_at(process.node, volume, slot);
-                let (disk, read) = (process.node, DiskOperation::Read);
-                let effect = driver.disk_fault_effect(self, disk, disk, read, record_kind);
+                let read = DiskAccess { record_kind, ..DiskAccess::of(DiskOperation::Read) };
+                let effect = driver.disk_fault_effect(self, process.node, process.node, read);
                 let (content, stale) = match effect {
                     // An empty slot is not read.
                     DiskFaultEffect::Fails { .. }
@@ -356,7 +381,8 @@ impl<M: Machine> Cluster<M> {
         if !driver.has_disk_faults() {
             return driver.schedule_action(key, after);
         }
-        let fault = match driver.disk_delay(self, disk, requester) {
+        let path = self.path_of_action(key);
+        let fault = match driver.disk_delay(self, disk, requester, path.as_deref()) {
             DiskDelay::For(Span::ZERO) => return driver.schedule_action(key, after),
             DiskDelay::WhileLasts(fault) => Some(fault),
             // The disk may be repaired before this delay is over.

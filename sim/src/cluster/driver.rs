@@ -3,7 +3,9 @@
 use super::Cluster;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{DropCause, Event};
-use interregnum_core::{Assertion, DiskError, Machine, NodeId, ProcessId, Span, Window};
+use interregnum_core::{
+    Assertion, DiskError, FileOperation, Machine, NodeId, ProcessId, Span, Window,
+};
 use std::num::NonZeroU32;
 
 /// A step in which a process has crashed, after it had sent or written something. The machine's code has still run to the
@@ -84,14 +86,12 @@ pub(crate) trait Driver<M: Machine> {
     /// most operations happen without a disk fault.
     fn has_disk_faults(&self) -> bool;
     /// Decides how faults affect one disk operation. A process of node `requester` uses the disk of node `disk`.
-    /// `record_kind` is empty if the operation concerns no record.
     fn disk_fault_effect(
         &mut self,
         cluster: &mut Cluster<M>,
         disk: NodeId,
         requester: NodeId,
-        operation: DiskOperation,
-        record_kind: &'static str,
+        access: DiskAccess<'_>,
     ) -> DiskFaultEffect;
     /// Returns the delay that faults add to an operation of a process of node `requester` on the disk of node `disk`.
     fn disk_delay(
@@ -99,6 +99,7 @@ pub(crate) trait Driver<M: Machine> {
         cluster: &mut Cluster<M>,
         disk: NodeId,
         requester: NodeId,
+        path: Option<&str>,
     ) -> DiskDelay;
     /// Schedules the arrival of the message with this key. [`Cluster::receive`] then delivers it.
     fn schedule_message(&mut self, key: u32, after: Span);
@@ -174,6 +175,26 @@ pub(crate) enum DiskOperation {
     Write,
     Erase,
     Sync,
+    /// A system call of a real program. Only here can its reads and writes fail.
+    Call(FileOperation),
+    /// A sector of a real program's file reaches the disk. It may be lost or misdirected.
+    WriteBack,
+}
+
+/// A disk operation, with the facts by which faults select it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DiskAccess<'p> {
+    pub(crate) operation: DiskOperation,
+    /// Empty if the operation concerns no record.
+    pub(crate) record_kind: &'static str,
+    /// The file of a real program. It is empty for a sync of all files.
+    pub(crate) path: Option<&'p str>,
+}
+
+impl DiskAccess<'_> {
+    pub(crate) const fn of(operation: DiskOperation) -> Self {
+        Self { operation, record_kind: "", path: None }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

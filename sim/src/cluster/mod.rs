@@ -38,6 +38,7 @@ mod old_content;
 mod old_replies;
 mod operating_system;
 mod process;
+mod program_files;
 mod readiness;
 mod real_programs;
 mod recordings;
@@ -74,8 +75,8 @@ pub use deployment::{Deployed, Deployment};
 pub(crate) use disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
 pub(crate) use disks::DelaySelector;
 pub(crate) use driver::{
-    DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload, ReachedAssertion,
-    SendOutcome, TraceMark,
+    DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
+    ReachedAssertion, SendOutcome, TraceMark,
 };
 /// The released path of [`event`].
 pub use event as seen;
@@ -89,6 +90,7 @@ pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;
 pub use operating_system::{Kernels, OperatingSystem};
 pub(crate) use process::{Interruption, PlannedInterruption, Process};
+pub use program_files::ProgramOutputs;
 pub use readiness::Readiness;
 pub use real_programs::RealPrograms;
 pub(crate) use recordings::RecordedAction;
@@ -202,6 +204,8 @@ pub struct Cluster<M: Machine> {
     /// damaged, lost or hidden from a reader.
     record_kind: fn(&M::Record) -> &'static str,
     affected_records: LiteMap<(u32, &'static str), u64>,
+    pub(crate) program_outputs: ProgramOutputs<M>,
+    pub(crate) program_nodes: NodeSet,
     host_bug: Option<PlantedHostBug<M>>,
     /// The name of the planted bug for `Context::has_bug`, and the number of times that a machine has asked for it.
     planted_bug: Option<(&'static str, u64)>,
@@ -297,6 +301,8 @@ impl<M: Machine> Cluster<M> {
             fault_effects: vec![FaultEffects::default(); fault_count],
             planned_configs: Vec::new(),
             record_kind: |_| "",
+            program_outputs: ProgramOutputs::NONE,
+            program_nodes: NodeSet::EMPTY,
             affected_records: LiteMap::new_vec(),
             host_bug: None,
             planted_bug: None,

@@ -1,7 +1,8 @@
 //! Nodes whose machines stand for real processes. They need time to start, have files, and can be asked to stop.
 
-use super::{Cluster, Delivery, Driver, TraceMark};
-use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, Span, Volume};
+use super::{Cluster, Delivery, Driver, ProgramOutputs, TraceMark};
+use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, Span};
+use interregnum_files::Loss;
 use std::fmt::Debug;
 use std::path::Path;
 
@@ -16,6 +17,21 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
 
     /// Returns the message that asks a program to stop.
     fn sigterm(&self) -> M::Message;
+
+    /// Returns the functions by which faults recognise files and printed lines.
+    fn outputs(&self) -> ProgramOutputs<M>;
+
+    /// Returns the last writes of a node that loses power, if its disk may lack some of them, such as changes of a mapped file.
+    fn take_cached_writes(&self, node: NodeId) -> Vec<(DiskPlace, M::Record)>;
+
+    /// Returns what a power failure has taken from the files of a node. It is called only in a run that is traced.
+    fn see_power_failure(
+        &self,
+        node: NodeId,
+        at: Span,
+        before: &DiskImage<M::Record>,
+        after: &DiskImage<M::Record>,
+    ) -> Vec<Loss>;
 
     /// Learns that a run which collects evidence is over. `disks` belong to the nodes that are down. The machines of the
     /// other nodes are dropped afterwards.
@@ -53,13 +69,7 @@ impl<M: Machine> Cluster<M> {
             let node = self.processes[process_index].id.node;
             // After a power failure, this drops what only the kernel had.
             self.power_up(node);
-            let mut image = DiskImage::default();
-            for (volume, storage) in (0..=u8::MAX).zip(&self.nodes[node.index()].volumes) {
-                storage.for_each_readable(|slot, content| {
-                    image.set(DiskPlace { volume: Volume::Local(volume), slot }, content.read().0);
-                });
-            }
-            disks.push((node, image));
+            disks.push((node, self.readable_image(node)));
         }
         disks
     }

@@ -7,7 +7,7 @@
 use super::process::{EffectHandling, Interruption, PlannedInterruption};
 use super::{Cluster, CrashedStep, Driver, Miss, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
-use crate::scenario::{START_SEAM, SYNC_SEAM, SeamSide};
+use crate::scenario::{PathPattern, START_SEAM, SYNC_SEAM, SeamSide};
 use interregnum_core::{Effect, Machine};
 
 /// The name under which faults wait for the common seam `write`. A system may have a `write` of its own.
@@ -24,6 +24,8 @@ pub(crate) struct SeamWatch {
     pub(crate) remaining_count: u32,
     /// The indices of the processes that count. Seams of other processes are ignored.
     pub(crate) process_indices: Vec<usize>,
+    /// At a change or a sync of a real program, only these files count.
+    pub(crate) files: Option<PathPattern>,
     /// The effect on the process that reaches the seam. `None` if the fault affects other processes instead.
     pub(crate) interruption: Option<Interruption>,
     /// The number of effects after which a step that follows the seam is interrupted. `None` to interrupt at the seam
@@ -101,6 +103,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         side: SeamSide,
         seams: &[Option<&str>],
+        path: Option<&str>,
     ) -> Option<PlannedInterruption> {
         let mut interruption = None;
         let mut watch_index = 0;
@@ -110,6 +113,7 @@ impl<M: Machine> Cluster<M> {
             let is_reached = watch.side == side
                 && seams.contains(&Some(&watch.seam))
                 && watch.process_indices.contains(&process_index)
+                && watch.files.as_ref().zip(path).is_none_or(|(files, path)| files.matches(path))
                 && !(is_needed && watch.interruption.is_some_and(|it| it != Interruption::Pause));
             if !is_reached || (interruption.is_some() && watch.interruption.is_some()) {
                 continue;
@@ -150,6 +154,7 @@ impl<M: Machine> Cluster<M> {
         driver: &mut impl Driver<M>,
     ) {
         let mut seams = [None; 2];
+        let path = self.changed_path(&effect);
         if let EffectHandling::Interruptible(effect_count) =
             self.processes[process_index].effect_handling
         {
@@ -157,7 +162,8 @@ impl<M: Machine> Cluster<M> {
             seams = [self.seam_of(process_index, &effect, driver), is_write.then_some(ANY_WRITE)];
             let planned = &mut self.processes[process_index].planned_interruptions;
             let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
-            let at_seam = || self.reach_seam(process_index, SeamSide::Before, &seams);
+            let at_seam =
+                || self.reach_seam(process_index, SeamSide::Before, &seams, path.as_deref());
             if let Some(interruption) = interruption.or_else(at_seam) {
                 self.interrupt(process_index, interruption, driver);
             }
@@ -170,7 +176,8 @@ impl<M: Machine> Cluster<M> {
                 self.step_progress.note_performed(&effect);
                 self.perform(process_index, effect, driver);
                 let is_up = self.processes[process_index].is_up;
-                let after_seam = || self.reach_seam(process_index, SeamSide::After, &seams);
+                let after_seam =
+                    || self.reach_seam(process_index, SeamSide::After, &seams, path.as_deref());
                 if let Some(interruption) = is_up.then(after_seam).flatten() {
                     self.interrupt(process_index, interruption, driver);
                 }
@@ -258,6 +265,9 @@ impl<M: Machine> Cluster<M> {
         effect: &Effect<M>,
         driver: &impl Driver<M>,
     ) -> Option<&'static str> {
+        if let Some(seam) = self.seam_of_program(effect) {
+            return Some(seam);
+        }
         let process = self.processes[process_index].id;
         let event = match effect {
             Effect::Send { to, message } => {
@@ -284,6 +294,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         life: u32,
+        ticket: &M::Ticket,
         side: SeamSide,
         driver: &mut impl Driver<M>,
     ) -> bool {
@@ -295,7 +306,10 @@ impl<M: Machine> Cluster<M> {
         {
             return false;
         }
-        let Some(interruption) = self.reach_seam(process_index, side, &[Some(SYNC_SEAM)]) else {
+        let path = self.synced_path(ticket);
+        let Some(interruption) =
+            self.reach_seam(process_index, side, &[Some(SYNC_SEAM)], path.as_deref())
+        else {
             return false;
         };
         self.interrupt(process_index, interruption, driver);
@@ -314,7 +328,7 @@ impl<M: Machine> Cluster<M> {
         if self.seam_watches.is_empty() || !process.is_up || process.is_paused() {
             return;
         }
-        match self.reach_seam(process_index, side, &[Some(START_SEAM)]) {
+        match self.reach_seam(process_index, side, &[Some(START_SEAM)], None) {
             Some(interruption) if interruption.at_once && side == SeamSide::After => {
                 self.interrupt(process_index, interruption, driver)
             }

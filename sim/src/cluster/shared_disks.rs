@@ -197,7 +197,7 @@ impl<M: Machine> Cluster<M> {
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let outcome = self.end_sync(receiver, disk, 0, sync_point, driver);
+                let outcome = self.end_sync(receiver, disk, 0, (sync_point, &ticket), driver);
                 self.send_disk_response(receiver, disk, ticket, outcome, driver);
             }
         }

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::scenario::SocketFault;
 use interregnum_core::{
-    Assertion, DiskPlace, DiskSlot, Effect, Host, Life, LocalTime, Machine, NodeId, Preview,
-    ProcessId, RecordRange, Span, Volume, WallTime,
+    Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life, LocalTime,
+    Machine, NodeId, Preview, ProcessId, RecordRange, Span, Volume, WallTime,
 };
 use std::num::NonZeroU32;
 
@@ -92,6 +92,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             let node = self.process.node;
             preview.address_changes = self.cluster.network.address_changes;
             preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
+            preview.has_disk_faults = self.driver.has_disk_faults();
             preview.lacks_descriptors =
                 self.driver.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
         }
@@ -110,6 +111,10 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         }
         let fault = self.driver.fault_of_class(class, [self.process.node, peer.node]);
         fault.map(|fault| self.cluster.record_fault_effect(fault)).is_some()
+    }
+
+    fn file_error(&mut self, operation: FileOperation, path: &str) -> Option<DiskError> {
+        self.cluster.file_error(self.process.node, operation, path, self.driver)
     }
 
     fn emit(&mut self, effect: Effect<M>) {

@@ -36,6 +36,7 @@ pub mod trace;
 pub mod traced;
 pub mod verdict;
 
+pub(crate) use faults::lost_changes::{LostChange, entries_for};
 pub(crate) use leader_counts::LEADER_COUNTS;
 pub use observers::WALL_CLOCK_READ;
 pub use plan::time_until_calm;
@@ -170,6 +171,10 @@ fn equip<S: System>(
 ) {
     cluster.operating_system = system.operating_system().map(AssertUnwindSafe);
     cluster.set_record_kind(S::record_kind);
+    if let Some(programs) = system.real_programs() {
+        cluster.program_outputs = programs.outputs();
+        cluster.program_nodes = system.program_nodes(setup);
+    }
     cluster.readiness = system.readiness(setup);
     let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));
     cluster.connections =

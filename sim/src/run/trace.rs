@@ -10,7 +10,7 @@ use crate::cluster::event::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
 use crate::run::outcome::TraceLine;
 use crate::run::plan::CALM_FAULT;
-use crate::run::traced::{Detail, TracedEvent, TracedFault};
+use crate::run::traced::{Detail, PowerFailure, TracedEvent, TracedFault};
 use crate::scenario::Members;
 use interregnum_core::{CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
@@ -57,6 +57,9 @@ pub trait Recorder: Send {
 
     /// Takes the faults that have begun, at the end of the run.
     fn take_faults(&mut self, faults: Vec<TracedFault>) {}
+
+    /// Takes a power failure of a real program, whether or not it has wanted the lines of that time.
+    fn take_power_failure(&mut self, failure: PowerFailure) {}
 
     /// Takes the name of the event in the line that it has just taken.
     fn take_name(&mut self, line: u64, name: EventName) {}

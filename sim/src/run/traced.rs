@@ -1,10 +1,13 @@
 //! The facts of a repeated run, without the types of its machine. Failures are explained from them.
 
+use super::LostChange;
 use super::outcome::TraceLine;
 use crate::cluster::event::{CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::{Fault, MemberChange};
-use interregnum_core::CallId;
+use interregnum_core::{CallId, NodeId};
 use std::ops::{Deref, Range};
+
+pub use interregnum_files::{Level, Loss, Rule};
 
 /// In the description of a failure, these words come before lines that a program has printed. Reports show those unchanged.
 pub const LAST_LINES: &str = "; its last lines:";
@@ -105,4 +108,20 @@ pub struct TracedFault {
     pub change: Option<MemberChange>,
     /// The nodes, clients or links that it hit, or the new members.
     pub whom: String,
+}
+
+/// A power failure of a node that runs a real program.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PowerFailure {
+    /// The virtual time.
+    pub at_ns: u64,
+    /// The node.
+    pub node: NodeId,
+    /// What its files have lost.
+    pub losses: Vec<Loss>,
+    /// The place of its fault in the plan.
+    pub(crate) fault_index: u32,
+    /// The lost records. Some of them may make no difference, because a later one has survived.
+    pub(crate) lost_changes: Vec<LostChange>,
 }

@@ -15,7 +15,7 @@ pub(super) const SYSTEM_FOLDERS: [&str; 9] =
 const EMPTY_FOLDERS: [&str; 7] =
     ["/data", "/srv", "/tmp", "/var/cache", "/var/lib", "/var/log", "/var/tmp"];
 /// Linux keeps these in memory, so a power failure empties them.
-const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
+pub(super) const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
 
 /// What a node has besides the content of its disk. It may differ between lives.
 #[derive(Clone, Debug, Default)]

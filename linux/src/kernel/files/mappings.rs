@@ -299,7 +299,7 @@ fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         .and_then(|end| end.checked_next_multiple_of(PAGE_BYTES))
         .ok_or(ENOMEM)?;
     let mut mapped_bytes = 0;
-    let mut files = BTreeSet::new();
+    let mut parts = Vec::new();
     for mapping in kernel.mappings(call.process) {
         let part = start.max(mapping.addresses.start)..end.min(mapping.addresses.end);
         mapped_bytes += part.len();
@@ -309,13 +309,14 @@ fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         }
         // With `MS_ASYNC`, the changes may or may not survive a power failure.
         let offset = mapping.offset + (part.start - mapping.addresses.start) as u64;
-        kernel.change_files(|files| files.absorb(file, offset..offset + part.len() as u64))?;
+        let range = offset..offset + part.len() as u64;
+        kernel.change_files(|files| files.absorb(file, range.clone()))?;
         if flags & MS_SYNC != 0 {
-            files.insert(file);
+            parts.push((file, range));
         }
     }
     if mapped_bytes < end - start {
         return Err(ENOMEM.into());
     }
-    kernel.sync_files(call, files.into_iter().collect(), 0)
+    kernel.sync_files(call, parts, 0)
 }

@@ -1,6 +1,7 @@
 //! The files of a node: its own ones, the real ones that it may read, and those that the kernel makes up.
 
 mod attributes;
+mod errors;
 mod fixed;
 mod folders;
 mod layout;
@@ -18,6 +19,7 @@ mod syncs;
 mod transfers;
 mod tree;
 
+pub(crate) use errors::Question;
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout};
 pub(super) use open::{Executable, OpenFile};
@@ -26,8 +28,9 @@ pub(super) use paths::ProcessFiles;
 use super::call::{Handler, Stop};
 use super::tasks::Tid;
 use super::{Kernel, Output};
+use errors::DiskFaults;
 use interregnum_core::{DiskImage, DiskPlace, Life};
-use interregnum_files::{Cache, FileId, Full, Store};
+use interregnum_files::{Cache, FileId, Full, Loss, Store, losses};
 use locks::Locks;
 use mappings::Mirror;
 use std::collections::BTreeMap;
@@ -50,6 +53,7 @@ pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
 
 pub(crate) struct Files {
     store: Store,
+    pub(crate) faults: DiskFaults,
     tree: Tree,
     locks: Locks,
     mirrors: BTreeMap<FileId, Mirror>,
@@ -70,6 +74,32 @@ pub(crate) struct Leftovers {
     boot_id: Option<u64>,
 }
 
+impl Leftovers {
+    /// Returns true if the files have their state from the end of the last step, even if a crash has cut it short.
+    pub(crate) const fn keep_whole_step(&self) -> bool {
+        !self.cache.latest_writes.is_empty()
+    }
+
+    /// Returns the last writes, of which the disk may lack some.
+    pub(crate) fn take_writes(&mut self) -> Vec<(DiskPlace, Record)> {
+        std::mem::take(&mut self.cache.latest_writes)
+    }
+}
+
+impl Layout {
+    /// Returns the differences between the disk before a power failure and after it.
+    pub(crate) fn losses(
+        &self,
+        [before, after]: [&DiskImage<Record>; 2],
+        leftovers: &Leftovers,
+        life: Life,
+    ) -> Result<Vec<Loss>, String> {
+        let before = self.build()?.0.recover(before, &leftovers.cache, life, 0)?;
+        let after = self.build()?.0.recover(after, &Cache::default(), life, 0)?;
+        Ok(losses(&before, &after, HOME))
+    }
+}
+
 impl Files {
     /// Returns the files that a life begins with. An error continues the name of the node.
     pub(crate) fn recover(
@@ -82,6 +112,7 @@ impl Files {
         let (first_files, tree) = layout.build()?;
         let mut files = Self {
             store: first_files.recover(image, &leftovers.cache, life, seed)?,
+            faults: DiskFaults::default(),
             tree,
             locks: Locks::default(),
             mirrors: BTreeMap::new(),

@@ -5,6 +5,7 @@ use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::tasks::Pid;
+use interregnum_core::FileOperation;
 use interregnum_files::{FileId, Kind};
 use libc::*;
 use syscalls::Sysno;
@@ -53,6 +54,7 @@ impl Kernel {
             Kind::Link(_) => 0o777,
             _ => mode.cast_unsigned() & 0o7777 & !self.process(process).files.umask,
         };
+        self.require_disk_for_name(FileOperation::Grow, folder, &place.name)?;
         Ok(self.change_files(|files| files.store.create(folder, &place.name, kind, mode))?)
     }
 
@@ -144,6 +146,7 @@ fn link(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Ou
     if kernel.files.store.inode(file).links == 0 {
         return Err(ENOENT.into());
     }
+    kernel.require_disk_for_name(FileOperation::Grow, folder, &place.name)?;
     kernel.change_files(|files| files.store.link(file, folder, &place.name))?;
     Ok(0)
 }
@@ -167,6 +170,7 @@ fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
     }
     let folder = kernel.changeable_folder(&place)?;
     let file = kernel.replaceable_file(node, is_for_folder)?;
+    kernel.require_disk_for_name(FileOperation::Change, folder, &place.name)?;
     kernel.change_files(|files| files.store.remove(folder, &place.name));
     kernel.files.forget_if_gone(file);
     Ok(0)
@@ -211,6 +215,7 @@ fn rename(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> 
         Some(target) => Some(kernel.replaceable_file(target, is_folder)?),
         None => None,
     };
+    kernel.require_disk_for_name(FileOperation::Change, new_folder, &to.name)?;
     kernel
         .change_files(|files| files.store.rename((old_folder, &from.name), (new_folder, &to.name)));
     if let Some(replaced) = replaced {

@@ -1,5 +1,6 @@
 //! The calls that wait until changes are durable.
 
+use super::errors::code_of;
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
@@ -7,6 +8,7 @@ use interregnum_core::{DiskError, DiskOutcome};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use syscalls::Sysno;
 
 pub(super) const CALLS: &[(Sysno, Handler)] = &[
@@ -40,6 +42,7 @@ impl Kernel {
             _ => None,
         };
         let error = self.change_files(|files| files.store.end_sync(ticket.number, reported));
+        self.files.faults.have_hit |= error.is_some();
         let mut finished = Vec::new();
         for (thread, wait) in &mut self.files.sync_waits {
             if wait.pending.remove(&ticket.number) {
@@ -54,11 +57,18 @@ impl Kernel {
         }
     }
 
-    /// Makes a call wait until these files are durable, and then return `result`.
-    pub(super) fn sync_files(&mut self, call: &Call, files: Vec<FileId>, result: usize) -> Outcome {
+    /// Makes a call wait until these parts of files are durable, and then return `result`.
+    pub(super) fn sync_files(
+        &mut self,
+        call: &Call,
+        parts: Vec<(FileId, Range<u64>)>,
+        result: usize,
+    ) -> Outcome {
         let mut pending = BTreeSet::new();
-        for file in &files {
-            pending.extend(self.change_files(|files| files.store.sync(*file)));
+        let mut files = Vec::new();
+        for (file, range) in parts {
+            pending.extend(self.change_files(|files| files.store.sync_range(file, range)));
+            files.push(file);
         }
         self.wait_for_disk(call, SyncWait { pending, files, result, ..SyncWait::default() })
     }
@@ -93,8 +103,7 @@ impl Kernel {
         match wait.error {
             None => Ok(wait.result),
             Some(_) if wait.ignores_errors => Ok(wait.result),
-            Some(DiskError::Full) => Err(ENOSPC.into()),
-            Some(DiskError::Io) => Err(EIO.into()),
+            Some(error) => Err(code_of(error).into()),
         }
     }
 }
@@ -107,7 +116,7 @@ fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     match kernel.node_of(id) {
         Some(Node::Own(file)) => {
             kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
-            kernel.sync_files(call, vec![file], 0)
+            kernel.sync_files(call, vec![(file, 0..MAX_FILE_BYTES)], 0)
         }
         Some(Node::Real(_)) => Ok(0),
         _ => Err(EINVAL.into()),

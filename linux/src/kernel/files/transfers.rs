@@ -7,6 +7,7 @@ use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::io::ObjectId;
+use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::{FileId, MAX_FILE_BYTES, index};
 use libc::*;
 use std::os::unix::fs::FileExt;
@@ -56,7 +57,7 @@ impl Kernel {
         }
         let bytes = match node {
             _ if self.is_folder(node) => return Err(EISDIR.into()),
-            Node::Own(file) => self.files.read(file, start, room)?,
+            Node::Own(file) => self.read_own_file(file, start, room)?,
             Node::Real(real) => {
                 let entry = self.files.tree.real.entry(real);
                 let mut bytes = vec![0; room.min(index(entry.size.saturating_sub(start)))];
@@ -72,6 +73,36 @@ impl Kernel {
             self.open_file_mut(id).position = start + bytes.len() as u64;
         }
         Ok(bytes)
+    }
+
+    fn read_own_file(&mut self, file: FileId, start: u64, room: usize) -> Outcome<Vec<u8>> {
+        let bytes = self.files.read(file, start, room)?;
+        if bytes.is_empty() {
+            return Ok(bytes);
+        }
+        self.require_disk_for_file(FileOperation::Read, file)?;
+        let store = &self.files.store;
+        if store.has_damage()
+            && store.inode(file).content.is_unreadable(start..start + bytes.len() as u64)
+        {
+            return Err(EIO.into());
+        }
+        Ok(bytes)
+    }
+
+    /// Writes as many of the bytes as the disk takes.
+    fn write_own_file(&mut self, file: FileId, start: u64, bytes: &[u8]) -> Outcome {
+        let content = &self.files.store.inode(file).content;
+        let needs_space = content.needs_space(start..start + bytes.len() as u64);
+        let operation = if needs_space { FileOperation::Grow } else { FileOperation::Change };
+        let error = self.fault_of_file(operation, file)?;
+        if error == Some(DiskError::Io) {
+            return Err(EIO.into());
+        }
+        self.files.store.is_full = error.is_some();
+        let outcome = self.change_files(|files| files.write(file, start, bytes));
+        self.files.store.is_full = false;
+        outcome
     }
 
     fn read_text(&mut self, id: ObjectId, start: u64, room: usize) -> Outcome<Vec<u8>> {
@@ -119,13 +150,13 @@ impl Kernel {
         if fitting == 0 {
             return Err(EFBIG.into());
         }
-        let count = self.change_files(|files| files.write(file, start, &bytes[..fitting]))?;
+        let count = self.write_own_file(file, start, &bytes[..fitting])?;
         if offset.is_none() {
             self.open_file_mut(id).position = start + count as u64;
         }
         // `O_SYNC` includes `O_DSYNC`.
         if open_flags & O_DSYNC != 0 || flags & (RWF_DSYNC | RWF_SYNC) != 0 {
-            return self.sync_files(call, vec![file], count);
+            return self.sync_files(call, vec![(file, start..start + count as u64)], count);
         }
         self.finish_change(call, count)
     }
@@ -134,6 +165,7 @@ impl Kernel {
         if length > MAX_FILE_BYTES {
             return Err(EFBIG.into());
         }
+        self.require_disk_for_file(FileOperation::Change, file)?;
         self.change_files(|files| files.resize(file, length))?;
         self.finish_change(call, 0)
     }
@@ -220,6 +252,12 @@ fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if end > MAX_FILE_BYTES {
         return Err(EFBIG.into());
     }
+    let needs_space = action != FALLOC_FL_PUNCH_HOLE
+        && kernel.files.store.inode(file).content.needs_space(start..end);
+    kernel.require_disk_for_file(
+        if needs_space { FileOperation::Grow } else { FileOperation::Change },
+        file,
+    )?;
     kernel.change_files(|files| {
         if action != FALLOC_FL_PUNCH_HOLE {
             files.store.reserve(file, start..end)?;

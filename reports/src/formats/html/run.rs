@@ -115,6 +115,9 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
             ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
         }
         @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
+        @if !explanation.file_rules.is_empty() {
+            ul.leads aria-label="Why the files can lose that" { @for rule in &explanation.file_rules { li { (rule) } } }
+        }
         @if !explanation.leads.is_empty() { ul.leads { @for lead in &explanation.leads { li { (marked(lead)) } } } }
         @if violation.formula != violation.name { p.soft { "Definition: " (violation.formula) "." } }
         @for property in mentioned_properties(outcome, violation) {

@@ -69,9 +69,10 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
         "Steps (✘ evidence, [change of state]{separator}{}):",
         style.printable(&explanation.processes)
     );
-    let sections: [(_, Vec<_>); 3] = [
+    let sections: [(_, Vec<_>); 4] = [
         ("Faults:", printable(&explanation.faults)),
         (&*heading, steps.collect()),
+        ("Why the files can lose that:", printable(&explanation.file_rules)),
         (
             if explanation.steps.is_empty() { "Evidence:" } else { "Further evidence:" },
             printable(&explanation.leads),

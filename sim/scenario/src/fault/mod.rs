@@ -7,6 +7,7 @@
 //! | `network` | messages that are lost, duplicated or delayed |
 //! | `clock` | clocks that are wrong |
 //! | `disk` | damaged records, and disks that fail, hang or lie |
+//! | `files` | faults that concern some files of a real program |
 //! | `socket` | reset connections, new addresses and missing descriptors, which are classes of `loss` |
 //! | `seam` | faults that wait for an event instead of a fixed time |
 //! | `chaos` | random faults |
@@ -21,6 +22,7 @@
 mod chaos;
 mod clock;
 mod disk;
+mod files;
 mod kinds;
 mod network;
 mod partition;
@@ -34,6 +36,7 @@ pub use disk::{
     AffectedDisks, DamagedRecords, DiskErrors, DiskOperation, FaultyDisks, SlowDisk, TornWrite,
     UnavailableDisks,
 };
+pub use files::{FileTarget, LostChanges, PathPattern};
 pub use network::{
     CloggedLinks, HeldMessages, LinkKind, MessageFilter, MessageShare, SlowMessages, SlowNodes,
 };

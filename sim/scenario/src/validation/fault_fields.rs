@@ -16,10 +16,12 @@ pub(super) struct FaultFields<'c, 's> {
 }
 
 impl FaultFields<'_, '_> {
-    pub(super) fn check_kind(&mut self, kind: FaultKind<'_>) {
+    /// `names_files` is true if the target concerns files, which have a check of their own.
+    pub(super) fn check_kind(&mut self, kind: FaultKind<'_>, names_files: bool) {
         use FaultKind::*;
         // The targets of messages may be clients, so `check_messages` checks them.
-        if !matches!(kind, Loss(_) | Duplication(_) | Delay(_) | Hold(_) | Clog(_)) {
+        if !names_files && !matches!(kind, Loss(_) | Duplication(_) | Delay(_) | Hold(_) | Clog(_))
+        {
             self.check_target("target", kind.target());
         }
         match kind {

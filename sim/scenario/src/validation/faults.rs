@@ -14,7 +14,12 @@ impl ScenarioChecker<'_> {
         self.check_times(path, fault);
         for kind in fault.given_kinds() {
             let path = format!("{path}.{}", kind.kind().field());
-            FaultFields { checker: self, path }.check_kind(kind);
+            let names_files = kind.target().is_some_and(|it| self.is_file_target(it))
+                && fault.may_have_file_target();
+            if names_files && let Some(Target::Asked(_, fields)) = kind.target() {
+                self.check_file_target(&format!("{path}.target"), fault, kind.kind(), fields);
+            }
+            FaultFields { checker: self, path }.check_kind(kind, names_files);
         }
         if let Some(when) = &fault.when {
             let path = format!("{path}.when");
@@ -151,6 +156,10 @@ impl ScenarioChecker<'_> {
                         and in `loss`, `delay`, `hold` and `clog`";
             let message = format!("`{word}` is not possible here in this form");
             return self.add_with_help(path, message, help);
+        }
+        if self.is_file_target(&Target::Asked(word.to_owned(), argument.clone())) {
+            let help = "it must be the whole `target` of a fault of disks or processes";
+            return self.add_with_help(path, format!("`{word}` is not possible here"), help);
         }
         self.check_role(path, word, false);
         self.asked.push((format!("{path}.{word}"), word.to_owned(), argument.clone()));

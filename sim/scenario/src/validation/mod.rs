@@ -2,6 +2,7 @@
 
 mod fault_fields;
 mod faults;
+mod file_targets;
 
 use super::located_mistake::MAX_MISTAKES;
 use super::{Delay, Fault, MAX_FAULTS, Members, Mistake, Scenario, Target, path_step};

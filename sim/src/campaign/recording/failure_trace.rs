@@ -7,7 +7,7 @@ use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::{Recorder, StepEnd};
-use crate::run::traced::{TracedEvent, TracedFault};
+use crate::run::traced::{PowerFailure, TracedEvent, TracedFault};
 use interregnum_core::Fingerprint;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -34,6 +34,8 @@ pub struct FailureTrace {
     pub events: Vec<TracedEvent>,
     /// The faults that began in the run.
     pub faults: Vec<TracedFault>,
+    /// The power failures of real programs up to the failure.
+    pub power_failures: Vec<PowerFailure>,
     /// The state of a process after each of its steps in `lines`.
     pub step_ends: Vec<StepEnd>,
     /// For each piece of evidence, the number of the line that its check has named.
@@ -65,6 +67,7 @@ pub fn trace_failure(
         events: selector.early.iter().chain(&selector.last).cloned().collect(),
         lines: selector.take_lines(),
         faults: selector.faults,
+        power_failures: selector.power_failures,
         step_ends: selector.step_ends.into(),
         evidence_lines: selector.evidence_lines,
     })
@@ -78,6 +81,7 @@ pub(super) struct LineSelector {
     early: Vec<TracedEvent>,
     last: VecDeque<TracedEvent>,
     faults: Vec<TracedFault>,
+    power_failures: Vec<PowerFailure>,
     step_ends: VecDeque<StepEnd>,
     /// The times of the evidence, in nanoseconds.
     evidence_times: BTreeSet<u64>,
@@ -188,6 +192,12 @@ impl Recorder for LineSelector {
 
     fn take_faults(&mut self, faults: Vec<TracedFault>) {
         self.faults = faults;
+    }
+
+    fn take_power_failure(&mut self, failure: PowerFailure) {
+        if self.until_ns.is_none_or(|until_ns| failure.at_ns <= until_ns) {
+            self.power_failures.push(failure);
+        }
     }
 
     fn take_event(&mut self, line: TracedEvent) {

@@ -4,13 +4,16 @@
 //! ends as soon as it cannot be small enough. The search may move to a slightly larger run. It then stays mostly among
 //! scenarios that fail with many seeds, from which the next step is easy.
 
+use super::losses::shrink_losses;
 use super::steps::{self, Steps};
 use super::{FailingRun, Size};
+use crate::campaign::recording::repeat_run;
 use crate::campaign::run_once;
 use crate::campaign::signature::without_values;
 use crate::registry::{AnySystem, is_valid};
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome};
+use crate::run::trace::Recorder;
 use crate::scenario::{Scenario, Seed};
 
 /// The budget in events for new random faults, for the random steps, and for the rest.
@@ -110,7 +113,25 @@ impl<'s> Search<'s> {
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
-        Some(self.simplify(best, max_cost))
+        let best = self.simplify(best, max_cost);
+        // Only systems with real programs limit their runs.
+        Some(if max_runs.is_some() { shrink_losses(self, best) } else { best })
+    }
+
+    /// Runs a scenario with the seed of `like`, whatever the budget. Returns its outcome if it fails like the original.
+    pub(super) fn fail_again(&mut self, scenario: &Scenario, like: &FailingRun) -> Option<Outcome> {
+        let original = self.original_size;
+        let is_small =
+            |outcome: &Outcome| Size::of(scenario, outcome).is_within(u64::MAX, original);
+        self.find_failure(scenario, u64::MAX, &[like.outcome.seed], is_small)
+    }
+
+    /// Makes a run again for a recorder.
+    pub(super) fn repeat(&mut self, run: &FailingRun, recorder: &mut dyn Recorder) {
+        self.run_count += 1;
+        if let Ok(prepared) = self.system.prepare(&run.scenario) {
+            _ = repeat_run(&*prepared, run.outcome.seed, recorder, self.monitor);
+        }
     }
 
     /// Removes halves of the faults, then quarters and so on. With few runs, that gains more than new faults or seeds do.

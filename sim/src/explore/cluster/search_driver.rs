@@ -8,7 +8,7 @@ use super::checks::Checks;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Event;
 use crate::cluster::{
-    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
+    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
     ReachedAssertion, SendOutcome, TraceMark,
 };
 use crate::run::observers::Observers;
@@ -120,8 +120,7 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
         _: &mut Cluster<M>,
         _: NodeId,
         _: NodeId,
-        operation: DiskOperation,
-        _: &'static str,
+        DiskAccess { operation, .. }: DiskAccess<'_>,
     ) -> DiskFaultEffect {
         match self.effects.failing_sync.take_if(|_| operation == DiskOperation::Sync) {
             Some(survivors) => DiskFaultEffect::Fails { error: DiskError::Io, survivors },
@@ -129,7 +128,13 @@ impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
         }
     }
 
-    fn disk_delay(&mut self, _: &mut Cluster<M>, _: NodeId, _: NodeId) -> DiskDelay {
+    fn disk_delay(
+        &mut self,
+        _: &mut Cluster<M>,
+        _: NodeId,
+        _: NodeId,
+        _: Option<&str>,
+    ) -> DiskDelay {
         DiskDelay::For(Span::ZERO)
     }
 

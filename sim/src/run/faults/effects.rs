@@ -1,19 +1,19 @@
 //! Applies the effect of each kind of fault to processes, links, clocks and disks.
 
+use super::pattern_of;
 use super::targets::ResolvedTarget;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
 use crate::cluster::{
     ClockFaultEffect, DamageCause, DelaySelector, Interruption, OldRepliesFault,
-    PlannedInterruption, PowerLossOdds, RecordSelector, SlotDefect, remove_first,
+    PlannedInterruption, RecordSelector, SlotDefect, remove_first,
 };
 use crate::run::Run;
-use crate::run::plan::random_clock_reading;
 use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter};
 use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, MessageFilter, Ratio, Target};
 use crate::system::System;
-use interregnum_core::{NodeId, NodeSet};
+use interregnum_core::NodeSet;
 
 /// A fault that has just begun.
 pub(super) struct Onset<'f> {
@@ -109,7 +109,7 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Stops a process, which cannot start again while the fault lasts.
-    fn stop_process(&mut self, process_index: usize, fault_index: u32, why: CrashCause) {
+    pub(super) fn stop_process(&mut self, process_index: usize, fault_index: u32, why: CrashCause) {
         if self.cluster.keep_down(process_index, fault_index, why, &mut self.timeline) {
             self.cluster.record_fault_effect(fault_index);
         }
@@ -209,7 +209,11 @@ impl<S: System> Run<'_, S> {
             None => NodeSet::first(NodeSet::CAPACITY),
         };
         let disks = affected.nodes;
-        let fault = DiskFault { fault_index, disks, requesters, record_kind, effect, rng };
+        let planned = &self.plan.faults[fault_index as usize].fault;
+        let files = pattern_of(planned);
+        let is_once = planned.file_target().is_some_and(|target| target.once);
+        let fault =
+            DiskFault { fault_index, disks, requesters, record_kind, files, is_once, effect, rng };
         self.timeline.disk_faults.push_back(fault);
     }
 
@@ -229,6 +233,7 @@ impl<S: System> Run<'_, S> {
         let [first, last] = records.slots.unwrap_or([0, u64::MAX]);
         let selector = RecordSelector {
             kind: records.records.clone(),
+            files: pattern_of(&self.plan.faults[fault as usize].fault),
             slots: first..=last,
             highest: records.highest.and_then(|highest| usize::try_from(highest).ok()),
             ratio: records.ratio,
@@ -238,43 +243,6 @@ impl<S: System> Run<'_, S> {
         for node in affected.nodes.iter() {
             let cause = DamageCause { fault, defect };
             cluster.damage_records(node, &selector, cause, &may_damage, &mut rng, timeline);
-        }
-    }
-
-    /// Cuts the power of a node. Its processes stop, and unsynced writes may be lost or torn. The fault may also
-    /// replace the disk by a blank one.
-    pub(in crate::run) fn cut_node_power(&mut self, fault_index: u32, node: NodeId) {
-        for process_index in self.cluster.processes_of(node) {
-            self.stop_process(process_index, fault_index, CrashCause::Power);
-        }
-        self.cluster.keep_disk_down(node, fault_index);
-        let Some(rng) = &mut self.fault_states[fault_index as usize].rng else { return };
-        // The share of unsynced changes that survive is 0, 1/4, 1/2, 3/4 or 1.
-        let keep = Ratio::ppm(u32::try_from(rng.word() % 5).unwrap_or(0) * 250_000);
-        let fault = &self.plan.faults[fault_index as usize].fault;
-        let torn = fault.torn_write.as_ref();
-        let odds = PowerLossOdds { keep, torn: torn.map_or(Ratio::default(), |torn| torn.ratio) };
-        let torn_kind = torn.and_then(|torn| torn.records.as_deref());
-        let (plan, system, setup) = (&self.plan, self.system, self.setup);
-        let may_tear = |node, at, record_kind: &str| {
-            torn_kind.is_none_or(|kind| kind == record_kind)
-                && plan.may_damage(fault_index, node, system.chunk(setup, at))
-        };
-        let clock_reading = random_clock_reading(rng);
-        let next_outcome = &mut || odds.random_outcome(rng);
-        let mut had_effect = self.cluster.lose_power(
-            node,
-            fault_index,
-            clock_reading,
-            next_outcome,
-            &may_tear,
-            &mut self.timeline,
-        );
-        if fault.blank_disk.is_some() {
-            had_effect |= self.cluster.replace_disk(node, &mut self.timeline);
-        }
-        if had_effect {
-            self.cluster.record_fault_effect(fault_index);
         }
     }
 

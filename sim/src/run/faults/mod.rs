@@ -9,6 +9,7 @@
 //! | --- | --- |
 //! | `targets`, `partitions` | find the processes, nodes and links that a fault hits |
 //! | `effects` | applies the effect of each kind |
+//! | `power_failures`, `lost_changes` | decide which unsynced changes a power failure loses |
 //! | `fault_report`, `ineffective_faults` | describe the faults of a run, and explain why one had no effect |
 
 // A new kind of fault must not compile until each match has decided about it.
@@ -17,7 +18,9 @@
 mod effects;
 pub(super) mod fault_report;
 mod ineffective_faults;
+pub(super) mod lost_changes;
 mod partitions;
+mod power_failures;
 pub(super) mod targets;
 
 use super::Run;
@@ -29,7 +32,9 @@ use crate::cluster::{
 };
 use crate::run::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{ChaosKind, Fault, FaultKind, Members, SeamTrigger, Target, WRITE_SEAM};
+use crate::scenario::{
+    ChaosKind, Fault, FaultKind, Members, PathPattern, SeamTrigger, Target, WRITE_SEAM,
+};
 use crate::system::System;
 use effects::Onset;
 use interregnum_core::NodeSet;
@@ -186,6 +191,7 @@ impl<S: System> Run<'_, S> {
             side: when.side,
             remaining_count: when.nth,
             process_indices: watched.process_indices,
+            files: pattern_of(fault),
             interruption,
             after_effects: after_effects.and_then(|count| usize::try_from(count).ok()),
         });
@@ -295,4 +301,9 @@ const fn interruption_by(kind: FaultKind<'_>) -> Option<Interruption> {
 /// Returns true if a fault suspends whole nodes, including their clocks.
 const fn stops_clocks(kind: FaultKind<'_>) -> bool {
     matches!(kind, FaultKind::Pause(pause) if pause.clock_stops)
+}
+
+/// Returns the pattern of the files to which a fault is limited.
+fn pattern_of(fault: &Fault) -> Option<PathPattern> {
+    PathPattern::new(&fault.file_target()?.path?).ok()
 }

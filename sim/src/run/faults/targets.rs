@@ -8,7 +8,7 @@ use crate::cluster::rng::SeededRng;
 use crate::run::Run;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
-use crate::scenario::{Target, split_role_and_part};
+use crate::scenario::{FileTarget, Target, split_role_and_part};
 use crate::system::{System, means_processes};
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 
@@ -53,6 +53,11 @@ impl<S: System> Run<'_, S> {
             let exists = (number as usize) < self.clients.calls_made.len();
             let clients = Vec::from_iter(exists.then_some(Client(number)));
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
+        }
+        if self.system.real_programs().is_some()
+            && let Some(files) = FileTarget::of(target)
+        {
+            return self.resolve_excluding(&files.on, excluded, rng);
         }
         let members = self.members();
         let candidates = members.difference(excluded.nodes);

@@ -67,6 +67,15 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         generated.options.push(("episodes".to_owned(), description));
         generated.faults.extend(faults);
     }
+    let file_rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 1));
+    let aimed_at_files = episodes::files::random_faults(cluster, file_rng);
+    if cluster.node_count == 1 && !aimed_at_files.is_empty() && plan_rng.chance(Ratio::ppm(500_000))
+    {
+        // Independent faults keep a single program from working for much of its run.
+        generated.faults.clear();
+        generated.options = vec![("faults".to_owned(), "only those that aim at files".to_owned())];
+    }
+    generated.faults.extend(aimed_at_files);
     let service_rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX));
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
     if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {

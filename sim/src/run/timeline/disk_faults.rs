@@ -2,9 +2,9 @@
 
 use super::Timeline;
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
-use crate::cluster::{Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Miss};
-use crate::scenario::{self, Ratio};
-use interregnum_core::{DiskError, Machine, NodeId, NodeSet, Span};
+use crate::cluster::{Cluster, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Miss};
+use crate::scenario::{self, PathPattern, Ratio};
+use interregnum_core::{DiskError, FileOperation, Machine, NodeId, NodeSet, Span};
 
 /// A current fault of some disks.
 #[derive(Debug)]
@@ -15,6 +15,10 @@ pub(crate) struct DiskFault {
     pub(crate) requesters: NodeSet,
     /// The kind of record that is affected. `None` means all.
     pub(crate) record_kind: Option<String>,
+    /// The files of real programs that are affected. `None` means all.
+    pub(crate) files: Option<PathPattern>,
+    /// True if the fault is over after it has failed one operation.
+    pub(crate) is_once: bool,
     pub(crate) effect: DiskEffect,
     pub(crate) rng: SeededRng,
 }
@@ -43,15 +47,16 @@ pub(crate) enum DiskEffect {
 impl DiskEffect {
     /// Returns the result of an operation under this fault, given a random number.
     fn result_of(self, fault: u32, operation: DiskOperation, random_bits: u64) -> DiskFaultEffect {
-        use DiskOperation::{Erase, Read, Sync, Write};
+        use DiskOperation::{Call, Erase, Read, Sync, Write, WriteBack};
         let fails = |error| DiskFaultEffect::Fails { error, survivors: random_bits };
         let is_hit = |ratio| is_within(random_bits >> 32, ratio);
         let named = match operation {
-            Read => scenario::DiskOperation::Read,
-            Write | Erase => scenario::DiskOperation::Write,
+            Read | Call(FileOperation::Read) => scenario::DiskOperation::Read,
+            Write | Erase | Call(_) | WriteBack => scenario::DiskOperation::Write,
             Sync => scenario::DiskOperation::Sync,
         };
         match (self, operation) {
+            (Self::Errors { .. } | Self::Dead, WriteBack) => DiskFaultEffect::NoEffect,
             (Self::Errors { ratio, only }, _)
                 if only.is_none_or(|only| only == named) && is_hit(ratio) =>
             {
@@ -61,10 +66,12 @@ impl DiskEffect {
                     survivors: random_bits << 32 | random_bits & 0xffff_ffff,
                 }
             }
-            (Self::Full, Write) => fails(DiskError::Full),
+            (Self::Full, Write | Call(FileOperation::Grow)) => fails(DiskError::Full),
             (Self::Dead, _) => DiskFaultEffect::Fails { error: DiskError::Io, survivors: 0 },
-            (Self::LosesWrites(ratio), Write) if is_hit(ratio) => DiskFaultEffect::Lost { fault },
-            (Self::Misdirects(ratio), Write) if is_hit(ratio) => {
+            (Self::LosesWrites(ratio), Write | WriteBack) if is_hit(ratio) => {
+                DiskFaultEffect::Lost { fault }
+            }
+            (Self::Misdirects(ratio), Write | WriteBack) if is_hit(ratio) => {
                 DiskFaultEffect::Misdirected { fault, random_bits: random_bits & 0xffff_ffff }
             }
             (Self::Stale(ratio), Read) if is_hit(ratio) => DiskFaultEffect::Stale { fault },
@@ -88,12 +95,13 @@ impl<M: Machine> Timeline<'_, M> {
         &mut self,
         cluster: &mut Cluster<M>,
         (disk, requester): (NodeId, NodeId),
-        operation: DiskOperation,
-        record_kind: &'static str,
+        DiskAccess { operation, record_kind, path }: DiskAccess<'_>,
     ) -> DiskFaultEffect {
         let mut effect = DiskFaultEffect::NoEffect;
-        for disk_fault in
-            self.disk_faults.iter_mut().filter(|disk_fault| disk_fault.affects(disk, requester))
+        for disk_fault in self
+            .disk_faults
+            .iter_mut()
+            .filter(|disk_fault| disk_fault.affects(disk, requester, path))
         {
             let random_bits = disk_fault.rng.word();
             let affects_record =
@@ -120,6 +128,9 @@ impl<M: Machine> Timeline<'_, M> {
                 DiskFaultEffect::Fails { .. } => {
                     cluster.record_fault_effect(fault);
                     cluster.add_affected_record(fault, record_kind);
+                    if disk_fault.is_once {
+                        disk_fault.requesters = NodeSet::EMPTY;
+                    }
                 }
             }
         }
@@ -133,10 +144,13 @@ impl<M: Machine> Timeline<'_, M> {
         cluster: &mut Cluster<M>,
         disk: NodeId,
         requester: NodeId,
+        path: Option<&str>,
     ) -> DiskDelay {
         let mut delay = DiskDelay::For(Span::ZERO);
-        for disk_fault in
-            self.disk_faults.iter_mut().filter(|disk_fault| disk_fault.affects(disk, requester))
+        for disk_fault in self
+            .disk_faults
+            .iter_mut()
+            .filter(|disk_fault| disk_fault.affects(disk, requester, path))
         {
             let fault = disk_fault.fault_index;
             delay = match (disk_fault.effect, delay) {
@@ -158,8 +172,13 @@ impl<M: Machine> Timeline<'_, M> {
 
 impl DiskFault {
     /// Returns true if the fault affects operations of the node `requester` on `disk`.
-    const fn affects(&self, disk: NodeId, requester: NodeId) -> bool {
-        self.disks.contains(disk) && self.requesters.contains(requester)
+    fn affects(&self, disk: NodeId, requester: NodeId, path: Option<&str>) -> bool {
+        // A sync of all files has an empty path.
+        let has_file =
+            |files: &PathPattern| path.is_some_and(|it| it.is_empty() || files.matches(it));
+        self.disks.contains(disk)
+            && self.requesters.contains(requester)
+            && self.files.as_ref().is_none_or(has_file)
     }
 }
 

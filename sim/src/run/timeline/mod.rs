@@ -22,8 +22,8 @@ use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{Client, DropCause, Event};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng, is_within};
 use crate::cluster::{
-    Cluster, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Miss, Payload,
-    SendOutcome, TraceMark, grow_to,
+    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, Driver, Endpoint, Miss, Payload, SendOutcome,
+    TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
 use crate::scenario::{Disks, Network, Ratio};
@@ -369,10 +369,9 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         cluster: &mut Cluster<M>,
         disk: NodeId,
         requester: NodeId,
-        operation: DiskOperation,
-        record_kind: &'static str,
+        access: DiskAccess<'_>,
     ) -> DiskFaultEffect {
-        self.apply_disk_faults(cluster, (disk, requester), operation, record_kind)
+        self.apply_disk_faults(cluster, (disk, requester), access)
     }
 
     fn disk_delay(
@@ -380,8 +379,9 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         cluster: &mut Cluster<M>,
         disk: NodeId,
         requester: NodeId,
+        path: Option<&str>,
     ) -> DiskDelay {
-        self.delay_by_disk_faults(cluster, disk, requester)
+        self.delay_by_disk_faults(cluster, disk, requester, path)
     }
 
     #[inline(always)]

@@ -5,6 +5,7 @@
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
 
 pub(super) mod changes;
+pub(super) mod files;
 mod kinds;
 mod outputs;
 pub(super) mod programs;

@@ -1,0 +1,93 @@
+//! The errors that faults of the disk give to system calls.
+//!
+//! Only the simulator knows whether a fault hits a call. So a handler stops with a question before it has any effect, and the
+//! scheduler calls it again when the question is answered.
+
+use super::layout::VOLATILE_FOLDERS;
+use crate::kernel::Kernel;
+use crate::kernel::call::{Outcome, Stop};
+use interregnum_core::{DiskError, FileOperation};
+use interregnum_files::FileId;
+use libc::{EIO, ENOSPC, c_int};
+use std::path::Path;
+use std::sync::Arc;
+
+/// Asks whether a fault lets an operation on a file fail.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Question {
+    pub(crate) operation: FileOperation,
+    pub(crate) path: Arc<str>,
+}
+
+#[derive(Default)]
+pub(crate) struct DiskFaults {
+    /// False if no fault of disks lasts in the present step.
+    pub(crate) are_possible: bool,
+    /// True once this life has met an error of its disk.
+    pub(super) have_hit: bool,
+    /// The answers for the present call.
+    pub(in crate::kernel) answers: Vec<(Question, Option<DiskError>)>,
+}
+
+pub(super) const fn code_of(error: DiskError) -> c_int {
+    match error {
+        DiskError::Io => EIO,
+        DiskError::Full => ENOSPC,
+    }
+}
+
+impl Kernel {
+    /// Returns the error with which an operation on the data of a file must fail.
+    pub(super) fn fault_of_file(
+        &mut self,
+        operation: FileOperation,
+        file: FileId,
+    ) -> Outcome<Option<DiskError>> {
+        // A file without a name may be in memory.
+        if !self.files.faults.are_possible || self.files.store.inode(file).links == 0 {
+            return Ok(None);
+        }
+        self.fault_at(operation, self.files.store.subject(file))
+    }
+
+    /// Fails if a fault hits this operation on a file.
+    pub(super) fn require_disk_for_file(
+        &mut self,
+        operation: FileOperation,
+        file: FileId,
+    ) -> Outcome<()> {
+        self.fault_of_file(operation, file)?.map_or(Ok(()), |error| Err(code_of(error).into()))
+    }
+
+    /// Fails if a fault hits a change of this name.
+    pub(super) fn require_disk_for_name(
+        &mut self,
+        operation: FileOperation,
+        folder: FileId,
+        name: &[u8],
+    ) -> Outcome<()> {
+        if !self.files.faults.are_possible {
+            return Ok(());
+        }
+        let path = self.files.store.subject_in(folder, name);
+        self.fault_at(operation, path)?.map_or(Ok(()), |error| Err(code_of(error).into()))
+    }
+
+    fn fault_at(&mut self, operation: FileOperation, path: Arc<str>) -> Outcome<Option<DiskError>> {
+        if VOLATILE_FOLDERS.iter().any(|folder| Path::new(&*path).starts_with(folder)) {
+            return Ok(None);
+        }
+        let question = Question { operation, path };
+        let faults = &mut self.files.faults;
+        let Some((_, answer)) = faults.answers.iter().find(|(asked, _)| *asked == question) else {
+            return Err(Stop::Asks(question));
+        };
+        faults.have_hit |= answer.is_some();
+        Ok(*answer)
+    }
+
+    /// Returns true if a fault has failed a call of this life, or has damaged one of its files.
+    pub(crate) const fn has_met_disk_fault(&self) -> bool {
+        self.files.faults.have_hit || self.files.store.has_damage()
+    }
+}

@@ -1,0 +1,86 @@
+//! The check that a storage engine keeps what it has acknowledged. The engine's program tells its operations in printed lines.
+
+mod ledger;
+#[cfg(test)]
+mod tests;
+
+use super::lines::{Line, escaped};
+use interregnum_core::NodeId;
+use ledger::{Changes, Ledger};
+use std::collections::BTreeMap;
+
+const BEGIN: &str = "@begin";
+const ACK: &str = "@ack";
+const FOUND: &str = "@found";
+/// The most characters of a name, a key or a value in a message.
+const MAX_SHOWN_CHARS: usize = 60;
+
+/// The operations of all nodes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Ledgers(BTreeMap<NodeId, Ledger>);
+
+impl Ledgers {
+    /// Returns `None` unless the line is judged. That is so for wrong lines, and for the data after an acknowledged operation.
+    pub(super) fn follow(&mut self, line: &Line) -> Option<Result<(), String>> {
+        let mut words = line.text().split_ascii_whitespace();
+        let first = words.next()?;
+        if ![BEGIN, ACK, FOUND].contains(&first) {
+            return None;
+        }
+        let ledger = self.0.entry(line.node).or_default();
+        let result = if first == FOUND {
+            pairs(words).and_then(|data| ledger.compare(&data))
+        } else {
+            follow_operation(ledger, first, words)
+        };
+        if result.is_ok() && (first != FOUND || !ledger.has_acknowledged()) {
+            None
+        } else {
+            Some(result)
+        }
+    }
+}
+
+/// Returns true if a line lists the data of an engine.
+pub(super) fn lists_data(line: &Line) -> bool {
+    line.text().split_ascii_whitespace().next() == Some(FOUND)
+}
+
+fn follow_operation<'w>(
+    ledger: &mut Ledger,
+    first: &str,
+    mut words: impl Iterator<Item = &'w str>,
+) -> Result<(), String> {
+    let Some(name) = words.next() else {
+        return Err(format!("the line `{first}` lacks the name of its operation"));
+    };
+    let changes = pairs(words)?;
+    match (first == BEGIN, changes.is_empty()) {
+        (true, false) => {
+            ledger.begin(name, changes);
+            Ok(())
+        }
+        (true, true) => {
+            Err(format!("an operation changes nothing; write `{BEGIN} NAME KEY=VALUE`"))
+        }
+        (false, true) => ledger.acknowledge(name),
+        (false, false) => Err(format!("an acknowledgement has keys; write `{ACK} NAME`")),
+    }
+}
+
+fn pairs<'w>(words: impl Iterator<Item = &'w str>) -> Result<Changes, String> {
+    let mut pairs = Changes::new();
+    for word in words {
+        let Some((key, value)) = word.split_once('=') else {
+            return Err(format!("a word is no pair; found {}, expected `KEY=VALUE`", quoted(word)));
+        };
+        if pairs.insert(key.into(), value.into()).is_some() {
+            return Err(format!("a line has a key twice; it is {}", quoted(key)));
+        }
+    }
+    Ok(pairs)
+}
+
+fn quoted(text: &str) -> String {
+    format!("`{}`", escaped(text, MAX_SHOWN_CHARS))
+}

@@ -1,0 +1,67 @@
+//! Says what the power failures of real programs have taken, and why a file system may do that.
+
+use super::steps::{Steps, TraceStep};
+use crate::formatting::{format_count, printable};
+use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
+use interregnum_sim::run::stored_text::node_number;
+use interregnum_sim::run::traced::{Detail, Level, PowerFailure};
+use std::collections::BTreeSet;
+
+/// The log of the node has all losses.
+const MAX_LOSSES: usize = 6;
+
+/// Returns the power failure that a step stands for.
+pub(super) fn power_failure_in<'f>(
+    step: &TraceStep<'_>,
+    failures: &'f [PowerFailure],
+) -> Option<&'f PowerFailure> {
+    let first = step.first();
+    // A node that is already down has only the lines of its lost writes.
+    if first.detail != Some(Detail::Stop(CrashCause::Power)) && first.kind != Kind::Forgotten {
+        return None;
+    }
+    let node = node_number(step.actor())?;
+    let at_that_time = failures.iter().filter(|it| it.at_ns == first.at_ns && it.node.0 == node);
+    at_that_time.max_by_key(|failure| failure.losses.len())
+}
+
+/// Returns the last few steps in which files have lost something. After a reduction, the failure needs all of them.
+pub(super) fn latest_steps_with_losses(steps: &Steps<'_>, failures: &[PowerFailure]) -> Vec<usize> {
+    let has_losses = |index: &usize| {
+        power_failure_in(&steps.all[*index], failures).is_some_and(|it| !it.losses.is_empty())
+    };
+    (0..steps.all.len()).rev().filter(has_losses).take(3).collect()
+}
+
+pub(super) fn describe(failure: &PowerFailure) -> String {
+    if failure.losses.is_empty() {
+        return "loses power, but no change of its files".to_owned();
+    }
+    let shown = failure.losses.iter().take(MAX_LOSSES);
+    let mut clauses =
+        Vec::from_iter(shown.map(|loss| String::from_iter(loss.words.chars().map(printable))));
+    if failure.losses.len() > MAX_LOSSES {
+        let count = format_count((failure.losses.len() - MAX_LOSSES) as u64, "further change");
+        clauses.push(format!("and it loses {count}"));
+    }
+    format!("loses power: {}", clauses.join("; "))
+}
+
+/// Returns a sentence about the level that the losses need, and then their rules. Without losses, it returns nothing.
+pub(super) fn rules(failures: &[PowerFailure]) -> Vec<String> {
+    let losses = failures.iter().flat_map(|failure| &failure.losses);
+    let rules = BTreeSet::from_iter(losses.map(|loss| loss.rule));
+    if rules.is_empty() {
+        return Vec::new();
+    }
+    let verdict = if rules.iter().all(|rule| rule.level() == Level::Linux) {
+        "These losses need only the level Linux, so ext4, XFS or btrfs can cause them with their default options."
+    } else {
+        "These losses need the level POSIX. The standard allows them, but the usual file systems of Linux prevent them."
+    };
+    let mut lines = vec![verdict.to_owned()];
+    for rule in rules {
+        lines.push(format!("{}: {}", rule.level(), rule.text()));
+    }
+    lines
+}

@@ -1,0 +1,109 @@
+//! Shrinks the lists of what the power failures of real programs lose. It comes last, because any other change of the scenario
+//! changes what is unsynced.
+
+use super::FailingRun;
+use super::search::Search;
+use crate::run::outcome::TraceLine;
+use crate::run::trace::Recorder;
+use crate::run::traced::PowerFailure;
+use crate::run::{LostChange, entries_for};
+use interregnum_core::Fingerprint;
+
+/// The most runs for all power failures together.
+const MAX_RUNS: u32 = 80;
+
+/// Takes the power failures of a run, and no lines.
+struct PowerFailures(Vec<PowerFailure>);
+
+impl Recorder for PowerFailures {
+    fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
+        false
+    }
+
+    fn take(&mut self, _: TraceLine) {}
+
+    fn take_power_failure(&mut self, failure: PowerFailure) {
+        self.0.push(failure);
+    }
+}
+
+/// The search for one power failure.
+struct LossSearch<'a, 's> {
+    search: &'a mut Search<'s>,
+    best: FailingRun,
+    fault_index: usize,
+    lost: Vec<LostChange>,
+    run_limit: u32,
+}
+
+/// Returns the run with each power failure losing only what the failure needs.
+pub(super) fn shrink_losses(search: &mut Search<'_>, mut best: FailingRun) -> FailingRun {
+    let run_limit = search.run_count + MAX_RUNS;
+    let mut done = Vec::new();
+    while search.run_count < run_limit {
+        // The losses of one power failure change what is unsynced at the later ones.
+        let mut failures = PowerFailures(Vec::new());
+        search.repeat(&best, &mut failures);
+        let is_open = |failure: &&PowerFailure| {
+            let fault = best.scenario.faults.get(failure.fault_index as usize);
+            !done.contains(&failure.fault_index)
+                && !failure.lost_changes.is_empty()
+                && fault.is_some_and(|fault| fault.blank_disk.is_none())
+        };
+        let Some(fault_index) = failures.0.iter().find(is_open).map(|it| it.fault_index) else {
+            return best;
+        };
+        done.push(fault_index);
+        failures.0.retain(|failure| failure.fault_index == fault_index);
+        let mut lost: Vec<_> =
+            failures.0.into_iter().flat_map(|failure| failure.lost_changes).collect();
+        lost.sort();
+        let mut losses =
+            LossSearch { search, best, fault_index: fault_index as usize, lost, run_limit };
+        losses.shrink();
+        best = losses.best;
+    }
+    search.is_cut_short = true;
+    best
+}
+
+impl LossSearch<'_, '_> {
+    fn shrink(&mut self) {
+        if self.try_without(|_| true) {
+            return;
+        }
+        let mut groups = self.lost.clone();
+        groups.dedup_by(|one, other| one.is_in_group_of(other));
+        for group in &groups {
+            if !self.lost.iter().all(|change| change.is_in_group_of(group)) {
+                self.try_without(|change| change.is_in_group_of(group));
+            }
+        }
+        // Earlier changes are spared first, because a lost append takes all later ones with it.
+        let mut size = self.lost.len();
+        while size > 1 {
+            size = size.min(self.lost.len()).div_ceil(2);
+            for part in self.lost.clone().chunks(size) {
+                if part.len() < self.lost.len() {
+                    self.try_without(|change| part.binary_search(change).is_ok());
+                }
+            }
+        }
+    }
+
+    /// Spares some of the lost changes if the run then still fails, and returns true in that case.
+    fn try_without(&mut self, is_spared: impl Fn(&LostChange) -> bool) -> bool {
+        if self.search.run_count >= self.run_limit {
+            return false;
+        }
+        let mut lost = self.lost.clone();
+        lost.retain(|change| !is_spared(change));
+        let mut scenario = self.best.scenario.clone();
+        let fault = &mut scenario.faults[self.fault_index];
+        *fault = fault.clone().losing_changes(entries_for(&lost));
+        let Some(outcome) = self.search.fail_again(&scenario, &self.best) else { return false };
+        self.best = FailingRun { scenario, outcome };
+        self.lost = lost;
+        true
+    }
+}

@@ -1,0 +1,110 @@
+//! Chooses the unsynced changes of files that a power failure loses.
+//!
+//! Most bugs need one thing to be lost while hundreds of sectors survive, or the other way round. Independent choices for each
+//! sector almost never give that. So the data, the length and the name of each file get a choice of their own.
+
+use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::scenario::{Fault, LostChanges, PathPattern, Ratio};
+use interregnum_core::NodeId;
+use interregnum_files::Record;
+use std::collections::BTreeMap;
+
+/// One unsynced change, named so that a scenario can list it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LostChange {
+    pub(crate) node: NodeId,
+    pub(crate) path: String,
+    pub(crate) kind: &'static str,
+    /// Its place among the unsynced changes with this path and kind, from 0.
+    pub(crate) number: u64,
+}
+
+/// Returns one entry for each record, which is `None` if the record survives. Erasures always do, since no program sees them.
+pub(super) fn choose_lost_changes(
+    fault: &Fault,
+    node: NodeId,
+    records: &[Option<Record>],
+    keep: Ratio,
+    seed: u64,
+) -> Vec<Option<LostChange>> {
+    let mut groups = BTreeMap::<_, Vec<usize>>::new();
+    for (index, record) in records.iter().enumerate() {
+        if let Some(record) = record {
+            groups.entry((record.path(), record.kind())).or_default().push(index);
+        }
+    }
+    let listed = fault.file_target().and_then(|target| target.loses);
+    let mut rng = SeededRng::new(seed, RandomSource::Disk(node));
+    let treats_all_alike = rng.chance(Ratio::ppm(400_000));
+    let mut lost = vec![None; records.len()];
+    for ((path, kind), indices) in groups {
+        let count = indices.len() as u64;
+        let numbers = match &listed {
+            Some(listed) => listed_numbers(listed, (node, path, kind), count),
+            None if treats_all_alike => random_subset(count, keep, &mut rng),
+            None => random_numbers(count, &mut rng),
+        };
+        for number in numbers {
+            let index = indices[usize::try_from(number).expect("it is below a length")];
+            lost[index] = Some(LostChange { node, path: path.to_owned(), kind, number });
+        }
+    }
+    lost
+}
+
+fn listed_numbers(
+    listed: &[LostChanges],
+    (node, path, kind): (NodeId, &str, &str),
+    count: u64,
+) -> Vec<u64> {
+    let mut numbers = Vec::new();
+    for entry in listed {
+        if entry.node.is_none_or(|own| own == node.0)
+            && entry.records.as_ref().is_none_or(|own| own == kind)
+            && PathPattern::new(&entry.path).is_ok_and(|pattern| pattern.matches(path))
+        {
+            let [first, last] = entry.changes.unwrap_or([0, u64::MAX]);
+            numbers.extend(first..=last.min(count - 1));
+        }
+    }
+    numbers
+}
+
+fn random_subset(count: u64, keep: Ratio, rng: &mut SeededRng) -> Vec<u64> {
+    (0..count).filter(|_| !rng.chance(keep)).collect()
+}
+
+/// Loses nothing, everything, a half, one change, the first ones or the last ones.
+fn random_numbers(count: u64, rng: &mut SeededRng) -> Vec<u64> {
+    let chosen = rng.word() % count;
+    match rng.word() % 12 {
+        0..4 => Vec::new(),
+        4..7 => (0..count).collect(),
+        7 => random_subset(count, Ratio::ppm(500_000), rng),
+        8 | 9 => vec![chosen],
+        10 => (0..=chosen).collect(),
+        _ => (chosen..count).collect(),
+    }
+}
+
+/// Returns the entries that list exactly these changes, which must be sorted.
+pub(crate) fn entries_for(changes: &[LostChange]) -> Vec<LostChanges> {
+    let is_next = |one: &LostChange, next: &LostChange| {
+        one.is_in_group_of(next) && one.number + 1 == next.number
+    };
+    let mut entries = Vec::new();
+    for run in changes.chunk_by(is_next) {
+        let mut entry = LostChanges::of(&PathPattern::escape(&run[0].path));
+        entry.node = Some(run[0].node.0);
+        entry.records = Some(run[0].kind.to_owned());
+        entry.changes = Some([run[0].number, run[run.len() - 1].number]);
+        entries.push(entry);
+    }
+    entries
+}
+
+impl LostChange {
+    pub(crate) fn is_in_group_of(&self, other: &Self) -> bool {
+        self.node == other.node && self.path == other.path && self.kind == other.kind
+    }
+}

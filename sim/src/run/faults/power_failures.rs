@@ -1,0 +1,140 @@
+//! Cuts the power of a node, and decides which of its unsynced changes survive.
+
+use super::lost_changes::{LostChange, choose_lost_changes};
+use crate::cluster::event::CrashCause;
+use crate::cluster::rng::SeededRng;
+use crate::cluster::{Driver as _, PowerLossOdds, PowerLossOutcome};
+use crate::run::Run;
+use crate::run::plan::random_clock_reading;
+use crate::run::traced::PowerFailure;
+use crate::scenario::{Fault, Ratio};
+use crate::system::System;
+use interregnum_core::{DiskImage, Machine, NodeId, Span};
+use interregnum_files::Record;
+
+impl<S: System> Run<'_, S> {
+    /// Cuts the power of a node. Its processes stop, and unsynced writes may be lost or torn. The fault may also
+    /// replace the disk by a blank one.
+    pub(in crate::run) fn cut_node_power(&mut self, fault_index: u32, node: NodeId) {
+        for process_index in self.cluster.processes_of(node) {
+            self.stop_process(process_index, fault_index, CrashCause::Power);
+        }
+        self.cluster.keep_disk_down(node, fault_index);
+        let Some(mut rng) = self.fault_states[fault_index as usize].rng.take() else { return };
+        // The share of unsynced changes that survive is 0, 1/4, 1/2, 3/4 or 1.
+        let keep = Ratio::ppm(u32::try_from(rng.word() % 5).unwrap_or(0) * 250_000);
+        let mut had_effect = if self.cluster.program_nodes.contains(node) {
+            self.lose_changes_of_files(fault_index, node, keep, &mut rng)
+        } else {
+            self.lose_changes(fault_index, node, keep, None, &mut rng)
+        };
+        self.fault_states[fault_index as usize].rng = Some(rng);
+        if self.plan.faults[fault_index as usize].fault.blank_disk.is_some() {
+            had_effect |= self.cluster.replace_disk(node, &mut self.timeline);
+        }
+        if had_effect {
+            self.cluster.record_fault_effect(fault_index);
+        }
+    }
+
+    /// Returns true if a change was lost. `fates` has one entry for each unsynced change, or else each one is kept with the
+    /// probability `keep`.
+    fn lose_changes(
+        &mut self,
+        fault_index: u32,
+        node: NodeId,
+        keep: Ratio,
+        fates: Option<Vec<Fate>>,
+        rng: &mut SeededRng,
+    ) -> bool {
+        let Self { plan, system, setup, cluster, timeline, .. } = self;
+        let torn = plan.faults[fault_index as usize].fault.torn_write.as_ref();
+        let odds = PowerLossOdds { keep, torn: torn.map_or(Ratio::default(), |torn| torn.ratio) };
+        let torn_kind = torn.and_then(|torn| torn.records.as_deref());
+        let may_tear = |node, at, record_kind: &str| {
+            torn_kind.is_none_or(|kind| kind == record_kind)
+                && plan.may_damage(fault_index, node, system.chunk(setup, at))
+        };
+        let clock_reading = random_clock_reading(rng);
+        let mut fates = fates.into_iter().flatten();
+        let next_outcome = &mut || {
+            let outcome = odds.random_outcome(rng);
+            match fates.next() {
+                Some(Fate::Kept) => PowerLossOutcome::Kept,
+                Some(Fate::Lost) => PowerLossOutcome::Lost,
+                Some(Fate::LostOrTorn) | None => outcome,
+            }
+        };
+        cluster.lose_power(node, fault_index, clock_reading, next_outcome, &may_tear, timeline)
+    }
+
+    fn lose_changes_of_files(
+        &mut self,
+        fault_index: u32,
+        node: NodeId,
+        keep: Ratio,
+        rng: &mut SeededRng,
+    ) -> bool {
+        let Some(programs) = self.system.real_programs() else { return false };
+        self.cluster.add_cached_writes(node, programs.take_cached_writes(node), &mut self.timeline);
+        let before =
+            if self.timeline.is_traced() { Some(self.cluster.readable_image(node)) } else { None };
+        let fault = &self.plan.faults[fault_index as usize].fault;
+        let records = self.cluster.unsynced_file_records(node);
+        let lost = choose_lost_changes(fault, node, &records, keep, rng.word());
+        let fates = fates_of(fault, &records, &lost);
+        let has_lost = self.lose_changes(fault_index, node, Ratio::default(), Some(fates), rng);
+        if let Some(before) = before {
+            self.trace_power_failure(
+                fault_index,
+                node,
+                &before,
+                lost.into_iter().flatten().collect(),
+            );
+        }
+        has_lost
+    }
+
+    fn trace_power_failure(
+        &mut self,
+        fault_index: u32,
+        node: NodeId,
+        before: &DiskImage<<S::Process as Machine>::Record>,
+        mut lost_changes: Vec<LostChange>,
+    ) {
+        let Some(programs) = self.system.real_programs() else { return };
+        let now = self.timeline.time();
+        let at = Span::nanos(now.0);
+        let losses =
+            programs.see_power_failure(node, at, before, &self.cluster.readable_image(node));
+        lost_changes.sort();
+        let failure = PowerFailure { at_ns: now.0, node, losses, fault_index, lost_changes };
+        if let Some(tracer) = &mut self.timeline.observers.tracer {
+            tracer.recorder.take_power_failure(failure);
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Fate {
+    Kept,
+    Lost,
+    LostOrTorn,
+}
+
+/// Only sectors can be torn, because a file system protects names and lengths by its journal.
+fn fates_of(fault: &Fault, records: &[Option<Record>], lost: &[Option<LostChange>]) -> Vec<Fate> {
+    let pattern = super::pattern_of(fault);
+    let may_tear = |record: &Record| {
+        record.is_data() && pattern.as_ref().is_none_or(|it| it.matches(record.path()))
+    };
+    let mut fates = Vec::new();
+    for (record, lost) in records.iter().zip(lost) {
+        fates.push(match lost {
+            None => Fate::Kept,
+            Some(_) if record.as_ref().is_some_and(may_tear) => Fate::LostOrTorn,
+            Some(_) => Fate::Lost,
+        });
+    }
+    fates
+}
