@@ -86,6 +86,14 @@ fn is_linearizable_and_serves_after_the_faults() {
     simulation(GetOptions::new()).assert_holds(seeds(200));
 }
 
+/// `.ci/nightly` runs another tenth of these seeds each night.
+#[test]
+fn survives_crashes_and_power_failures() {
+    simulation(GetOptions::new())
+        .random_faults([ChaosKind::Crash, ChaosKind::PowerLoss])
+        .assert_holds(seeds(500));
+}
+
 /// A node answers such a read without asking the leader.
 #[test]
 fn serializable_reads_are_stale() {
