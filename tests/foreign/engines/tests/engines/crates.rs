@@ -1,0 +1,60 @@
+//! Random faults find known defects of published crates, and the releases with the fixes pass.
+
+use crate::drivers::rust_driver;
+use crate::seeds::{failure_of, seeds};
+use crate::simulation;
+use interregnum_linux::prelude::*;
+
+/// A faulty release must fail within as many seeds as its successor must pass.
+const SEEDS: u64 = 200;
+
+/// Requires a failure whose explanation has all these texts, and prints it.
+fn assert_fails_with(test: Simulation<Process>, texts: &[&str]) {
+    let failure = failure_of(test, 0..SEEDS);
+    println!("{failure}");
+    for text in texts {
+        assert!(failure.contains(text), "the failure lacks {text:?}");
+    }
+}
+
+fn with_disk_errors(driver: Program) -> Simulation<Process> {
+    simulation(driver).further_faults([ChaosKind::DiskError, ChaosKind::FullDisk])
+}
+
+/// `flush` calls `sync_file_range`, which promises nothing. Only a thread in the background syncs, twice in a second.
+#[test]
+fn sled_0_34_7_loses_flushed_batches() {
+    assert_fails_with(simulation(rust_driver("faulty", "sled")), &[]);
+}
+
+/// A header that names the new length of the file can survive without that length.
+#[test]
+fn redb_4_1_0_cannot_open_a_file_whose_growth_was_lost() {
+    assert_fails_with(simulation(rust_driver("faulty", "redb")), &[]);
+}
+
+#[test]
+fn redb_5_0_1_is_durable() {
+    simulation(rust_driver("sound", "redb")).assert_holds(seeds(SEEDS));
+}
+
+#[test]
+fn atomicwrites_0_2_4_renames_unsynced_data() {
+    assert_fails_with(simulation(rust_driver("faulty", "atomicwrites")), &["the data ends early"]);
+}
+
+#[test]
+fn atomicwrites_0_2_5_is_durable() {
+    simulation(rust_driver("sound", "atomicwrites")).assert_holds(seeds(SEEDS));
+}
+
+/// `commit` ignores the error of a write to the journal, and the sync after it succeeds.
+#[test]
+fn fjall_3_1_6_acknowledges_a_batch_after_a_failed_write() {
+    assert_fails_with(with_disk_errors(rust_driver("faulty", "fjall")), &[]);
+}
+
+#[test]
+fn fjall_3_1_9_is_durable() {
+    with_disk_errors(rust_driver("sound", "fjall")).assert_holds(seeds(SEEDS));
+}
