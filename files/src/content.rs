@@ -5,6 +5,9 @@ use crate::records::{SECTOR_BYTES, Sector, Source};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// Linux writes appended data back in blocks of this size, and then records the length.
+const BLOCK_BYTES: u64 = 4_096;
+
 /// The bytes of a file.
 #[derive(Default)]
 pub struct Content {
@@ -38,6 +41,12 @@ impl Content {
             bytes[index(at - offset)..][..part.len()].copy_from_slice(part);
         }
         bytes
+    }
+
+    /// Returns true if a sector in this range holds noise, or cannot be read.
+    pub fn is_damaged(&self, range: Range<u64>) -> bool {
+        let mut sectors = self.sectors.range(sectors_of(&range));
+        sectors.any(|(_, sector)| matches!(sector.source, Source::Damage | Source::Unreadable))
     }
 
     /// Returns true if the disk cannot read a sector in this range.
@@ -82,21 +91,32 @@ impl Content {
         write(start, &run)
     }
 
-    /// Writes bytes that lie within one sector, and returns that sector.
-    pub(crate) fn write_sector(&mut self, offset: u64, part: &[u8]) -> Sector {
+    /// Writes bytes that lie within one sector, and returns that sector. `is_last` is true if they end their write.
+    pub(crate) fn write_sector(&mut self, offset: u64, part: &[u8], is_last: bool) -> Sector {
         let number = offset / SECTOR_BYTES;
         let base = number * SECTOR_BYTES;
+        let end = offset + part.len() as u64;
         let mut follows = self.length;
-        self.length = self.length.max(offset + part.len() as u64);
+        let mut recordable_length = 0;
+        if end > self.length && (is_last || end.is_multiple_of(BLOCK_BYTES)) {
+            recordable_length = end;
+        }
+        self.length = self.length.max(end);
         let mut buffer = [0; index(SECTOR_BYTES)];
         let mut size = index(offset - base) + part.len();
         if let Some(old) = self.sectors.get(&number) {
             buffer[..old.bytes.len()].copy_from_slice(&old.bytes);
             follows = follows.min(old.follows);
+            recordable_length = recordable_length.max(old.recordable_length);
             size = size.max(old.bytes.len());
         }
         buffer[index(offset - base)..][..part.len()].copy_from_slice(part);
-        let sector = Sector { bytes: buffer[..size].into(), follows, source: Source::Write };
+        let sector = Sector {
+            bytes: buffer[..size].into(),
+            follows,
+            recordable_length,
+            source: Source::Write,
+        };
         self.sectors.insert(number, sector.clone());
         sector
     }
@@ -114,6 +134,7 @@ impl Content {
             && last.bytes.len() > kept
         {
             last.bytes = last.bytes[..kept].into();
+            last.recordable_length = last.recordable_length.min(length);
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Changes of the content of a file. Callers keep all offsets within `MAX_FILE_BYTES`.
 
-use crate::records::{Area, Body, FileId, Layer, SECTOR_BYTES, Sector, Size};
+use crate::content::sectors_of;
+use crate::records::{Area, Body, FileId, Layer, RANGE_VOLUME, SECTOR_BYTES, Sector, Size};
 use crate::{Content, Full, Store, index};
+use interregnum_core::DiskPlace;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -13,14 +15,21 @@ impl Store {
     pub fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
         let subject = self.subject(file);
         let old_length = self.inode(file).content.length;
+        let count = self.fitting_bytes(file, offset, bytes.len());
+        if count == 0 && !bytes.is_empty() {
+            return Err(Full);
+        }
         let mut written = 0;
-        while written < bytes.len() {
+        while written < count {
             let at = offset + written as u64;
-            if !self.has_room(file, at / SECTOR_BYTES) {
-                break;
-            }
-            let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(bytes.len() - written);
-            self.write_sector(file, at, &bytes[written..][..size], &subject);
+            let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(count - written);
+            self.write_sector(
+                file,
+                at,
+                &bytes[written..][..size],
+                written + size == count,
+                &subject,
+            );
             written += size;
         }
         if self.inode(file).content.length > old_length {
@@ -29,27 +38,41 @@ impl Store {
             }
             self.record_append(file);
         }
-        if written == 0 && !bytes.is_empty() { Err(Full) } else { Ok(written) }
+        Ok(count)
     }
 
     fn record_append(&mut self, file: FileId) {
         self.inode_mut(file).length_at = self.last_serial;
         if !self.level.orders_appends() && self.inode(file).links > 0 {
-            let area = *self.inode_mut(file).length_area.get_or_insert(Area(file.0));
-            self.record_length(file, area);
+            self.record_length(file, self.inode(file).content.length);
         }
     }
 
-    fn has_room(&self, file: FileId, sector: u64) -> bool {
-        if self.free_bytes() >= SECTOR_BYTES {
-            return true;
-        }
+    /// Returns the number of bytes from this offset on for which there is room, up to `wanted`.
+    fn fitting_bytes(&self, file: FileId, offset: u64, wanted: usize) -> usize {
         let content = &self.inode(file).content;
-        content.sectors.contains_key(&sector) || content.sector_bytes() < content.reserved_bytes
+        let mut room = self.free_bytes() + content.used_bytes() - content.sector_bytes();
+        for number in sectors_of(&(offset..offset + wanted as u64)) {
+            if !content.sectors.contains_key(&number) {
+                let Some(rest) = room.checked_sub(SECTOR_BYTES) else {
+                    return index((number * SECTOR_BYTES).saturating_sub(offset));
+                };
+                room = rest;
+            }
+        }
+        wanted
     }
 
-    fn write_sector(&mut self, file: FileId, offset: u64, part: &[u8], subject: &Arc<str>) {
-        let sector = self.change_content(file, |content| content.write_sector(offset, part));
+    fn write_sector(
+        &mut self,
+        file: FileId,
+        offset: u64,
+        part: &[u8],
+        is_last: bool,
+        subject: &Arc<str>,
+    ) {
+        let sector =
+            self.change_content(file, |content| content.write_sector(offset, part, is_last));
         if self.inode(file).links > 0 {
             let changed = offset..offset + part.len() as u64;
             self.record_sector(file, file.volume(), sector, changed, Arc::clone(subject));
@@ -66,28 +89,40 @@ impl Store {
         subject: Arc<str>,
     ) {
         let inode = self.inode_mut(file);
-        let number = changed.start / SECTOR_BYTES;
-        let begun = inode.layers.partition_point(|layer| layer.first_sector <= number);
-        let slot = inode.layers[begun - 1].area.sectors_from(number).start;
-        let is_first = !std::mem::replace(&mut inode.is_written, true);
-        let reserved_bytes = inode.content.reserved_bytes;
-        let body = Body::Data { file, sector, changed, reserved_bytes, is_first };
+        let slot = inode.slot_of(changed.start);
+        let body = Body::Data {
+            file,
+            sector,
+            changed,
+            reserved_bytes: inode.content.reserved_bytes,
+            synced_through: inode.synced_through.unwrap_or(0),
+            is_first: !std::mem::replace(&mut inode.is_written, true),
+            is_copy: volume == RANGE_VOLUME,
+        };
         let record = self.new_record(subject, body);
         self.disk.write(volume, slot, record);
+    }
+
+    /// Returns true if a failed sync may have kept the sector with this byte from the disk, and it was not written since.
+    pub fn is_unwritten(&self, file: FileId, offset: u64) -> bool {
+        let place = || DiskPlace::local(file.volume(), self.inode(file).slot_of(offset).0);
+        !self.disk.unwritten.is_empty() && self.disk.unwritten.contains_key(&place())
     }
 
     /// Fills a range with zeros, without changing the length. The space stays in use.
     pub fn zero(&mut self, file: FileId, range: Range<u64>) {
         let subject = self.subject(file);
         let content = &self.inode(file).content;
-        let parts = content.parts(range).filter(|(_, part)| part.iter().any(|byte| *byte != 0));
+        let parts = content.parts(range).filter(|(offset, part)| {
+            part.iter().any(|byte| *byte != 0) || self.is_unwritten(file, *offset)
+        });
         let sizes: Vec<_> = parts.map(|(offset, part)| (offset, part.len())).collect();
         for (offset, size) in sizes {
-            self.write_sector(file, offset, &vec![0; size], &subject);
+            self.write_sector(file, offset, &vec![0; size], false, &subject);
         }
     }
 
-    /// Sets space aside for a range, without changing the length. The disk learns of it with the next change of the file.
+    /// Sets space aside for a range, without changing the length.
     ///
     /// # Errors
     /// Fails if the disk has not that much space.
@@ -100,6 +135,12 @@ impl Store {
             return Err(Full);
         }
         self.change_content(file, |content| content.reserved_bytes = wanted.max(used));
+        let inode = self.inode_mut(file);
+        if wanted > used && inode.links > 0 {
+            // The present length may count appends that the disk must not learn of before their data.
+            let length = inode.recorded_length;
+            self.record_length(file, length);
+        }
         Ok(())
     }
 
@@ -155,17 +196,19 @@ impl Store {
             let stump = inode.content.sectors.get(&first_sector).cloned();
             inode.layers.push(Layer { area, first_sector, stump });
         }
-        self.record_length(file, area);
+        self.record_length(file, length);
         for slots in unused {
             self.disk.erase_after_sync(file.volume(), file.volume(), slots);
         }
         Ok(())
     }
 
-    fn record_length(&mut self, file: FileId, area: Area) {
-        let inode = self.inode(file);
+    fn record_length(&mut self, file: FileId, length: u64) {
+        let inode = self.inode_mut(file);
+        let area = *inode.length_area.get_or_insert(Area(file.0));
+        inode.recorded_length = length;
         let size = Size {
-            length: inode.content.length,
+            length,
             reserved_bytes: inode.content.reserved_bytes,
             resized_at: inode.resized_at,
             appended_from: inode.appended_from,

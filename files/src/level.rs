@@ -9,8 +9,9 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Level {
-    /// The states that ext4, XFS or btrfs can leave with their default options. A prefix of the appends to each file survives,
-    /// and a prefix of the changes of names. A sync of a file also makes its name durable.
+    /// Only states that ext4, XFS or btrfs can leave with their default options. A prefix of the appends to each file survives,
+    /// which ends with a write or with a block of 4 KiB. So does a prefix of the changes of names. A sync of a file also makes its
+    /// name durable.
     #[default]
     Linux,
     /// All that POSIX allows. A file may get its new length without its data, and then has zeros or garbage. Any subset of the
@@ -78,21 +79,23 @@ impl Rule {
                 "Appended bytes are durable only after a sync of their file. See fsync(2)."
             }
             Self::Overwrites => {
-                "Until a sync of the file is complete, any of its written sectors may be lost, in any order. See fsync(2)."
+                "Until a sync of the file is complete, any of its written sectors may be lost, in any order. See Pillai et al., \
+                 OSDI 2014."
             }
             Self::Lengths => {
-                "A new length is durable only after a sync of the file, and later writes may survive without it. See fsync(2)."
+                "A new length is durable only after a sync of the file, and later overwrites may survive without it. See Pillai \
+                 et al., OSDI 2014."
             }
             Self::Names => {
-                "A change of names is durable only after a sync of the file or of a folder. See fsync(2)."
+                "A change of names is sure to be durable only after a sync of its folder. See fsync(2)."
             }
             Self::RenameBeforeData => {
                 "A rename may survive without the unsynced data of its file. If the rename replaces another file, ext4 and \
-                 btrfs write the data first, but XFS does not promise that. See `auto_da_alloc` in ext4(5)."
+                 btrfs try to write the data first, but no file system promises that. See `auto_da_alloc` in ext4(5)."
             }
             Self::FailedSync => {
-                "After a failed sync, the data can be read until the computer restarts, but no later sync writes it. See \
-                 Rebello et al., ATC 2020."
+                "After a failed sync, the data may still be read from the cache, but no later sync writes it. See Rebello et \
+                 al., ATC 2020."
             }
             Self::TornSector => {
                 "The fault `torn_write` destroys a sector that the disk is writing."
@@ -101,7 +104,7 @@ impl Rule {
                 "A file may get its new length without the appended data. By default, ext4, XFS and btrfs prevent this."
             }
             Self::NamesOutOfOrder => {
-                "A later change of names may survive an earlier one. ext4 and XFS keep their order."
+                "A later change of names may survive an earlier one. By default, ext4 keeps their order."
             }
             Self::NameWithoutFolder => {
                 "A change of names is durable only after a sync of its own folder. On ext4, the sync of the file or of \

@@ -31,7 +31,7 @@ pub use records::{
 };
 pub use recovery::{Cache, FirstFiles};
 
-use interregnum_core::{DiskError, FingerprintHasher, StableHash, WallTime};
+use interregnum_core::{DiskError, DiskSlot, FingerprintHasher, StableHash, WallTime};
 use names::Journal;
 use records::{Area, Body, COUNTER_BITS, Layer};
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,6 +92,8 @@ pub struct Inode {
     layers: Vec<Layer>,
     /// The area with its latest record of a length.
     length_area: Option<Area>,
+    /// The length in that record, or else that of the first file.
+    recorded_length: u64,
     /// The serial number of the latest change of its length that was no append.
     resized_at: u64,
     /// The serial number of the latest record that its length depends on.
@@ -106,6 +108,8 @@ pub struct Inode {
     other_volumes: BTreeSet<u8>,
     /// The error of a failed sync, until the next sync of this file reports it.
     error: Option<DiskError>,
+    /// The number of failed syncs in this life that have covered its changes.
+    pub failed_sync_count: u64,
 }
 
 impl Inode {
@@ -123,6 +127,7 @@ impl Inode {
             attributes_at: 0,
             layers: vec![Layer { area: Area(id.0), first_sector: 0, stump: None }],
             length_area: None,
+            recorded_length: 0,
             resized_at: 0,
             length_at: 0,
             synced_through: None,
@@ -130,7 +135,15 @@ impl Inode {
             is_written: false,
             other_volumes: BTreeSet::new(),
             error: None,
+            failed_sync_count: 0,
         }
+    }
+
+    /// Returns the slot of the sector with this byte.
+    fn slot_of(&self, offset: u64) -> DiskSlot {
+        let number = offset / SECTOR_BYTES;
+        let begun = self.layers.partition_point(|layer| layer.first_sector <= number);
+        self.layers[begun - 1].area.sectors_from(number).start
     }
 }
 

@@ -66,7 +66,7 @@ impl Store {
         }
         // While there are few files, each gets a volume of its own, so that the sync of another file does not cover it.
         let mut used_volumes = BTreeSet::new();
-        if self.inodes.len() < FILE_VOLUMES.into() {
+        if self.inodes.len() < usize::from(FILE_VOLUMES / 2) {
             used_volumes.extend(self.inodes.keys().map(|file| file.volume()));
         }
         loop {

@@ -96,6 +96,9 @@ pub(crate) struct Sector {
     /// The length of the file before this sector was added. The sector makes only a file of that length longer, so a prefix
     /// of the appends survives.
     pub(crate) follows: u64,
+    /// The greatest length that the file has had within this sector and that Linux would record: the end of a write or of a
+    /// block. It is 0 if there is none.
+    pub(crate) recordable_length: u64,
     pub(crate) source: Source,
 }
 
@@ -123,7 +126,7 @@ impl StableHash for Sector {
             into.add_word(u64::from_le_bytes(*word));
         }
         rest.fold(into);
-        self.follows.fold(into);
+        (self.follows, self.recordable_length).fold(into);
     }
 }
 
@@ -180,8 +183,18 @@ pub(crate) enum Body {
     Names { previous: Option<u64>, change: NameChange, edits: Arc<[Edit]> },
     /// Where appends have an order, they need no such record.
     Length { file: FileId, size: Size, layers: Arc<[Layer]> },
-    /// `changed` is only for traces, and counts from the start of the file.
-    Data { file: FileId, sector: Sector, changed: Range<u64>, reserved_bytes: u64, is_first: bool },
+    Data {
+        file: FileId,
+        sector: Sector,
+        /// It is only for traces, and counts from the start of the file.
+        changed: Range<u64>,
+        reserved_bytes: u64,
+        /// The file's records up to this serial number were durable.
+        synced_through: u64,
+        is_first: bool,
+        /// True on [`RANGE_VOLUME`].
+        is_copy: bool,
+    },
 }
 
 /// The fields are those of the inode and its content.
@@ -237,9 +250,9 @@ impl Record {
         }
     }
 
-    /// Returns true for a sector of a file.
+    /// Returns true for a sector of a file, and false for the records that only keep the books.
     pub const fn is_data(&self) -> bool {
-        matches!(self.body, Body::Data { .. })
+        matches!(self.body, Body::Data { is_copy: false, .. })
     }
 
     /// Returns a number that is higher for each later record of the node.

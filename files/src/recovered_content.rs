@@ -25,15 +25,14 @@ impl Store {
                 continue;
             }
             let length_record = lengths.get(file).copied();
-            let mut length = inode.read_records(*file, length_record, slots, &mut rng);
-            let mut end = 0;
-            for (number, sector) in &inode.content.sectors {
-                end = number * SECTOR_BYTES + sector.bytes.len() as u64;
-                if self.level.orders_appends() && sector.follows <= length {
-                    length = length.max(end);
-                }
-                self.has_damage |= matches!(sector.source, Source::Damage | Source::Unreadable);
+            let synced_through = inode.read_records(*file, length_record, slots, &mut rng);
+            let mut length = inode.recorded_length;
+            if self.level.orders_appends() {
+                length = inode.length_after_appends(synced_through);
             }
+            let last = inode.content.sectors.last_key_value();
+            let end = last.map_or(0, |(number, it)| number * SECTOR_BYTES + it.bytes.len() as u64);
+            self.has_damage |= inode.content.is_damaged(0..length);
             inode.content.resize(length);
             if end > length {
                 cut.push(*file);
@@ -74,7 +73,24 @@ impl Store {
 }
 
 impl Inode {
-    /// Reads all sectors, even those beyond the end. Returns the length that the disk has recorded.
+    /// Returns the length that the recorded one and a prefix of the appends give.
+    fn length_after_appends(&self, synced_through: u64) -> u64 {
+        let mut length = self.recorded_length;
+        let mut reached = length;
+        for (number, sector) in &self.content.sectors {
+            // The journal of a real file system has the synced length, whatever happens to the data later.
+            let was_synced =
+                matches!(sector.source, Source::Record(serial) if serial <= synced_through);
+            if sector.follows <= reached || was_synced {
+                reached = reached.max(number * SECTOR_BYTES + sector.bytes.len() as u64);
+                length = length.max(sector.recordable_length);
+            }
+        }
+        length
+    }
+
+    /// Reads the recorded length and all sectors, even those beyond the end. Returns the serial number up to which the records
+    /// are known to have been synced.
     fn read_records(
         &mut self,
         file: FileId,
@@ -82,12 +98,13 @@ impl Inode {
         slots: &Slots<'_>,
         rng: &mut ChaCha8Rng,
     ) -> u64 {
-        let mut length = self.content.length;
+        self.recorded_length = self.content.length;
+        let mut synced_through = 0;
         let mut newest = None;
         if let Some((area, record)) = length_record
             && let Body::Length { size, layers, .. } = &record.body
         {
-            length = size.length;
+            self.recorded_length = size.length;
             self.resized_at = size.resized_at;
             self.appended_from = size.appended_from;
             self.layers = layers.to_vec();
@@ -106,11 +123,11 @@ impl Inode {
             let sectors = layer.area.sectors_from(0);
             for (slot, found) in slots.within(file.volume(), sectors.clone()) {
                 let number = slot.0 - sectors.start.0;
-                if let Some(Record {
-                    serial, time, body: Body::Data { reserved_bytes, .. }, ..
-                }) = found.record()
+                if let Some(record) = found.record()
+                    && let Body::Data { reserved_bytes, synced_through: synced, .. } = record.body
                 {
-                    newest = newest.max(Some((*serial, *time, *reserved_bytes)));
+                    newest = newest.max(Some((record.serial, record.time, reserved_bytes)));
+                    synced_through = synced_through.max(synced);
                 }
                 self.content.sectors.insert(number, sector_of(found, number, rng));
             }
@@ -121,7 +138,7 @@ impl Inode {
                 self.attributes.modified = time;
             }
         }
-        length
+        synced_through
     }
 
     /// Makes up the appended bytes that the length counts, but the disk lacks. `seed` chooses between zeros and garbage. Returns
@@ -144,7 +161,12 @@ impl Inode {
             if has_garbage {
                 rng.fill_bytes(&mut bytes[first_missing..]);
             }
-            let sector = Sector { bytes: bytes.into(), follows: start, source: Source::Gap };
+            let sector = Sector {
+                bytes: bytes.into(),
+                follows: start,
+                recordable_length: 0,
+                source: Source::Gap,
+            };
             self.content.sectors.insert(number, sector);
             gaps.push(number);
         }
@@ -165,5 +187,7 @@ fn sector_of(found: Found<'_>, number: u64, rng: &mut ChaCha8Rng) -> Sector {
     };
     let mut noise = [0; index(SECTOR_BYTES)];
     rng.fill_bytes(&mut noise);
-    Sector { bytes: noise.into(), follows: number * SECTOR_BYTES, source }
+    // The record is gone, so it may have been the last one of the file, and may have followed a hole.
+    let recordable_length = (number + 1) * SECTOR_BYTES;
+    Sector { bytes: noise.into(), follows: 0, recordable_length, source }
 }

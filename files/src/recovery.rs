@@ -3,11 +3,11 @@
 use crate::names::Journal;
 use crate::records::{
     Area, Attributes, Body, COUNTER_BITS, Edit, FileId, Kind, MAX_LIVES, NAMES_VOLUME, NameChange,
-    Record, SECTOR_BYTES,
+    RANGE_VOLUME, Record, SECTOR_BYTES,
 };
 use crate::syncs::Disk;
 use crate::{FIRST_TIME, Inode, Level, Store, index, number_of};
-use interregnum_core::{DiskImage, DiskPlace, DiskSlot, Life, SlotContent, Volume};
+use interregnum_core::{DiskError, DiskImage, DiskPlace, DiskSlot, Life, SlotContent, Volume};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -23,6 +23,8 @@ pub struct Cache {
     /// The last writes of a life. The next life makes those that have not reached the disk.
     pub latest_writes: Vec<(DiskPlace, Record)>,
     unwritten: BTreeMap<DiskPlace, Record>,
+    /// The errors of syncs that no program has been told of.
+    errors: Vec<(FileId, DiskError)>,
     names_synced_on_linux: u64,
 }
 
@@ -65,12 +67,17 @@ impl<'r> Slots<'r> {
         self.0.iter().filter_map(|((volume, slot), found)| Some((*volume, *slot, found.record()?)))
     }
 
-    /// Returns false if the slot already has a record that is at least as new.
+    /// Returns false if the slot already has a record that is at least as new. A copy does not repair a damaged slot.
     fn add(&mut self, place: DiskPlace, found: Found<'r>) -> bool {
         let file = found.record().and_then(Record::file);
         let key = (file.map_or(volume_of(place), FileId::volume), place.slot);
         let serial_of = |found: &Found<'_>| found.record().map(|record| record.serial);
-        let is_newer = self.0.get(&key).is_none_or(|old| serial_of(old) < serial_of(&found));
+        let is_copy = volume_of(place) == RANGE_VOLUME;
+        let is_newer = match self.0.get(&key) {
+            Some(Found::Damaged | Found::Unreadable) => !is_copy,
+            Some(old) => serial_of(old) < serial_of(&found),
+            None => true,
+        };
         if is_newer {
             self.0.insert(key, found);
         }
@@ -130,7 +137,7 @@ impl FirstFiles {
         let content = &mut self.0.inode_mut(file).content;
         content.resize(0);
         for part in bytes.chunks(index(SECTOR_BYTES)) {
-            content.write_sector(content.length, part);
+            content.write_sector(content.length, part, false);
         }
     }
 
@@ -155,8 +162,17 @@ impl FirstFiles {
         store.last_serial = era << SERIAL_BITS;
         let slots = store.read_slots(image, cache);
         store.replay_journal(&slots);
-        store.drop_unreachable();
+        let has_dropped_name = store.drop_unreachable();
         store.read_contents(&slots, seed);
+        if has_dropped_name {
+            // Otherwise the name could come back in a later life.
+            store.write_checkpoint();
+        }
+        for (file, error) in &cache.errors {
+            if let Some(inode) = store.inodes.get_mut(file) {
+                inode.error = Some(*error);
+            }
+        }
         Ok(store)
     }
 }
@@ -171,6 +187,11 @@ impl Store {
         Cache {
             latest_writes: Vec::new(),
             unwritten: self.disk.unwritten.clone(),
+            errors: self
+                .inodes
+                .iter()
+                .filter_map(|(file, inode)| Some((*file, inode.error?)))
+                .collect(),
             names_synced_on_linux: self.disk.names_synced_on_linux,
         }
     }
@@ -237,8 +258,9 @@ impl Store {
         }
     }
 
-    /// Keeps the files to which a path leads, and counts their names anew.
-    fn drop_unreachable(&mut self) {
+    /// Keeps the files to which a path leads, and counts their names anew. Returns true if a folder had two names.
+    fn drop_unreachable(&mut self) -> bool {
+        let mut has_dropped_name = false;
         let mut all = std::mem::take(&mut self.inodes);
         self.inodes.extend(all.remove_entry(&FileId::ROOT));
         self.name_count = 0;
@@ -251,12 +273,14 @@ impl Store {
                 } else if self.inode(file).attributes.kind == Kind::Folder {
                     // Other first files or a lost rename have given a folder a second name.
                     self.inode_mut(folder).entries.remove(&name);
+                    has_dropped_name = true;
                     continue;
                 }
                 self.inode_mut(file).links += 1;
                 self.name_count += 1;
             }
         }
+        has_dropped_name
     }
 
     /// Erases the areas that no file needs.

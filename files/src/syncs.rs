@@ -63,6 +63,7 @@ impl Disk {
         }
         let place = DiskPlace { volume: Volume::Local(volume), slot };
         if let Body::Data { .. } = record.body {
+            self.unwritten.remove(&place);
             self.unsynced.entry(volume).or_default().sectors.push((place, record.clone()));
         }
         match self.changes.last_mut() {
@@ -274,6 +275,7 @@ impl Store {
         for file in batch.files {
             let Some(inode) = self.inodes.get_mut(&file) else { continue };
             inode.error = Some(error);
+            inode.failed_sync_count += 1;
             let length = inode.content.length;
             if self.write_length(file, length, false).is_err() {
                 self.inode_mut(file).error = Some(DiskError::Full);

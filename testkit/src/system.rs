@@ -19,17 +19,8 @@ impl<M: Machine> System for Simulation<M> {
     const ID: &'static str = "simulation";
     const ABOUT: &'static str = "a protocol with its test";
 
-    const SEAMS: &'static [&'static str] = &[
-        SeamTrigger::SEND,
-        SeamTrigger::REPLY,
-        SeamTrigger::SERVICE_WRITE,
-        SeamTrigger::CREATE,
-        SeamTrigger::RENAME,
-        SeamTrigger::REMOVE,
-        SeamTrigger::RESIZE,
-        SeamTrigger::FIRST_WRITE,
-        SeamTrigger::PRINT,
-    ];
+    const SEAMS: &'static [&'static str] =
+        &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
 
     fn seam(event: &Event<'_, M>) -> Option<&'static str> {
         match event {

@@ -21,10 +21,14 @@ fn assert_loses(level: Level, work: fn(&mut Computer), expected: &[(Rule, &str)]
 fn lost_data_is_described_by_its_place() {
     let appends = [
         (Rule::Appends, "`first` loses its last 1,000 bytes"),
-        (Rule::Appends, "`first` loses its last 576 bytes"),
-        (Rule::Appends, "`first` loses its last 64 bytes"),
+        (Rule::Appends, "`first` loses its last 504 bytes"),
     ];
-    assert_loses(Level::Linux, |computer| computer.write("first", 600, &[1; 1_000]), &appends);
+    let append = |computer: &mut Computer| {
+        computer.resize("first", 3_600);
+        computer.sync("first");
+        computer.write("first", 3_600, &[1; 1_000]);
+    };
+    assert_loses(Level::Linux, append, &appends);
     let overwrites = [
         (Rule::Overwrites, "`first` loses the writes to the sector at byte 0"),
         (Rule::Overwrites, "`first` loses the writes to the sector at byte 512"),

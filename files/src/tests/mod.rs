@@ -7,6 +7,7 @@ mod random_work;
 
 use super::*;
 use computer::Computer;
+use interregnum_core::SlotContent;
 use std::collections::BTreeSet;
 
 /// Requires that a power failure after `work` leaves exactly these states.
@@ -29,12 +30,12 @@ fn any_subset_of_overwritten_sectors_survives() {
 }
 
 #[test]
-fn a_prefix_of_appends_survives() {
+fn a_prefix_of_appends_survives_which_ends_with_a_write_or_a_block() {
     let work = |computer: &mut Computer| {
         computer.write("first", 600, &[1; 500]);
-        computer.write("first", 2_048, &[2]);
+        computer.write("first", 4_000, &[2; 100]);
     };
-    let expected = ["600x9", "600x9 424x1", "600x9 500x1", "600x9 500x1 948x0 1x2"]
+    let expected = ["600x9", "600x9 500x1", "600x9 500x1 2900x0 96x2", "600x9 500x1 2900x0 100x2"]
         .map(|runs| format!("first: {runs}"));
     assert_leaves(Level::Linux, work, &expected.each_ref().map(String::as_str));
 }
@@ -45,7 +46,7 @@ fn writes_after_a_truncation_never_mix_with_the_old_content() {
         computer.resize("first", 0);
         computer.write("first", 0, &[1; 600]);
     };
-    assert_leaves(Level::Linux, work, &["first: 600x9", "first:", "first: 512x1", "first: 600x1"]);
+    assert_leaves(Level::Linux, work, &["first: 600x9", "first:", "first: 600x1"]);
 }
 
 #[test]
@@ -171,6 +172,34 @@ fn the_data_of_a_failed_sync_can_be_read_until_the_power_fails() {
 }
 
 #[test]
+fn an_error_that_no_program_has_seen_outlasts_a_crash() {
+    let mut computer = Computer::new(Level::Linux, 0);
+    computer.write("first", 0, &[1]);
+    computer.fails_next_sync = true;
+    computer.store.sync_all();
+    computer.crash();
+    let file = computer.open("first");
+    assert_eq!(computer.store.take_error(file), Some(DiskError::Io));
+}
+
+#[test]
+fn a_destroyed_sector_does_not_take_the_synced_appends_after_it() {
+    for content in [SlotContent::Damaged, SlotContent::Empty] {
+        let mut computer = Computer::new(Level::Linux, 0);
+        for offset in [8_192, 8_704, 9_216] {
+            computer.write("log", offset, &[1; 512]);
+            computer.sync("log");
+        }
+        let mut places = computer.durable.iter().map(|(place, _)| place);
+        let first_sector = places.find(|place| computer.durable.record(*place).unwrap().is_data());
+        drop(places);
+        computer.durable.set(first_sector.unwrap(), content);
+        computer.lose_power();
+        assert_eq!(computer.content("log").unwrap()[8_704..], [1; 1_024]);
+    }
+}
+
+#[test]
 fn a_sync_of_a_range_covers_no_other_overwrite() {
     let work = |computer: &mut Computer| {
         computer.sync("first");
@@ -189,7 +218,6 @@ fn reserved_space_outlasts_a_restart_and_a_full_disk() {
     let mut computer = Computer::new(Level::Linux, 0);
     let file = computer.open("first");
     computer.store.reserve(file, 0..2_048).unwrap();
-    computer.resize("first", 2_048);
     computer.crash();
     computer.store.is_full = true;
     assert_eq!(computer.store.write(file, 1_000, &[1; 2_000]).unwrap(), 1_048);

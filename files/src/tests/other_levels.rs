@@ -91,3 +91,20 @@ fn a_later_sync_covers_the_names_after_a_failed_one_and_a_crash() {
     };
     assert_leaves(Level::Posix, work, &["a: 600x9"]);
 }
+
+#[test]
+fn a_folder_that_a_lost_rename_has_left_with_two_names_keeps_only_one() {
+    for seed in 0..50 {
+        let mut computer = Computer::new(Level::Posix, seed);
+        computer.open("a/file");
+        computer.store.sync_all();
+        computer.rename("a", "b");
+        computer.rename("b", "c");
+        computer.lose_power();
+        let name = ["a", "b", "c"].into_iter().find(|name| computer.find(name).is_some()).unwrap();
+        computer.rename(name, "z");
+        computer.sync("");
+        computer.lose_power();
+        assert_eq!(computer.summary(), "first: 600x9, z/file:", "seed {seed}");
+    }
+}

@@ -14,12 +14,18 @@ pub struct Line {
     /// The true time since the start of the run.
     pub at: Span,
     text: Arc<str>,
+    /// False if the program has ended before the end of the line.
+    pub(super) is_whole: bool,
 }
 
 impl Line {
     pub(super) fn new(node: NodeId, life: Life, at: Span, bytes: &[u8]) -> Self {
         let bytes = bytes.strip_suffix(b"\r").unwrap_or(bytes);
-        Self { node, life, at, text: String::from_utf8_lossy(bytes).into() }
+        Self { node, life, at, text: String::from_utf8_lossy(bytes).into(), is_whole: true }
+    }
+
+    pub(super) fn cut_short(self) -> Self {
+        Self { is_whole: false, ..self }
     }
 
     /// Returns the text without the end of the line. Bytes that are no UTF-8 are replaced by `�`.

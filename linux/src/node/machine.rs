@@ -290,7 +290,7 @@ impl Process {
                     refuse(self.node(), self.elapsed, &what);
                 }
                 for line in self.open_line.append(&bytes) {
-                    self.on_line(&line, cx);
+                    self.on_line(Line::new(self.node(), cx.life(), self.elapsed, &line), cx);
                 }
                 let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
                 if !rest.is_empty() {
@@ -324,12 +324,11 @@ impl Process {
 
     fn close_line(&mut self, cx: &mut Context<'_, Self>) {
         if let Some(line) = self.open_line.close() {
-            self.on_line(&line, cx);
+            self.on_line(Line::new(self.node(), cx.life(), self.elapsed, &line).cut_short(), cx);
         }
     }
 
-    fn on_line(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
-        let line = Line::new(self.node(), cx.life(), self.elapsed, bytes);
+    fn on_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
         let program = &self.version.program;
         for role in &program.roles {
             let has_role = self.roles.contains(role.name);

@@ -24,7 +24,7 @@ use std::sync::Arc;
 ///
 /// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, and the variables of [`Self::env`].
 /// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
-/// A program that ends after a fault has failed one of its calls or damaged one of its files is restarted, too.
+/// A program that ends after a fault has failed one of its calls or damaged data that it has read is restarted, too.
 ///
 /// # Panics
 /// The methods panic if a placeholder or a regular expression has a mistake.

@@ -100,7 +100,8 @@ pub trait ProgramLines {
     /// | `@ack NAME` | The engine has acknowledged the latest operation with this name, in this life or an earlier one. |
     /// | `@found KEY=VALUE ...` | This is all the data. Each life must print it before its first operation. |
     ///
-    /// Operations on one key must not overlap in time. Each node has data of its own.
+    /// The program must flush each line. Operations on one key must not overlap in time. An operation without an acknowledgement
+    /// may appear or vanish in any later life. Each node has data of its own.
     fn durable_operations(self) -> Self;
 }
 

@@ -4,7 +4,7 @@ use super::steps::{Steps, TraceStep};
 use crate::formatting::{format_count, printable};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
 use interregnum_sim::run::stored_text::node_number;
-use interregnum_sim::run::traced::{Detail, Level, PowerFailure};
+use interregnum_sim::run::traced::{Detail, Level, PowerFailure, Rule};
 use std::collections::BTreeSet;
 
 /// The log of the node has all losses.
@@ -35,7 +35,7 @@ pub(super) fn latest_steps_with_losses(steps: &Steps<'_>, failures: &[PowerFailu
 
 pub(super) fn describe(failure: &PowerFailure) -> String {
     if failure.losses.is_empty() {
-        return "loses power, but no change of its files".to_owned();
+        return "loses power; its files lose nothing".to_owned();
     }
     let shown = failure.losses.iter().take(MAX_LOSSES);
     let mut clauses =
@@ -54,10 +54,12 @@ pub(super) fn rules(failures: &[PowerFailure]) -> Vec<String> {
     if rules.is_empty() {
         return Vec::new();
     }
-    let verdict = if rules.iter().all(|rule| rule.level() == Level::Linux) {
-        "These losses need only the level Linux, so ext4, XFS or btrfs can cause them with their default options."
+    let verdict = if rules.iter().any(|rule| rule.level() != Level::Linux) {
+        "Some of these losses are possible only at the level POSIX. A test at the level Linux shows whether others suffice."
+    } else if rules.contains(&Rule::TornSector) {
+        "These losses are possible at the level Linux, on a disk that tears sectors."
     } else {
-        "These losses need the level POSIX. The standard allows them, but the usual file systems of Linux prevent them."
+        "These losses are possible at the level Linux: ext4, XFS or btrfs can cause them with their default options."
     };
     let mut lines = vec![verdict.to_owned()];
     for rule in rules {

@@ -184,7 +184,10 @@ impl<M: Machine> Cluster<M> {
             Some(_) => storage.take_error(requester, sync_point),
             None => storage.take_write_error(requester, sync_point),
         };
+        // The sync of a real program that has ended does not fail, because no later life would learn of the loss.
         if driver.has_disk_faults()
+            && (!self.program_nodes.contains(disk)
+                || (notified.is_some() && self.processes[process_index].is_up))
             && let DiskFaultEffect::Fails { error: new_error, survivors } =
                 self.effect_on_sync(disk, requester.node, ticket, driver)
         {

@@ -113,7 +113,7 @@ impl<M: Machine> Cluster<M> {
             let is_reached = watch.side == side
                 && seams.contains(&Some(&watch.seam))
                 && watch.process_indices.contains(&process_index)
-                && watch.files.as_ref().zip(path).is_none_or(|(files, path)| files.matches(path))
+                && watch.files.as_ref().zip(path).is_none_or(|(files, path)| files.covers(path))
                 && !(is_needed && watch.interruption.is_some_and(|it| it != Interruption::Pause));
             if !is_reached || (interruption.is_some() && watch.interruption.is_some()) {
                 continue;

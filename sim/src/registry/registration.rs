@@ -5,7 +5,7 @@ use crate::explore::cluster::SearchFunctions;
 use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::outcome::Outcome;
-use crate::scenario::{Members, Mistake, Scenario, decode_settings};
+use crate::scenario::{Members, Mistake, Scenario, SeamTrigger, decode_settings};
 use crate::system::{ExplorableSystem, Setup, System, means_processes};
 use interregnum_core::SharesDisks;
 use interregnum_core::encoded::EncodableMachine;
@@ -56,9 +56,13 @@ impl<S: System> Registration<S> {
                 Some(_) => &*[own, of_changes].concat().leak(),
                 None => own,
             };
+        let mut seams = S::SEAMS;
+        if system.real_programs().is_some() {
+            seams = [seams, &SeamTrigger::RARE_CHANGES, &[SeamTrigger::PRINT]].concat().leak();
+        }
         Self {
             target_words: names(system.target_words(), &Members::TARGET_WORDS),
-            seams: names(S::SEAMS, &[Members::CHANGE]),
+            seams: names(seams, &[Members::CHANGE]),
             counters: names(system.counters(), &[Members::COUNT]),
             system: Arc::new(system),
             search_functions: None,

@@ -9,6 +9,7 @@ use crate::kernel::call::{Outcome, Stop};
 use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::FileId;
 use libc::{EIO, ENOSPC, c_int};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -86,8 +87,15 @@ impl Kernel {
         Ok(*answer)
     }
 
-    /// Returns true if a fault has failed a call of this life, or has damaged one of its files.
+    /// Notes whether the program gets damaged data from this range of a file.
+    pub(super) fn meet_damage(&mut self, file: FileId, range: Range<u64>) {
+        let store = &self.files.store;
+        self.files.faults.have_hit |=
+            store.has_damage() && store.inode(file).content.is_damaged(range);
+    }
+
+    /// Returns true if a fault has failed a call of this life, or has damaged data that it has read or mapped.
     pub(crate) const fn has_met_disk_fault(&self) -> bool {
-        self.files.faults.have_hit || self.files.store.has_damage()
+        self.files.faults.have_hit
     }
 }

@@ -129,7 +129,8 @@ impl Files {
             for (new, old) in
                 mapped.chunks(index(SECTOR_BYTES)).zip(stored.chunks(index(SECTOR_BYTES)))
             {
-                if new != old {
+                // After a failed sync, the program may have stored the same bytes again.
+                if new != old || self.store.is_unwritten(file, at) {
                     self.keeps_whole_step = true;
                     if let Err(full) = self.store.write(file, at, new) {
                         outcome = Err(full.into());
@@ -201,6 +202,7 @@ impl Kernel {
     }
 
     fn map_own_file(&mut self, call: &Call, file: FileId, may_write: bool) -> Outcome {
+        self.meet_damage(file, 0..MAX_FILE_BYTES);
         let mut mirror = match self.files.mirrors.remove(&file) {
             Some(mirror) => mirror,
             None => self.new_mirror(file)?,
@@ -318,5 +320,5 @@ fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if mapped_bytes < end - start {
         return Err(ENOMEM.into());
     }
-    kernel.sync_files(call, parts, 0)
+    kernel.sync_files(call, None, parts, 0)
 }

@@ -38,6 +38,8 @@ pub(in crate::kernel) struct OpenFile {
     pub(super) text: Vec<u8>,
     /// The entries of a folder with their inodes and types, as of the last read from its start.
     pub(super) listing: Vec<(Name, u64, u32)>,
+    /// The failed syncs of its file that came before it was opened, or that it has reported.
+    pub(super) known_failed_syncs: u64,
 }
 
 /// A file that a process may execute.
@@ -157,10 +159,18 @@ fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 
 impl Kernel {
     fn install_file(&mut self, process: Pid, node: Node, flags: c_int) -> Outcome {
+        let mut known_failed_syncs = 0;
         if let Node::Own(file) = node {
             self.files.store.open(file);
+            known_failed_syncs = self.files.store.inode(file).failed_sync_count;
         }
-        let file = OpenFile { node, position: 0, text: Vec::new(), listing: Vec::new() };
+        let file = OpenFile {
+            node,
+            position: 0,
+            text: Vec::new(),
+            listing: Vec::new(),
+            known_failed_syncs,
+        };
         self.install(process, Object::File(file), flags)
     }
 

@@ -4,6 +4,7 @@ use super::errors::code_of;
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::io::ObjectId;
 use interregnum_core::{DiskError, DiskOutcome};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
@@ -28,6 +29,8 @@ pub(super) struct SyncWait {
     pending: BTreeSet<SyncId>,
     /// The files whose earlier errors it reports, too.
     files: Vec<FileId>,
+    /// The open file through which the call was made. It must be held while the call waits.
+    object: Option<ObjectId>,
     error: Option<DiskError>,
     ignores_errors: bool,
     /// The result of the call if all goes well.
@@ -42,7 +45,6 @@ impl Kernel {
             _ => None,
         };
         let error = self.change_files(|files| files.store.end_sync(ticket.number, reported));
-        self.files.faults.have_hit |= error.is_some();
         let mut finished = Vec::new();
         for (thread, wait) in &mut self.files.sync_waits {
             if wait.pending.remove(&ticket.number) {
@@ -61,6 +63,7 @@ impl Kernel {
     pub(super) fn sync_files(
         &mut self,
         call: &Call,
+        object: Option<ObjectId>,
         parts: Vec<(FileId, Range<u64>)>,
         result: usize,
     ) -> Outcome {
@@ -70,7 +73,7 @@ impl Kernel {
             pending.extend(self.change_files(|files| files.store.sync_range(file, range)));
             files.push(file);
         }
-        self.wait_for_disk(call, SyncWait { pending, files, result, ..SyncWait::default() })
+        self.wait_for_disk(call, SyncWait { pending, files, object, result, ..SyncWait::default() })
     }
 
     /// Ends a call that has changed data with `result`. As on Linux, it first waits if much is being written back.
@@ -94,16 +97,30 @@ impl Kernel {
             )));
         }
         if !wait.pending.is_empty() {
+            if let Some(id) = wait.object {
+                self.hold_object(call, id);
+            }
             self.files.sync_waits.insert(call.thread, wait);
             return Err(Stop::Wait(vec![Channel::Sync(call.thread)], OnSignal::Continues));
         }
         for file in wait.files {
             wait.error = wait.error.or(self.files.store.take_error(file));
+            // Linux reports a failed sync once to each open file.
+            if let Some(id) = wait.object {
+                let count = self.files.store.inode(file).failed_sync_count;
+                if std::mem::replace(&mut self.open_file_mut(id).known_failed_syncs, count) != count
+                {
+                    wait.error = wait.error.or(Some(DiskError::Io));
+                }
+            }
         }
         match wait.error {
             None => Ok(wait.result),
             Some(_) if wait.ignores_errors => Ok(wait.result),
-            Some(error) => Err(code_of(error).into()),
+            Some(error) => {
+                self.files.faults.have_hit = true;
+                Err(code_of(error).into())
+            }
         }
     }
 }
@@ -116,7 +133,7 @@ fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     match kernel.node_of(id) {
         Some(Node::Own(file)) => {
             kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
-            kernel.sync_files(call, vec![(file, 0..MAX_FILE_BYTES)], 0)
+            kernel.sync_files(call, Some(id), vec![(file, 0..MAX_FILE_BYTES)], 0)
         }
         Some(Node::Real(_)) => Ok(0),
         _ => Err(EINVAL.into()),

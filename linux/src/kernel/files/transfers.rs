@@ -81,10 +81,10 @@ impl Kernel {
             return Ok(bytes);
         }
         self.require_disk_for_file(FileOperation::Read, file)?;
+        let range = start..start + bytes.len() as u64;
+        self.meet_damage(file, range.clone());
         let store = &self.files.store;
-        if store.has_damage()
-            && store.inode(file).content.is_unreadable(start..start + bytes.len() as u64)
-        {
+        if store.has_damage() && store.inode(file).content.is_unreadable(range) {
             return Err(EIO.into());
         }
         Ok(bytes)
@@ -156,7 +156,12 @@ impl Kernel {
         }
         // `O_SYNC` includes `O_DSYNC`.
         if open_flags & O_DSYNC != 0 || flags & (RWF_DSYNC | RWF_SYNC) != 0 {
-            return self.sync_files(call, vec![(file, start..start + count as u64)], count);
+            return self.sync_files(
+                call,
+                Some(id),
+                vec![(file, start..start + count as u64)],
+                count,
+            );
         }
         self.finish_change(call, count)
     }

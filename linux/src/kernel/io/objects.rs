@@ -186,7 +186,7 @@ impl Kernel {
     }
 
     /// Keeps the object of a call open until [`Self::release_object_of`].
-    pub(super) fn hold_object(&mut self, call: &Call, id: ObjectId) {
+    pub(in crate::kernel) fn hold_object(&mut self, call: &Call, id: ObjectId) {
         self.retain_object(id);
         if let Some(earlier) = self.objects.held.insert(call.thread, id) {
             self.release_object(earlier);

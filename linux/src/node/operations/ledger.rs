@@ -1,6 +1,7 @@
 //! The operations of one engine, and the data that they allow.
 
 use super::quoted;
+use interregnum_core::Life;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
 use std::sync::Arc;
@@ -10,6 +11,8 @@ pub(super) type Changes = BTreeMap<Arc<str>, Arc<str>>;
 
 #[derive(Clone, Default)]
 pub(super) struct Ledger {
+    /// The latest life that has listed its data.
+    pub(super) listed_in: Option<Life>,
     /// The number of operations that have begun. It also gives each one its place in their order.
     begun_count: u64,
     /// The latest acknowledged change of each key.
@@ -76,6 +79,12 @@ impl Ledger {
 
     /// Requires that the data is the result of all acknowledged operations and some of the others, in their order.
     pub(super) fn compare(&self, data: &Changes) -> Result<(), String> {
+        if let Some((key, _)) = data.iter().find(|(_, value)| value.is_empty()) {
+            return Err(format!(
+                "the data has a value that no operation has set; {} is empty",
+                quoted(key)
+            ));
+        }
         let value_of = |key: &str| data.get(key).map_or("", |value| &**value);
         // An operation that fits the data never harms, because it only hides what earlier ones did to its keys. So taking each
         // one that fits, from the latest on, finds an explanation if there is any.

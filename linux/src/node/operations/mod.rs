@@ -5,7 +5,7 @@ mod ledger;
 mod tests;
 
 use super::lines::{Line, escaped};
-use interregnum_core::NodeId;
+use interregnum_core::{Life, NodeId};
 use ledger::{Changes, Ledger};
 use std::collections::BTreeMap;
 
@@ -20,16 +20,30 @@ const MAX_SHOWN_CHARS: usize = 60;
 pub(super) struct Ledgers(BTreeMap<NodeId, Ledger>);
 
 impl Ledgers {
-    /// Returns `None` unless the line is judged. That is so for wrong lines, and for the data after an acknowledged operation.
+    /// Returns a verdict for a wrong line, and for `@found` after an acknowledgement.
     pub(super) fn follow(&mut self, line: &Line) -> Option<Result<(), String>> {
+        // A program may end in the middle of its list, after an error of its disk.
+        if !line.is_whole {
+            return None;
+        }
         let mut words = line.text().split_ascii_whitespace();
         let first = words.next()?;
         if ![BEGIN, ACK, FOUND].contains(&first) {
-            return None;
+            let word =
+                [BEGIN, ACK].into_iter().find(|word| line.text().contains(&format!("{word} ")))?;
+            return Some(Err(format!(
+                "a line has other text before `{word}`; it is {}",
+                quoted(line.text())
+            )));
         }
         let ledger = self.0.entry(line.node).or_default();
         let result = if first == FOUND {
+            ledger.listed_in = Some(line.life);
             pairs(words).and_then(|data| ledger.compare(&data))
+        } else if first == BEGIN && line.life > Life(1) && ledger.listed_in != Some(line.life) {
+            Err(format!(
+                "an operation begins before this life has printed `{FOUND}`, so it could hide a loss"
+            ))
         } else {
             follow_operation(ledger, first, words)
         };
@@ -43,7 +57,7 @@ impl Ledgers {
 
 /// Returns true if a line lists the data of an engine.
 pub(super) fn lists_data(line: &Line) -> bool {
-    line.text().split_ascii_whitespace().next() == Some(FOUND)
+    line.is_whole && line.text().split_ascii_whitespace().next() == Some(FOUND)
 }
 
 fn follow_operation<'w>(

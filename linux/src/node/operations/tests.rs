@@ -31,6 +31,26 @@ fn each_kind_of_failure_has_its_own_words() {
         "the data has only a part of an operation; `a` is `1` as `1` has asked, but `b` does not exist",
     );
     assert_fails("@found a=1", "the data has a value that no operation has set; `a` is `1`");
+    assert_fails(
+        "@begin 1 a=1, @found a=",
+        "the data has a value that no operation has set; `a` is empty",
+    );
+}
+
+#[test]
+fn a_cut_line_lists_no_data_and_each_later_life_must_list_its_own() {
+    let mut ledgers = Ledgers::default();
+    let line = |life, text: &str| Line::new(NodeId(0), Life(life), Span::ZERO, text.as_bytes());
+    assert_eq!(ledgers.follow(&line(1, "@begin 1 a=1")), None);
+    assert_eq!(ledgers.follow(&line(1, "@ack 1")), None);
+    assert_eq!(ledgers.follow(&line(2, "@found").cut_short()), None);
+    assert!(
+        ledgers
+            .follow(&line(2, "@begin 2 a=2"))
+            .unwrap()
+            .unwrap_err()
+            .contains("could hide a loss")
+    );
 }
 
 #[test]
@@ -40,6 +60,7 @@ fn wrong_lines_fail_and_other_lines_are_ignored() {
     assert_fails("@found a=1 a=2", "a line has a key twice; it is `a`");
     assert_fails("@begin", "the line `@begin` lacks the name of its operation");
     assert_fails("@begin a=1", "an operation changes nothing; write `@begin NAME KEY=VALUE`");
+    assert_fails("50%@ack 1", "a line has other text before `@ack`; it is `50%@ack 1`");
     assert_eq!(judge("begin a transaction, , @founder"), None);
 }
 
@@ -77,7 +98,9 @@ fn data_is_accepted_if_and_only_if_some_operations_explain_it() {
             possible.extend(applied);
         }
         let data = [(); 3].map(|()| *rng.choose(&VALUES).unwrap());
-        lines.push(format!("@found z=1 0={} 1={} 2={}", data[0], data[1], data[2]));
+        let present = (0..3).filter(|key| !data[*key].is_empty());
+        let pairs: Vec<_> = present.map(|key| format!("{key}={}", data[key])).collect();
+        lines.push(format!("@found z=1 {}", pairs.join(" ")));
         let is_accepted = judge(&lines.join(", ")) == Some(Ok(()));
         assert_eq!(is_accepted, possible.contains(&data), "{lines:?}");
         accepted_count += u32::from(is_accepted);

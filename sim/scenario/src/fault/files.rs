@@ -73,6 +73,12 @@ impl PathPattern {
         Pattern::escape(path)
     }
 
+    /// Like [`Self::matches`], but also true for an empty path, which stands for a sync of all files.
+    #[must_use]
+    pub fn covers(&self, path: &str) -> bool {
+        path.is_empty() || self.matches(path)
+    }
+
     /// Returns true if the pattern fits this path.
     #[must_use]
     pub fn matches(&self, path: &str) -> bool {

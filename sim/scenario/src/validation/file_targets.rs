@@ -2,7 +2,8 @@
 
 use super::ScenarioChecker;
 use crate::{
-    ChaosKind, Fault, FileTarget, LostChanges, PathPattern, Target, decode_settings, suggest_name,
+    ChaosKind, Fault, FileTarget, LostChanges, PathPattern, SYNC_SEAM, SeamTrigger, Target,
+    WRITE_SEAM, decode_settings, suggest_name,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -39,9 +40,15 @@ impl ScenarioChecker<'_> {
         if let Some(pattern) = &target.path {
             self.check_pattern(&path, pattern);
             let hits_files = !matches!(kind, Crash | Pause | PowerLoss | BlankDisk | StaleRead);
-            if !hits_files && fault.when.is_none() {
+            let has_files = |when: &SeamTrigger| {
+                [WRITE_SEAM, SYNC_SEAM]
+                    .iter()
+                    .chain(&SeamTrigger::RARE_CHANGES)
+                    .any(|it| *it == when.seam)
+            };
+            if !hits_files && !fault.when.as_ref().is_some_and(has_files) {
                 let message = format!("`{}` cannot be limited to some files", kind.field());
-                let help = "with `when`, the path chooses the files whose seams count; `loses` chooses what a power failure takes";
+                let help = "with a seam such as `sync`, the path chooses the files that count; `loses` chooses what a power failure takes";
                 self.add_with_help(&format!("{path}.path"), message, help);
             }
         }

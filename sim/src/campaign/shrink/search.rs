@@ -14,7 +14,7 @@ use crate::registry::{AnySystem, is_valid};
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::trace::Recorder;
-use crate::scenario::{Scenario, Seed};
+use crate::scenario::{Fault, Scenario, Seed};
 
 /// The budget in events for new random faults, for the random steps, and for the rest.
 const SEARCH_EVENTS: u64 = 1_500_000;
@@ -114,8 +114,13 @@ impl<'s> Search<'s> {
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
         let best = self.simplify(best, max_cost);
-        // Only systems with real programs limit their runs.
-        Some(if max_runs.is_some() { shrink_losses(self, best) } else { best })
+        // Only real programs have lists of losses, and only systems with them can send `SIGTERM`.
+        let has_programs = self.system.message_classes().contains(&Fault::SIGTERM);
+        let loses_power = |fault: &Fault| fault.power_loss.is_some() || fault.torn_write.is_some();
+        if has_programs && best.scenario.faults.iter().any(loses_power) {
+            return Some(shrink_losses(self, best));
+        }
+        Some(best)
     }
 
     /// Runs a scenario with the seed of `like`, whatever the budget. Returns its outcome if it fails like the original.

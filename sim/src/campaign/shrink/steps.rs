@@ -423,7 +423,8 @@ fn renumber_nodes(json: &mut Value, removed: u64) -> bool {
         Value::Object(fields) => fields.iter_mut().fold(true, |stays, (name, field)| {
             let has_no_nodes = matches!(name.as_str(), "slots" | "settings" | "changes")
                 || field.is_number() && name != "node";
-            (has_no_nodes || renumber_nodes(field, removed)) && stays
+            // A power failure may lose nothing.
+            (has_no_nodes || renumber_nodes(field, removed) || name == "loses") && stays
         }),
         _ => true,
     }

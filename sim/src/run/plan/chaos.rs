@@ -73,6 +73,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     {
         // Independent faults keep a single program from working for much of its run.
         generated.faults.clear();
+        generated.untolerated_kinds.clear();
         generated.options = vec![("faults".to_owned(), "only those that aim at files".to_owned())];
     }
     generated.faults.extend(aimed_at_files);

@@ -85,10 +85,7 @@ impl<'s> ClusterInfo<'s> {
                 && SocketFault::of_class(it).is_none()
         };
         let is_role = |it: &&str| kinds.iter().all(|kind| kind.name != *it);
-        let is_frequent = |seam: &&str| {
-            ![START_SEAM, SeamTrigger::SERVICE_WRITE, SeamTrigger::PRINT].contains(seam)
-                && !SeamTrigger::RARE_CHANGES.contains(seam)
-        };
+        let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
         let names_clients =
             Target::client(0).as_client(roles).is_some() && !system.has_local_calls();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());

@@ -173,9 +173,7 @@ impl<M: Machine> Timeline<'_, M> {
 impl DiskFault {
     /// Returns true if the fault affects operations of the node `requester` on `disk`.
     fn affects(&self, disk: NodeId, requester: NodeId, path: Option<&str>) -> bool {
-        // A sync of all files has an empty path.
-        let has_file =
-            |files: &PathPattern| path.is_some_and(|it| it.is_empty() || files.matches(it));
+        let has_file = |files: &PathPattern| path.is_some_and(|it| files.covers(it));
         self.disks.contains(disk)
             && self.requesters.contains(requester)
             && self.files.as_ref().is_none_or(has_file)
