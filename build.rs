@@ -17,10 +17,14 @@ fn main() -> io::Result<()> {
         "src",
         "assertions",
         "core",
+        "files",
+        "linux/src",
         "sim",
         "systems",
         "reports",
         "template",
+        "testkit",
+        "workloads",
         SCENARIOS,
     ] {
         if Path::new(source).exists() {

@@ -80,9 +80,12 @@ where
     };
     io.set_color(args.color);
     let run = || {
-        let with_module =
-            args.module.as_ref().map(|path| input::module::program_with_module(program, path));
-        commands::run(with_module.transpose()?.as_ref().unwrap_or(program), &args.command, io)
+        let own = match (&args.module, &args.programs) {
+            (Some(path), _) => Some(input::module::program_with_module(program, path)?),
+            (_, Some(path)) => Some(input::programs::program_with_programs(program, path, io)?),
+            (None, None) => None,
+        };
+        commands::run(own.as_ref().unwrap_or(program), &args.command, io)
     };
     let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         Err(CommandError::new(

@@ -1,8 +1,11 @@
 //! The program that runs a command, and the command lines that repeat its runs.
 
+use crate::input::programs::PROGRAMS_SEPARATOR;
 use interregnum_core::Fingerprint;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
+use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
+use std::fmt::Display;
 use std::path::Path;
 
 /// A command: its name, its version and its systems.
@@ -55,7 +58,23 @@ impl Program {
     /// Returns true if the version identifies all code of a run: a committed simulator, with only its own systems.
     pub(crate) fn has_exact_version(&self) -> bool {
         let has_marker = |marker| self.version.contains(marker);
-        ![SIMULATOR_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
+        // Real programs also depend on libraries, which have no hash in the version.
+![SIMULATOR_SEPARATOR, PROGRAMS_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
+    }
+
+    /// Returns true if the runs are those of real programs. One that ends in an error then has mostly met a limit of the
+    /// simulator, and no mistake in it.
+    pub(crate) fn runs_real_programs(&self) -> bool {
+        self.registry.iter().all(AnySystem::has_real_programs)
+    }
+
+    /// Describes a run that has ended without an outcome.
+    pub(crate) fn describe_error(&self, scenario: impl Display, error: &SimulatorFailure) -> String {
+        if self.runs_real_programs() {
+            format!("{scenario} cannot be simulated: {error}")
+        } else {
+            format!("internal error in {scenario}: {error}")
+        }
     }
 
     /// Returns the command line that repeats a run. It names everything that the run depends on.

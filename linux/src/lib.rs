@@ -29,7 +29,7 @@ pub use net::{
     decode_address, earlier, encode_address, hosts,
 };
 #[cfg(target_arch = "x86_64")]
-pub use node::{Line, Process, Program, ProgramKinds, ProgramLines, ProgramOfEachNode};
+pub use node::{Line, Process, Program, ProgramKinds, ProgramLines, ProgramOfEachNode, Programs};
 pub use printed_run::PrintedRun;
 
 /// All names that a test of real programs needs, in one `use`.

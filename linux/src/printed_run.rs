@@ -28,10 +28,12 @@ impl PrintedRun {
     pub fn claim(&self, seed: u64) -> bool {
         let is_chosen = self.is_wanted.swap(false, Ordering::Relaxed);
         if is_chosen {
-            let test = &self.test;
-            eprintln!(
-                "The test `{test}` prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed."
-            );
+            // The command runs in the main thread.
+            let printer = match &*self.test {
+                "main" => "This command".to_owned(),
+                test => format!("The test `{test}`"),
+            };
+            eprintln!("{printer} prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed.");
         }
         is_chosen
     }

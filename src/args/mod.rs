@@ -83,6 +83,9 @@ pub(crate) struct Args {
     /// The WebAssembly module that each node runs, for the system `wasi`.
     #[arg(long, global = true, value_name = "FILE", hide = !cfg!(feature = "wasi"))]
     pub(crate) module: Option<PathBuf>,
+    /// The JSON file that names real servers and their client, for the system `programs`.
+    #[arg(long, global = true, value_name = "FILE", conflicts_with = "module", hide = !cfg!(feature = "programs"))]
+    pub(crate) programs: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

@@ -22,7 +22,7 @@ where
     if let Command::Run(RunArgs { paths, without_file, .. })
     | Command::Fuzz(FuzzArgs { paths, without_file, .. }) = &mut args.command
     {
-        let applied = without_file.apply(paths, args.module.is_some());
+        let applied = without_file.apply(paths, args.module.is_some(), args.programs.is_some());
         applied.map_err(|reason| clap::Error::raw(ErrorKind::MissingRequiredArgument, reason))?;
     }
     Ok(args)

@@ -59,7 +59,11 @@ pub(crate) enum ScenarioCommand {
         system: Option<String>,
     },
     /// Print the JSON Schema of scenario files.
-    Schema,
+    Schema {
+        /// Print the schema of the file that --programs names.
+        #[arg(long, hide = !cfg!(feature = "programs"))]
+        of_programs: bool,
+    },
     /// Write a first scenario, ready to run; an existing file is never touched.
     New {
         /// The file to write.

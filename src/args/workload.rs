@@ -1,22 +1,25 @@
-//! The options with which a module runs without a scenario file.
+//! The options with which real programs or a module run without a scenario file.
 
+use crate::input::programs;
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
-pub(crate) const WORKLOADS: [&str; 4] = ["echo", "unique-ids", "broadcast", "lin-kv"];
-const IS_HIDDEN: bool = !cfg!(feature = "wasi");
+pub(crate) const WORKLOADS: [&str; 6] = ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+const LACKS_MODULES: bool = !cfg!(feature = "wasi");
+const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
+const DEFAULT_NODES: u8 = 3;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WorkloadArgs {
-    /// Run the --module with this workload and random faults, in place of scenario files.
-    #[arg(long, value_parser = WORKLOADS, conflicts_with = "paths", value_name = "NAME", hide = IS_HIDDEN)]
+    /// Run the --programs or the --module with this workload and random faults, in place of scenario files.
+    #[arg(long, value_parser = WORKLOADS, conflicts_with = "paths", value_name = "NAME", hide = LACKS_WORKLOADS)]
     workload: Option<String>,
-    /// The number of nodes for --workload.
-    #[arg(long, requires = "workload", conflicts_with = "paths", default_value_t = 3, value_name = "N", hide = IS_HIDDEN)]
+    /// The number of nodes that run the --module. Default: 3.
+    #[arg(long, requires = "workload", conflicts_with = "paths", value_name = "N", hide = LACKS_MODULES)]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=128))]
-    nodes: u8,
-    /// Add crashes and power failures to --workload. The module must keep its state in files below /data.
-    #[arg(long, requires = "workload", conflicts_with = "paths", hide = IS_HIDDEN)]
+    nodes: Option<u8>,
+    /// Add crashes and power failures to the faults of the --module. It must keep its state in files below /data.
+    #[arg(long, requires = "workload", conflicts_with = "paths", hide = LACKS_MODULES)]
     durable: bool,
 }
 
@@ -26,12 +29,24 @@ impl WorkloadArgs {
         &self,
         paths: &mut Vec<PathBuf>,
         has_module: bool,
+        has_programs: bool,
     ) -> Result<(), &'static str> {
         let Some(workload) = &self.workload else { return Ok(()) };
-        let ending = if self.durable { "-durable" } else { "" };
-        *paths = vec![format!("wasi/{workload}-{}{ending}", self.nodes).into()];
-        has_module
-            .then_some(())
-            .ok_or("`--workload` needs a program to run; name it with `--module node.wasm`\n")
+        let name = if has_module {
+            let ending = if self.durable { "-durable" } else { "" };
+            format!("wasi/{workload}-{}{ending}", self.nodes.unwrap_or(DEFAULT_NODES))
+        } else if !has_programs {
+            return Err(
+                "`--workload` needs a program to run; name it with `--programs FILE` or `--module node.wasm`\n",
+            );
+        } else if self.nodes.is_some() || self.durable {
+            return Err(
+                "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes\n",
+            );
+        } else {
+            format!("{}/{workload}", programs::SYSTEM)
+        };
+        *paths = vec![name.into()];
+        Ok(())
     }
 }

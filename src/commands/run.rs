@@ -149,7 +149,7 @@ impl RunSession<'_> {
                 Err(error) => {
                     let replay = self.program.replay_command(path, scenario, error.seed, None);
                     internal_error =
-                        Some((format!("internal error in {}: {error}", path.display()), replay));
+                        Some((self.program.describe_error(path.display(), &error), replay));
                     break;
                 }
             }
@@ -175,7 +175,7 @@ impl RunSession<'_> {
         }
         if let Some((message, replay)) = internal_error {
             self.output.io.print_error_lines(&[message, replay]);
-            return Exit::Internal;
+            return if self.program.runs_real_programs() { Exit::Usage } else { Exit::Internal };
         }
         let exits = self.summaries.iter().map(|summary| Exit::of_verdict(summary.verdict()));
         exits.chain(interrupted.then_some(Exit::INTERRUPTED)).fold(Exit::Passed, Exit::or_worse)
@@ -350,6 +350,9 @@ impl RunSession<'_> {
             let mut failure = investigation.investigate(run);
             if let Some(regressions) = &mut self.regressions {
                 progress.line.suspend(|| regressions.store(&mut failure, (scenario, &name), io));
+                if system.has_real_programs() {
+                    progress.line.suspend(|| regressions.store_program_evidence(&failure, system, (scenario, &name), io));
+                }
             }
             explanations.push(failure.explanation);
         }

@@ -1,7 +1,7 @@
 //! The scenarios that are part of the command: the files of `scenarios/`, and one for each planted bug. A file on disk
 //! with the same name takes precedence.
 
-use super::module;
+use super::{module, programs};
 use crate::Program;
 use interregnum_sim::scenario::nearest_name;
 use serde::Deserialize;
@@ -36,7 +36,8 @@ pub(crate) fn text(program: &Program, path: &Path) -> Option<Cow<'static, str>> 
     let listed = SCENARIOS.iter().find(|(known, _)| Path::new(known) == name);
     let text = listed
         .map(|(_, text)| Cow::from(*text))
-        .or_else(|| module::scenario_text(name).map(Cow::from))?;
+        .or_else(|| module::scenario_text(name).map(Cow::from))
+.or_else(|| programs::scenario_text(program, name).map(Cow::from))?;
     has_system_of(program, &text).then_some(text)
 }
 
@@ -77,4 +78,11 @@ fn name_of(path: &Path) -> Option<&Path> {
 fn has_system_of(program: &Program, text: &str) -> bool {
     let field: Result<SystemField, _> = serde_json::from_str(text);
     field.is_ok_and(|field| program.registry.find(&field.system).is_some())
+}
+
+/// Returns true if a scenario is for real programs, and the command line has named none.
+pub(super) fn needs_programs(program: &Program, file: &[u8]) -> bool {
+    let without_comments = json_strip_comments::StripComments::new(file);
+    let field: Result<SystemField, _> = serde_json::from_reader(without_comments);
+    field.is_ok_and(|it| it.system == programs::SYSTEM) && program.registry.find(programs::SYSTEM).is_none()
 }

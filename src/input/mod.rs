@@ -2,6 +2,7 @@
 
 pub(crate) mod built_in;
 pub(crate) mod module;
+pub(crate) mod programs;
 
 use crate::Program;
 use crate::exit::CommandError;
@@ -91,7 +92,7 @@ pub(crate) fn find_scenario_files(
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
-        if program.version.contains(module::MODULE_SEPARATOR) {
+        if [module::MODULE_SEPARATOR, programs::PROGRAMS_SEPARATOR].iter().any(|it| program.version.contains(it)) {
             return format!(
                 "name a scenario file, or `--workload` with one of: {}",
                 crate::args::WORKLOADS.join(", ")
@@ -249,6 +250,9 @@ pub(crate) fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Opti
         Err(LoadError::Unreadable(reason)) => io.print_error(&format!("{name}: {reason}")),
         Err(LoadError::Invalid(bytes, mistakes)) => {
             io.print_note(&format_problems(io.stderr_style(), &name, &bytes, &mistakes));
+            if built_in::needs_programs(program, &bytes) {
+                io.print_note_line("a scenario never names its programs; add `--programs FILE`");
+            }
         }
     }
     None

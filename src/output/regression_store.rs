@@ -1,11 +1,13 @@
 //! Stores shrunk scenarios of failed runs. They list their faults, so they keep their meaning when the random choice
 //! of faults changes.
 
-use super::report_folder::{FileEntry, REGRESSIONS, add_files, claim_folder};
+use super::report_folder::{FileEntry, NODES_FOLDER, REGRESSIONS, add_files, claim_folder};
 use crate::exit::Exit;
+use crate::files::write_error;
 use crate::io::Io;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::failure::InvestigatedFailure;
+use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -74,6 +76,22 @@ impl RegressionStore {
                 failure.set_reduced_file(&path);
             }
             Err(error) => io.fail(Exit::Usage, &error),
+        }
+    }
+
+    /// Stores the logs and files of the real programs in a failed run, and prints their path on standard error.
+    pub(crate) fn store_program_evidence(
+        &self,
+        failure: &InvestigatedFailure<'_>,
+        system: &dyn AnySystem,
+        (scenario, name_prefix): (&Scenario, &str),
+        io: &mut Io,
+    ) {
+        let name = format!("{}-{}-{}", shorten_name(name_prefix), Seed(failure.run.outcome.seed), short_hash(scenario));
+        let folder = self.folder.join(NODES_FOLDER).join(name);
+        match failure.save_program_evidence(system, scenario, &folder) {
+            Ok(()) => io.print_note_line(&format!("{}: the logs and files of the nodes", folder.display())),
+            Err(error) => io.fail(Exit::Usage, &write_error(&folder, &error)),
         }
     }
 }

@@ -25,6 +25,9 @@ pub(crate) const RESULT_FILES: [&str; 3] = ["results.json", "audit.json", "fuzz.
 pub(crate) const JOURNAL_FILE: &str = "journal";
 pub(crate) const FINDING_FILE: &str = "finding.json";
 
+/// The folder with the logs and files of real programs, in a report and in each finding.
+pub(crate) const NODES_FOLDER: &str = "nodes";
+
 /// The main page.
 const MAIN_PAGE: &str = "index.html";
 

@@ -1,26 +1,24 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
 use crate::failures::known_as;
-use crate::programs::MAX_REDUCTION_TIME;
-use interregnum_core::Fingerprint;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::{InvestigatedFailure, Investigation};
 use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::terminal::{self, TerminalStyle};
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, shell_quoted};
+use interregnum_sim::campaign::recording::save_program_evidence;
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
-use interregnum_sim::registry::{AnySystem, LoadedScenario, PreparedScenario};
+use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::run::monitor::Monitor;
-use interregnum_sim::run::outcome::{Outcome, TraceLine};
+use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::with_silent_panics;
-use interregnum_sim::run::trace::Recorder;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::to_formatted_json;
 use std::io::Write as _;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io, thread};
 
+const NODES_FOLDER: &str = "nodes";
 const REDUCED_FILE: &str = "reduced.json";
 
 /// Prints lines after these words at once. `cargo test` would hold `eprintln!` back until the test has failed.
@@ -38,28 +36,12 @@ impl Monitor for Notes {
     }
 }
 
-/// Asks a run for the evidence of its real programs, and for no lines.
-struct EvidenceRecorder(PathBuf);
-
-impl Recorder for EvidenceRecorder {
-    fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
-        false
-    }
-
-    fn take(&mut self, _: TraceLine) {}
-
-    fn evidence_folder(&self) -> Option<&Path> {
-        Some(&self.0)
-    }
-}
-
 /// Returns the message of a failed test, and writes its files.
 pub(crate) fn explain(
     system: &dyn AnySystem,
     loaded: &LoadedScenario,
     failed: &Outcome,
     known: &[&'static str],
-    has_programs: bool,
 ) -> String {
     let (scenario, test) = (&loaded.scenario, test_name());
     let folder = folder_of(&test, loaded, failed.seed);
@@ -71,9 +53,6 @@ pub(crate) fn explain(
     let notes = Notes(format!("test `{test}` has failed at `{property}`"));
     let mut investigation = Investigation::new(system, scenario, &notes);
     (investigation.reduces, investigation.records) = (true, true);
-    if has_programs {
-        investigation.max_time = MAX_REDUCTION_TIME;
-    }
     // Its runs repeat a panic of the machine hundreds of times.
     let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
     // A reduction keeps the signature, which a known failure may share.
@@ -88,21 +67,13 @@ pub(crate) fn explain(
     {
         reduced.run.replay = reduced.run.replay.replacen(&original, "", 1);
     }
+    let mut evidence = String::new();
+    if system.has_real_programs() {
+        let nodes = folder.join(NODES_FOLDER);
+        evidence = describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
+    }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
-    let mut evidence = String::new();
-    if has_programs {
-        // The evidence must belong to the steps that the message shows.
-        let (explained, seed) = match &reduced {
-            Some(reduced) if explanation.reduced.is_some() => {
-                (&reduced.scenario, reduced.outcome.seed)
-            }
-            _ => (scenario, failed.seed),
-        };
-        if let Ok(prepared) = system.prepare(explained) {
-            evidence = save_evidence(&*prepared, seed, &folder);
-        }
-    }
     summary.add_explanations([explanation]);
     let reduced = reduced.map(|reduced| to_formatted_json(&reduced.scenario));
     let reduced = reduced.map(|text| ReportFile { path: REDUCED_FILE.to_owned(), text });
@@ -120,22 +91,17 @@ pub(crate) fn explain(
 pub(crate) fn explain_refusal(loaded: &LoadedScenario, refusal: &SimulatorFailure) -> String {
     let test = test_name();
     let folder = folder_of(&test, loaded, refusal.seed);
-    let evidence = save_evidence(&*loaded.prepared, refusal.seed, &folder);
+    let nodes = folder.join(NODES_FOLDER);
+    let evidence = describe_evidence(&nodes, save_program_evidence(&*loaded.prepared, refusal.seed, &nodes));
     format!("{refusal}\n  To repeat it: {}\n{evidence}", replay_command(&test, refusal.seed))
 }
 
-/// Repeats a run, which writes the logs and files of its real programs. Returns the line that names their folder.
-fn save_evidence(prepared: &dyn PreparedScenario, seed: u64, folder: &Path) -> String {
-    let mut recorder = EvidenceRecorder(folder.join("nodes"));
-    // Logs of an earlier run would mix with the new ones.
-    let _ = fs::remove_dir_all(&recorder.0);
-    if let Err(error) = fs::create_dir_all(&recorder.0) {
-        return format!("  No logs were written to {}: {error}\n", recorder.0.display());
+/// Returns the line that names the folder with the logs and files of real programs.
+fn describe_evidence(folder: &Path, saved: io::Result<()>) -> String {
+    match saved {
+        Ok(()) => format!("  The logs and files of the nodes: {}\n", folder.display()),
+        Err(error) => format!("  No logs were written to {}: {error}\n", folder.display()),
     }
-    // A run that was refused is refused again, after it has saved everything.
-    let run = AssertUnwindSafe(|| prepared.trace(seed, &mut recorder));
-    let _ = with_silent_panics(|| catch_unwind(run));
-    format!("  The logs and files of the nodes: {}\n", recorder.0.display())
 }
 
 /// Returns the name of the running test, which is that of its thread. It is empty outside of a test.

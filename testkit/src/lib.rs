@@ -37,7 +37,8 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
-pub use programs::ProgramSupport;
+pub use programs::{MAX_REDUCTION_RUNS, ProgramSupport};
+pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;
 

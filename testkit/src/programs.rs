@@ -9,16 +9,13 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{OperatingSystem, RealPrograms};
 use std::fmt::Debug;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// These times suit servers whose timeouts are about a second.
 const CHAOS_TIME: Span = Span::secs(20);
 pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
 pub(crate) const MIN_CALM_TIME: Span = Span::secs(3);
-/// A run of real servers takes seconds.
-pub(crate) const MAX_REDUCTION_RUNS: u32 = 90;
-/// This is enough for those runs, so that a busy computer reduces as far as an idle one.
-pub(crate) const MAX_REDUCTION_TIME: Duration = Duration::from_secs(15 * 60);
+/// The most runs of a reduction with real programs. Each of them takes seconds.
+pub const MAX_REDUCTION_RUNS: u32 = 90;
 
 /// Everything that a test needs to know about the machines of real programs. `interregnum-linux` implements it.
 pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {

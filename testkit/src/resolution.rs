@@ -11,7 +11,7 @@ use interregnum_sim::system::NodeKind;
 use std::collections::BTreeSet;
 
 /// The default kinds of random faults. None of them damages a synced record or a clock.
-const DEFAULT_KINDS: &[ChaosKind] = {
+pub const DEFAULT_FAULT_KINDS: &[ChaosKind] = {
     use ChaosKind::*;
     &[Crash, PowerLoss, Pause, Partition, Loss, Delay, Hold, Clog, Slow, SlowDisk, Duplication]
 };
@@ -66,7 +66,7 @@ impl<M: Machine> Simulation<M> {
         if let Some(chosen) = &self.requests.random_faults {
             kinds.extend(chosen);
         } else {
-            kinds.extend(DEFAULT_KINDS);
+            kinds.extend(DEFAULT_FAULT_KINDS);
             if self.has_ordered_links {
                 kinds.remove(&ChaosKind::Duplication);
             }

@@ -106,7 +106,6 @@ impl<M: Machine> Simulation<M> {
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);
         let socket_faults = self.possible_socket_faults();
-        let has_programs = self.programs.is_some();
         let registry = Registry::new().with(register(self));
         let system = registry.iter().next().ok_or("the test has no system")?;
         let pool = start_threads()?;
@@ -119,7 +118,6 @@ impl<M: Machine> Simulation<M> {
             known,
             closures,
             socket_faults,
-            has_programs,
         };
         test.run(scenario, budget.scaled()?)
     }
@@ -188,7 +186,6 @@ struct Test<'t> {
     closures: BTreeMap<String, Closure>,
     /// The faults of sockets that the nodes carry out.
     socket_faults: &'static [SocketFault],
-    has_programs: bool,
 }
 
 impl Test<'_> {
@@ -355,7 +352,7 @@ impl Test<'_> {
         });
         match ended {
             Ok(_) => Ok(found),
-            Err(refusal) if self.has_programs => Err(explain_refusal(loaded, &refusal)),
+            Err(refusal) if self.system.has_real_programs() => Err(explain_refusal(loaded, &refusal)),
             Err(error) => Err(error.to_string()),
         }
     }
@@ -394,7 +391,7 @@ impl Test<'_> {
         }
         let explained = failures.new.iter().take(MAX_EXPLAINED);
         let mut parts = Vec::from_iter(explained.map(|(_, first, _)| {
-            explain(self.system, loaded, first, failures.known, self.has_programs)
+            explain(self.system, loaded, first, failures.known)
         }));
         parts.extend(
             self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),

@@ -16,6 +16,7 @@ const LAYERS: [(&str, &[&str]); 15] = [
             "interregnum-reports",
             "interregnum-systems",
             "interregnum-wasi",
+            "interregnum-linux",
             "interregnum-sim",
             "interregnum-host",
             "interregnum-core",
@@ -35,7 +36,7 @@ const LAYERS: [(&str, &[&str]); 15] = [
     ),
     (
         "interregnum-linux",
-        &["interregnum-testkit", "interregnum-files", "interregnum-sim", "interregnum-core"],
+        &["interregnum-workloads", "interregnum-testkit", "interregnum-files", "interregnum-sim", "interregnum-core"],
     ),
     (
         "interregnum-testkit",

@@ -46,6 +46,8 @@ pub(crate) struct Launch {
     /// The number of processors that the program is told about.
     pub(crate) processors: u8,
     pub(crate) seed: u64,
+    /// True if the program reads requests from its standard input, and answers on its standard output.
+    pub(crate) is_client: bool,
     /// True if each call becomes an [`Output::Call`]. It changes nothing else.
     pub(crate) lists_calls: bool,
 }
@@ -56,6 +58,8 @@ pub(crate) enum Output {
     Disk(DiskChange),
     /// Bytes for the standard output or the standard error. They need not be whole lines.
     Printed(Vec<u8>),
+    /// Bytes for the standard output of a client.
+    Answered(Vec<u8>),
     /// Words for the steps of a failure.
     Note(String),
     /// One line for the list of system calls.

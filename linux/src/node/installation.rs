@@ -1,6 +1,6 @@
 //! The programs of a node once their binaries are found, and what each life begins with.
 
-use super::location::Location;
+use super::location::{Location, is_executable};
 use super::program::{FirstFile, Occasion, Program, path_in_node};
 use super::template::host_name;
 use crate::Hosts;
@@ -9,6 +9,7 @@ use crate::kernel::{Launch, USER_NAME};
 use interregnum_core::{Life, NodeId, NodeSet};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -68,7 +69,11 @@ impl Installation {
             *real = real.canonicalize().map_err(describe)?;
         }
         let mut path = path_in_node(&program.name);
-        if !program.files.contains_key(&path) {
+        if let Some(real) = mounted_path(&program, &path) {
+            if !is_executable(&real) {
+                return Err(format!("the program `{}` is no executable file", real.display()));
+            }
+        } else if !program.files.contains_key(&path) {
             let location = Location::find(&program.name)?;
             let describe =
                 |error| format!("the files of `{}` cannot be read: {error}", location.path);
@@ -89,6 +94,16 @@ impl Installation {
         Ok(())
     }
 
+    /// Fails if the first files and the mounts of the program contradict each other.
+    pub(super) fn with_valid_layout(self) -> Result<Self, String> {
+        let program = &self.0[0].program;
+        let first_files = program.files.keys().map(|path| (path.clone(), Vec::new())).collect();
+        let mounts = Vec::from_iter(program.mounts.clone());
+        let layout = Layout { first_files, mounts, level: program.level };
+        layout.check().map_err(|reason| format!("the node of this program {reason}"))?;
+        Ok(self)
+    }
+
     pub(super) fn versions(&self) -> &[Arc<Version>] {
         &self.0
     }
@@ -102,6 +117,18 @@ impl Installation {
         let version = self.0.iter().filter(applies).max_by_key(|version| version.occasion);
         Arc::clone(version.unwrap_or(&self.0[0]))
     }
+}
+
+/// Returns the real file behind the path of a program, if that path is absolute and leads into one of its mounts.
+fn mounted_path(program: &Program, path: &str) -> Option<PathBuf> {
+    for (seen, real) in program.mounts.iter().rev() {
+        if program.name.is_absolute()
+            && let Ok(rest) = Path::new(path).strip_prefix(seen)
+        {
+            return Some(real.components().chain(rest.components()).collect());
+        }
+    }
+    None
 }
 
 impl Version {
@@ -124,7 +151,7 @@ impl Version {
         }
         let environment = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let processors = self.program.processors;
-        Ok(Launch { command, environment, host_name, processors, seed, lists_calls: false })
+        Ok(Launch { command, environment, host_name, processors, seed, is_client: self.program.is_client, lists_calls: false })
     }
 
     /// Puts the folder of the program first if it is no usual one, because scripts call the tools beside them.

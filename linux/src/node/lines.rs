@@ -58,6 +58,10 @@ impl OpenLine {
         lines
     }
 
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.0
+    }
+
     /// Returns the last line of a program, if that has no end.
     pub(super) fn close(&mut self) -> Option<Vec<u8>> {
         Some(std::mem::take(&mut self.0)).filter(|rest| !rest.is_empty())

@@ -94,7 +94,7 @@ impl Location {
     }
 }
 
-fn search(name: &Path) -> Option<PathBuf> {
+pub(super) fn search(name: &Path) -> Option<PathBuf> {
     let mut folders = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
     folders.extend(["/usr/sbin", "/sbin"].map(PathBuf::from));
     folders.into_iter().map(|folder| folder.join(name)).find(|path| is_executable(path))
@@ -104,7 +104,7 @@ fn is_of_system(path: &Path) -> bool {
     SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
-fn is_executable(path: &Path) -> bool {
+pub(super) fn is_executable(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 

@@ -1,5 +1,6 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
+use super::client::{Admission, Client};
 use super::evidence::CALLS;
 use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
 use super::installation::{Config, Version};
@@ -11,6 +12,7 @@ use crate::kernel::{Ending, Kernel, Output};
 use crate::{Computers, Hosts, Message, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
+use interregnum_workloads::{Reply, Request};
 use nix::sys::signal::Signal;
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
@@ -38,6 +40,8 @@ pub struct Process {
     elapsed: Span,
     lines: Vec<Line>,
     open_line: OpenLine,
+    /// `None` for a server.
+    client: Option<Client>,
     is_ready: bool,
     roles: BTreeSet<&'static str>,
     phase: Phase,
@@ -97,6 +101,8 @@ impl Machine for Process {
     type Timer = Wake;
     type Record = FileRecord;
     type Ticket = FileTicket;
+    type Call = Request;
+    type Reply = Reply;
     type Fact = Fact;
 
     fn boot(config: &Config, disk: &DiskImage<FileRecord>, cx: &mut Context<'_, Self>) -> Self {
@@ -121,6 +127,7 @@ impl Machine for Process {
             elapsed: preview.elapsed,
             lines: Vec::new(),
             open_line: OpenLine::default(),
+            client: None,
             is_ready: false,
             roles: BTreeSet::new(),
             phase: Phase::Running,
@@ -128,8 +135,11 @@ impl Machine for Process {
             reported_digest: None,
             version,
         };
-        if process.version.program.ready.is_none() {
-            process.become_ready();
+        if process.version.program.is_client {
+            process.client = Some(Client::default());
+            if life.0 > 1 {
+                process.start_client();
+            }
         }
         for line in with_history(node, |history| history.unseen_lines.clone()) {
             cx.fact(Fact(Action::Printed(line)));
@@ -154,6 +164,7 @@ impl Machine for Process {
                 }
             }
             Input::Message { message: Message::Sigterm, .. } => self.on_sigterm(cx),
+            Input::Call { id, call } => self.on_request(id, call, cx),
             Input::Timer(Wake) => self.armed = None,
             Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
                 self.kernel.end_sync(ticket.0, DiskOutcome::Failed(error));
@@ -229,7 +240,7 @@ impl Process {
     /// Runs the threads, and passes on what they do.
     fn run(&mut self, cx: &mut Context<'_, Self>) {
         let start_time_left = self.check_deadlines(cx);
-        if self.phase == Phase::Over {
+        if self.phase == Phase::Over || self.client.as_ref().is_some_and(|it| !it.has_started()) {
             return;
         }
         self.kernel.files.faults.are_possible = cx.preview().has_disk_faults;
@@ -261,6 +272,13 @@ impl Process {
             self.close_line(cx);
             cx.fact(Fact(Action::Stops(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
             self.restart_after(MIN_DOWN_TIME, cx);
+        }
+        let program = &self.version.program;
+        if !self.is_ready && program.ready.is_none() {
+            if self.elapsed < program.assumed_start_time {
+                return Some(program.assumed_start_time - self.elapsed);
+            }
+            self.become_ready();
         }
         if self.is_ready || !with_history(self.node(), |history| history.is_awaited) {
             return None;
@@ -297,6 +315,7 @@ impl Process {
                     cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
                 }
             }
+            Output::Answered(bytes) => self.on_answer(&bytes, cx),
             Output::ChildCrashed { program, signal } => {
                 let what = format!(
                     "loses its process `{}` to {}",
@@ -366,7 +385,9 @@ impl Process {
         let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
         // Many databases stop on purpose when their disk fails.
-        let may_stop = program.is_restarted || self.kernel.has_met_disk_fault();
+        let mut may_stop = program.is_restarted || self.kernel.has_met_disk_fault();
+        // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
+        may_stop |= with_history(self.node(), |history| history.has_answered);
         if !has_obeyed && !has_finished && !may_stop {
             return self.fail(what, cx);
         }
@@ -392,6 +413,51 @@ impl Process {
         self.phase = Phase::Over;
         cx.watchdog(Some(delay));
         cx.halt("a restart follows");
+    }
+}
+
+/// The steps of a program that serves a workload.
+impl Process {
+    fn start_client(&mut self) {
+        if let Some(client) = &mut self.client {
+            let init = client.start(&self.kernel.net.hosts, self.elapsed);
+            self.kernel.write_input(&init);
+        }
+    }
+
+    fn on_request(&mut self, id: CallId, request: Request, cx: &mut Context<'_, Self>) {
+        if self.client.as_ref().is_some_and(|client| !client.has_started()) {
+            self.start_client();
+        }
+        let node = self.node();
+        let Some(client) = &mut self.client else { return };
+        match client.admit(id, request, node, self.elapsed) {
+            Admission::Input(line) => self.kernel.write_input(&line),
+            Admission::Busy => cx.reply(id, Reply::refusal("the client is still busy")),
+            Admission::Stuck => {
+                let what = client.describe_delay();
+                cx.reply(id, Reply::refusal("the client is restarted"));
+                self.close_line(cx);
+                cx.fact(Fact(Action::Stops(what)));
+                self.restart_after(MIN_DOWN_TIME, cx);
+            }
+        }
+    }
+
+    fn on_answer(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        let node = self.node();
+        if let Err(what) = with_history(node, |history| history.count_output(bytes)) {
+            refuse(node, self.elapsed, &what);
+        }
+        let Some(client) = &mut self.client else { return };
+        match client.read(bytes) {
+            Ok(None) => {}
+            Ok(Some((id, reply))) => {
+                with_history(node, |history| history.has_answered = true);
+                cx.reply(id, reply);
+            }
+            Err(what) => self.fail(what, cx),
+        }
     }
 }
 

@@ -3,13 +3,16 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `program`, `simulation` | what tests call |
+//! | `system` | what the command calls: the file of `--programs`, and its system |
 //! | `template`, `location`, `installation` | turn the description of a program into the start of one life |
 //! | `machine` | the steps of a kernel, and the end of its program |
+//! | `client` | the requests and replies of a program that serves a workload |
 //! | `lines`, `facts` | what a program prints, and what its machine reports |
 //! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
 //! | `operations` | the check that a storage engine keeps what it has acknowledged |
 //! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
 
+mod client;
 mod evidence;
 mod facts;
 mod installation;
@@ -21,9 +24,11 @@ mod program;
 mod run;
 mod simulation;
 mod supervisor;
+mod system;
 mod template;
 
 pub use lines::Line;
 pub use machine::Process;
 pub use program::{Program, ProgramOfEachNode};
 pub use simulation::{ProgramKinds, ProgramLines};
+pub use system::Programs;

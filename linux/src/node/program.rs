@@ -2,6 +2,7 @@
 
 use super::template::Template;
 use crate::kernel::files::HOME;
+use interregnum_core::Span;
 use interregnum_files::Level;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -51,6 +52,9 @@ pub struct Program {
     pub(super) processors: u8,
     pub(super) level: Level,
     pub(super) ready: Option<Regex>,
+    /// Without a pattern, the node counts as ready after this time.
+    pub(super) assumed_start_time: Span,
+    pub(super) is_client: bool,
     pub(super) roles: Vec<Role>,
     pub(super) is_restarted: bool,
     pub(super) may_finish: bool,
@@ -94,6 +98,8 @@ impl Program {
             processors: 1,
             level: Level::Linux,
             ready: None,
+            assumed_start_time: Span::ZERO,
+            is_client: false,
             roles: Vec::new(),
             is_restarted: false,
             may_finish: false,

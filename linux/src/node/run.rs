@@ -32,6 +32,8 @@ pub(super) struct History {
     pub(super) host: String,
     /// True until the node is ready for the first time.
     pub(super) is_awaited: bool,
+    /// True once its program has answered a request of the workload.
+    pub(super) has_answered: bool,
     /// The number and the layout of the latest life.
     pub(super) latest_life: (Life, Layout),
     /// The bytes of a line without an end, and the time of the latest ones.
@@ -58,6 +60,7 @@ impl Run {
         let history = self.nodes.entry(node).or_insert_with(|| History {
             host: host.to_owned(),
             is_awaited: true,
+            has_answered: false,
             latest_life: (life, Layout::default()),
             unfinished_line: None,
             unseen_lines: VecDeque::new(),

@@ -237,7 +237,7 @@ impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
 }
 
 #[derive(Debug)]
-struct Support;
+pub(super) struct Support;
 
 impl<M: RunsPrograms> ProgramSupport<M> for Support {
     fn operating_system() -> Arc<dyn OperatingSystem<M::Message>> {

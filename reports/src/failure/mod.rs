@@ -21,7 +21,7 @@ pub use debug_tree::outline;
 
 use explanation::Explanation;
 use interregnum_sim::campaign::odds::failure_odds;
-use interregnum_sim::campaign::recording::{record_failure_within, record_without_neighbour};
+use interregnum_sim::campaign::recording::{save_program_evidence, record_failure_within, record_without_neighbour};
 use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run, shrink_to_smallest};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
@@ -29,8 +29,12 @@ use interregnum_sim::scenario::Scenario;
 use kept_run::{KeptRun, ShrunkScenario};
 use limit::SearchLimit;
 use rayon::ThreadPool;
+use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
+
+/// This is enough for the runs of a reduction of real programs, so that a busy computer reduces as far as an idle one.
+const PROGRAMS_TIME: Duration = Duration::from_secs(15 * 60);
 
 /// What to find out about a failed run. By default, it is only explained.
 #[non_exhaustive]
@@ -48,7 +52,7 @@ pub struct Investigation<'i> {
     pub campaign: Option<(&'i [(&'i Scenario, u64)], &'i ThreadPool)>,
     /// A recording of real processes, which takes the place of the scenario's run.
     pub real_run: Option<&'i dyn PreparedScenario>,
-    /// The real time for all searches, which is two minutes by default.
+    /// The real time for all searches, which is two minutes by default, and 15 minutes for real programs.
     pub max_time: Duration,
     /// The searches end at this time, if it comes before their own limit. The result so far is still explained.
     pub deadline: Option<Instant>,
@@ -85,7 +89,7 @@ impl<'i> Investigation<'i> {
             records,
             campaign,
             real_run,
-            max_time: SearchLimit::DEFAULT_TIME,
+            max_time: if system.has_real_programs() { PROGRAMS_TIME } else { SearchLimit::DEFAULT_TIME },
             deadline,
         }
     }
@@ -112,7 +116,9 @@ impl<'i> Investigation<'i> {
             Some(real) => Explanation::of_prepared((real, scenario), run, monitor),
             None => Explanation::within((system, scenario), run, explained, &limit),
         };
-        if let Some((_, pool)) = self.campaign.filter(|_| reduced.is_some())
+        // The odds take hundreds of runs.
+        if let Some((_, pool)) = self.campaign
+ && reduced.is_some() && !system.has_real_programs()
             && let Ok(prepared) = system.prepare(scenario)
         {
             run.odds = failure_odds(&*prepared, &run.outcome, pool, &limit).unwrap_or_default();
@@ -126,6 +132,19 @@ impl<'i> Investigation<'i> {
 }
 
 impl InvestigatedFailure<'_> {
+    /// Writes the logs and files of real programs into a folder. They belong to the run whose steps the explanation shows.
+    ///
+    /// # Errors
+    /// Fails if the folder cannot be created.
+    pub fn save_program_evidence(&self, system: &dyn AnySystem, original: &Scenario, folder: &Path) -> io::Result<()> {
+        let (scenario, seed) = match &self.reduced {
+            Some(reduced) if self.explanation.reduced.is_some() => (&reduced.scenario, reduced.outcome.seed),
+            _ => (original, self.run.outcome.seed),
+        };
+        let prepared = system.prepare(scenario).map_err(|_| io::Error::other("the scenario is not valid"))?;
+        save_program_evidence(&*prepared, seed, folder)
+    }
+
     /// Notes the file that has the reduced scenario, so that reports can name the command for it.
     pub fn set_reduced_file(&mut self, path: &Path) {
         self.run.reduction = self.reduced.as_ref().map(|reduced| ShrunkScenario::of(path, reduced));

@@ -31,6 +31,11 @@ impl<'t> ScenarioReader<'t> {
 
     /// Decodes the scenario. Returns `None` if the mistakes leave nothing to check.
     pub fn decode(&mut self) -> Option<Scenario> {
+        self.decode_as()
+    }
+
+    /// Like [`Self::decode`], for another file that has `"version": 1`.
+    pub fn decode_as<T: serde::de::DeserializeOwned>(&mut self) -> Option<T> {
         if let Some(mistake) = self.unsupported_version().or_else(|| self.too_many_faults()) {
             self.mistakes.push(mistake);
             return None;

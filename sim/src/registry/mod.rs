@@ -96,6 +96,16 @@ pub trait AnySystem: Send + Sync {
         &[]
     }
 
+    /// Returns the kinds of nodes, if there are several.
+    fn node_kinds(&self) -> Vec<crate::system::NodeKind> {
+        Vec::new()
+    }
+
+    /// Returns true if some nodes run real programs. A run then takes seconds, and has logs and files.
+    fn has_real_programs(&self) -> bool {
+        false
+    }
+
     /// Returns the kinds of records that faults can select.
     fn record_kinds(&self) -> &'static [&'static str] {
         &[]

@@ -172,6 +172,14 @@ impl<S: System> AnySystem for Registration<S> {
         self.seams
     }
 
+    fn node_kinds(&self) -> Vec<crate::system::NodeKind> {
+        self.system.node_kinds()
+    }
+
+    fn has_real_programs(&self) -> bool {
+        self.system.real_programs().is_some()
+    }
+
     fn record_kinds(&self) -> &'static [&'static str] {
         S::RECORD_KINDS
     }

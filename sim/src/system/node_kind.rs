@@ -15,13 +15,15 @@ pub struct NodeKind {
     /// True if the nodes stand for something outside, such as a database. Faults reach only their links, though their clocks
     /// have the errors of the scenario. They must be the last nodes.
     pub is_service: bool,
+    /// True if the nodes run the client of the others. Most random faults then aim at those others.
+    pub is_client: bool,
 }
 
 impl NodeKind {
     /// Returns ordinary nodes, of which a majority is needed.
     #[must_use]
     pub const fn new(name: &'static str, nodes: NodeSet) -> Self {
-        Self { name, nodes, needed: nodes.len() / 2 + 1, is_service: false }
+        Self { name, nodes, needed: nodes.len() / 2 + 1, is_service: false, is_client: false }
     }
 
     pub(crate) fn services(kinds: &[Self]) -> NodeSet {

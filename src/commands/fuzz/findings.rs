@@ -4,7 +4,7 @@
 use super::CampaignPlan;
 use super::status::CampaignStatus;
 use crate::files::{persist, write_error, write_temporary_files};
-use crate::output::report_folder::{FINDING_FILE, Unlisted, place_file};
+use crate::output::report_folder::{FINDING_FILE, NODES_FOLDER, Unlisted, place_file};
 use crate::signals::is_interrupted;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::explanation::Explanation;
@@ -140,6 +140,13 @@ pub(super) fn shrink_finding(
     }
     // The path is relative, so that the report can be moved.
     failure.set_reduced_file(&Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE));
+    if let Some(system) = plan.program.registry.find(&first.0.system)
+        && system.has_real_programs()
+    {
+        let folder = finding_folder(plan, finding).join(NODES_FOLDER);
+        let saved = failure.save_program_evidence(system, first.0, &folder);
+        saved.map_err(|error| write_error(&folder, &error))?;
+    }
     let InvestigatedFailure { reduced, explanation, .. } = failure;
     let Some(ShrunkRun { mut scenario, planned, gave_up, .. }) = reduced else {
         let reason = explanation.not_reduced.unwrap_or(ShrinkError::NothingFailed.to_string());

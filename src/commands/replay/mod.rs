@@ -68,7 +68,8 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
             Err(CommandError::new(Exit::INTERRUPTED, message))
         }
         Err(panic) => {
-            let message = format!("internal error: {}", describe_panic(&*panic));
+            let what = if program.runs_real_programs() { "this cannot be simulated" } else { "internal error" };
+            let message = format!("{what}: {}", describe_panic(&*panic));
             Err(CommandError::new(Exit::Internal, message))
         }
     }
@@ -164,6 +165,9 @@ fn reason_to_refuse(
 /// Says whether the systems or the simulator differ from `run_version`.
 fn describe_change(program: &Program, run_version: &str) -> String {
     let Program { name, version, .. } = program;
+    if let Some(change) = input::programs::describe_change(run_version, version) {
+        return change;
+    }
     if let (Some((old, old_hash)), Some((new, hash))) =
         (run_version.split_once(MODULE_SEPARATOR), version.split_once(MODULE_SEPARATOR))
         && old == new

@@ -35,6 +35,11 @@ struct Builder {
 }
 
 impl Layout {
+    /// Fails if a first file or a mount is in the way of another. An error continues the name of the node.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        self.build().map(drop)
+    }
+
     /// An error continues the name of the node.
     pub(super) fn build(&self) -> Result<(FirstFiles, Tree), String> {
         let mut builder = Builder { files: FirstFiles::new(self.level), tree: Tree::new() };

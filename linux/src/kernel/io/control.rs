@@ -134,7 +134,7 @@ fn ioctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 
 fn unread_bytes(kernel: &mut Kernel, id: ObjectId) -> Outcome {
     match kernel.object(id) {
-        Object::Console => Ok(0),
+        Object::Console(_) => Ok(0),
         Object::Pipe(pipe) => Ok(kernel.objects.pipes[pipe].unread_bytes()),
         Object::Internet(socket) => Ok(kernel.net.readable_bytes(*socket)?),
         Object::Unix(socket) => socket.unread_bytes(),

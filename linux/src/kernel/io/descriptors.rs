@@ -1,7 +1,7 @@
 //! The descriptors of a process, and the calls that duplicate and close them.
 
 use super::{Object, ObjectId};
-use crate::kernel::Kernel;
+use crate::kernel::{Kernel, Output};
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::tasks::Pid;
 use libc::*;
@@ -160,15 +160,27 @@ impl Kernel {
         self.process(process).descriptors.end
     }
 
-    /// Gives the first process an empty input and the console.
+    /// Gives the first process its standard streams. Unless it is a client, its input is empty, and its output and error are one.
     pub(in crate::kernel) fn open_standard_descriptors(&mut self, process: Pid) {
         let [input, writer] = self.create_pipe(0);
-        let console = self.create_object(Object::Console, O_WRONLY);
-        for (number, object) in [(0, input), (1, console), (2, console)] {
+        let error = self.create_object(Object::Console(Output::Printed), O_WRONLY);
+        let mut output = error;
+        if self.launch.is_client {
+            output = self.create_object(Object::Console(Output::Answered), O_WRONLY);
+            self.objects.input = Some(input);
+        }
+        for (number, object) in [(0, input), (1, output), (2, error)] {
             self.set_descriptor(process, number, Descriptor { object, closes_on_exec: false });
         }
-        for id in [input, writer, console] {
+        for id in [input, error, if self.launch.is_client { output } else { writer }] {
             self.release_object(id);
+        }
+    }
+
+    /// Adds a line to the standard input of a client. The line is lost if the program has closed its input.
+    pub(crate) fn write_input(&mut self, line: &str) {
+        if let Some(pipe) = self.objects.input {
+            _ = self.write_pipe(pipe, format!("{line}\n").as_bytes());
         }
     }
 

@@ -6,7 +6,7 @@ use super::netlink::Netlink;
 use super::pipes::Pipe;
 use super::timerfd::Timer;
 use super::unix::{UnixName, UnixSocket};
-use crate::kernel::Kernel;
+use crate::kernel::{Kernel, Output};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::files::OpenFile;
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
@@ -32,6 +32,8 @@ pub(in crate::kernel) struct Objects {
     held: BTreeMap<Tid, ObjectId>,
     /// A pipe without a file has the name of its reading end.
     pub(super) pipes: BTreeMap<ObjectId, Pipe>,
+    /// The pipe behind the standard input of a client.
+    pub(super) input: Option<ObjectId>,
     pub(super) unix_names: BTreeMap<UnixName, ObjectId>,
     pub(super) signal_readers: BTreeSet<ObjectId>,
     /// The processes that get `SIGIO` after the present call. A signal can end a process and close objects that the call uses.
@@ -41,8 +43,8 @@ pub(in crate::kernel) struct Objects {
 pub(in crate::kernel) enum Object {
     /// A file, a folder or a device such as `/dev/null`.
     File(OpenFile),
-    /// The standard output and error of the first process. Writes become `Output::Printed`.
-    Console,
+    /// The standard output or error of the first process. The function turns a write into an output of the kernel.
+    Console(fn(Vec<u8>) -> Output),
     /// One end of the pipe with this name.
     Pipe(ObjectId),
     /// A socket of TCP or UDP, with its number in the network.
@@ -119,7 +121,7 @@ impl Kernel {
     pub(in crate::kernel) fn type_and_inode(&self, id: ObjectId) -> (u32, u64) {
         match self.object(id) {
             Object::Pipe(pipe) => (S_IFIFO, SHARED_INODE + pipe.0),
-            Object::Console => (S_IFIFO, SHARED_INODE + id.0),
+            Object::Console(_) => (S_IFIFO, SHARED_INODE + id.0),
             object if object.is_socket() => (S_IFSOCK, SHARED_INODE + id.0),
             _ => (0, SHARED_INODE),
         }
@@ -171,7 +173,7 @@ impl Kernel {
             Object::Signals(_) => {
                 self.objects.signal_readers.remove(&id);
             }
-            Object::Console | Object::Netlink(_) | Object::Counter(_) => {}
+            Object::Console(_) | Object::Netlink(_) | Object::Counter(_) => {}
         }
         Vec::new()
     }

@@ -27,7 +27,7 @@ impl Kernel {
     pub(super) fn readiness(&mut self, thread: Tid, id: ObjectId) -> c_int {
         let events = match self.object(id) {
             Object::File(_) => EPOLLIN | EPOLLOUT,
-            Object::Console => EPOLLOUT,
+            Object::Console(_) => EPOLLOUT,
             Object::Pipe(pipe) => self.objects.pipes[pipe].readiness(id),
             Object::Internet(socket) => self.net.readiness(*socket).unwrap_or(FAILURES),
             Object::Unix(_) => self.readiness_of_unix_socket(id),

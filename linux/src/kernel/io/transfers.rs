@@ -4,7 +4,7 @@ use super::buffers::Buffers;
 use super::readiness::partial_result;
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Handler, Outcome, Stop};
-use crate::kernel::{Kernel, Output};
+use crate::kernel::Kernel;
 use libc::*;
 use syscalls::Sysno;
 
@@ -172,7 +172,7 @@ impl Kernel {
             }
             // The limit on printed bytes is checked between calls.
             let has_printed_much =
-                matches!(self.object(id), Object::Console) && call.moved_bytes >= MAX_FILE_BYTES;
+                matches!(self.object(id), Object::Console(_)) && call.moved_bytes >= MAX_FILE_BYTES;
             if call.moved_bytes >= buffers.length || !self.is_stream(id) || has_printed_much {
                 return Ok(call.moved_bytes);
             }
@@ -207,8 +207,8 @@ impl Kernel {
         envelope: &Envelope,
     ) -> Outcome {
         let result = match *self.object(id) {
-            Object::Console => {
-                self.outputs.push(Output::Printed(bytes.to_vec()));
+            Object::Console(output) => {
+                self.outputs.push(output(bytes.to_vec()));
                 Ok(bytes.len())
             }
             Object::Pipe(pipe) => self.write_pipe(pipe, bytes),
@@ -287,7 +287,7 @@ impl Kernel {
             Object::Counter(_) => self.read_counter(id, room).map(Delivery::of),
             Object::Timer(_) => self.read_expiries(id, room).map(Delivery::of),
             Object::Signals(set) => self.read_signals(call.thread, set, room).map(Delivery::of),
-            Object::File(_) | Object::Console | Object::Epoll(_) => Err(EINVAL.into()),
+            Object::File(_) | Object::Console(_) | Object::Epoll(_) => Err(EINVAL.into()),
         };
         let delivery = match result {
             // After a `shutdown`, a socket for datagrams reports its end only to a call that would wait.
@@ -309,7 +309,7 @@ impl Kernel {
     /// Returns true if the object has no boundaries between messages.
     pub(super) fn is_stream(&self, id: ObjectId) -> bool {
         match self.object(id) {
-            Object::Console | Object::Pipe(_) => true,
+            Object::Console(_) | Object::Pipe(_) => true,
             Object::Internet(socket) => self.net.protocol(*socket) == Some(crate::Protocol::Tcp),
             Object::Unix(socket) => socket.kind == SOCK_STREAM,
             _ => false,

@@ -11,8 +11,10 @@
 mod failure_names;
 mod failure_trace;
 mod neighbour;
+mod program_evidence;
 
 pub use failure_names::FailureNames;
+pub use program_evidence::save_program_evidence;
 pub use failure_trace::{FailureTrace, trace_failure};
 
 use crate::registry::{AnySystem, PreparedScenario};

@@ -114,10 +114,8 @@ impl<'s> Search<'s> {
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
         let best = self.simplify(best, max_cost);
-        // Only real programs have lists of losses, and only systems with them can send `SIGTERM`.
-        let has_programs = self.system.message_classes().contains(&Fault::SIGTERM);
         let loses_power = |fault: &Fault| fault.power_loss.is_some() || fault.torn_write.is_some();
-        if has_programs && best.scenario.faults.iter().any(loses_power) {
+        if self.system.has_real_programs() && best.scenario.faults.iter().any(loses_power) {
             return Some(shrink_losses(self, best));
         }
         Some(best)

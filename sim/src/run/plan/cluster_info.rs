@@ -36,7 +36,7 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) has_old_replies: bool,
     pub(super) service_faults: Vec<&'static str>,
     pub(super) socket_faults: Vec<SocketFault>,
-    /// The nodes that run real programs.
+    /// The nodes that run real programs, without those of clients.
     pub(super) program_nodes: NodeSet,
     pub(super) has_sigterms: bool,
     /// The names of the processes of a node. Empty if a node runs only one.
@@ -88,6 +88,7 @@ impl<'s> ClusterInfo<'s> {
         let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
         let names_clients =
             Target::client(0).as_client(roles).is_some() && !system.has_local_calls();
+        let clients = kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
         Self {
             node_count,
@@ -104,7 +105,7 @@ impl<'s> ClusterInfo<'s> {
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
             socket_faults,
-            program_nodes: system.program_nodes(setup),
+            program_nodes: system.program_nodes(setup).difference(clients),
             has_sigterms: system.service_faults().contains(&Fault::SIGTERM),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),

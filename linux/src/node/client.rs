@@ -1,0 +1,112 @@
+//! A program that performs the requests of a workload. It reads each one from its standard input, and prints the reply.
+
+use super::lines::OpenLine;
+use super::template::host_name;
+use crate::Hosts;
+use interregnum_core::{CallId, NodeId, Span};
+use interregnum_workloads::{Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line};
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+
+/// The kind of the nodes that run the client program.
+pub(super) const CLIENT_KIND: &str = "client";
+/// A client that needs longer for one request is restarted. Many libraries wait without end on a connection that has died.
+pub(super) const MAX_BUSY_TIME: Span = Span::secs(10);
+const INIT_ID: u64 = 1;
+
+#[derive(Default)]
+pub(super) struct Client {
+    work: Work,
+    /// The true time at which that work has begun.
+    since: Span,
+    open_line: OpenLine,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Work {
+    /// The program does not run yet, because it may connect at once, and the servers are not ready.
+    #[default]
+    Unstarted,
+    Init,
+    Idle,
+    Request(CallId),
+}
+
+/// The answer of a client to a new request.
+pub(super) enum Admission {
+    /// The program gets this line.
+    Input(Arc<str>),
+    /// The request is refused, so that none waits in a queue and takes effect long after its timeout.
+    Busy,
+    Stuck,
+}
+
+impl Client {
+    pub(super) fn has_started(&self) -> bool {
+        self.work != Work::Unstarted
+    }
+
+    /// Returns the line `init`.
+    pub(super) fn start(&mut self, hosts: &Hosts, now: Span) -> Arc<str> {
+        self.work = Work::Init;
+        self.since = now;
+        let mut clients = Vec::new();
+        let mut servers = Map::new();
+        for (kind, nodes) in &hosts.kinds {
+            if *kind == CLIENT_KIND {
+                clients.extend(nodes.iter().map(|node| node.to_string()));
+            } else {
+                let names: Value = nodes.iter().map(|node| host_name(hosts, node)).collect();
+                servers.insert((*kind).to_owned(), names);
+            }
+        }
+        let node = hosts.own;
+        let init = json!({ "type": "init", "node_id": node.to_string(), "node_ids": clients, "servers": servers });
+        request_line((SETUP_CLIENT, INIT_ID), node, init)
+    }
+
+    pub(super) fn admit(&mut self, id: CallId, request: Request, node: NodeId, now: Span) -> Admission {
+        if self.work != Work::Idle {
+            return if now - self.since < MAX_BUSY_TIME { Admission::Busy } else { Admission::Stuck };
+        }
+        self.work = Work::Request(id);
+        self.since = now;
+        Admission::Input(request.line(id, node))
+    }
+
+    /// Describes the work that has taken too long.
+    pub(super) fn describe_delay(&self) -> String {
+        let work = if self.work == Work::Init { "`init`" } else { "its request" };
+        let mut words = format!("has not answered {work} within {MAX_BUSY_TIME}");
+        match self.open_line.bytes() {
+            [] => words += "; a client must flush each line of its standard output",
+            bytes => words += &format!("; it has printed {} without a line break", Text::of(bytes).quoted()),
+        }
+        words
+    }
+
+    /// Takes bytes of the standard output, and returns the reply that they complete. An error continues the name of the node.
+    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<(CallId, Reply)>, String> {
+        let mut completed = None;
+        for line in self.open_line.append(bytes) {
+            if line.trim_ascii().is_empty() {
+                continue;
+            }
+            match (parse_line(&line, 0)?, self.work) {
+                (Printed::Setup { message_id: INIT_ID, kind, .. }, Work::Init) if kind == "init_ok" => {}
+                (Printed::Reply(id, reply), Work::Request(open)) if id == open => completed = Some((id, reply)),
+                (_, work) => {
+                    let expected = match work {
+                        Work::Init => format!("`init_ok` for `c{SETUP_CLIENT}` in reply to {INIT_ID}"),
+                        Work::Request(_) => "the `src` of the request in `dest`, and its `msg_id` in `in_reply_to`".to_owned(),
+                        Work::Idle | Work::Unstarted => "only one reply to each request".to_owned(),
+                    };
+                    let found = Text::of(&line).quoted();
+                    return Err(format!("answers no open request; found {found}, expected {expected}"));
+                }
+            }
+            self.work = Work::Idle;
+        }
+        Ok(completed)
+    }
+}

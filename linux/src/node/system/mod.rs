@@ -1,0 +1,88 @@
+//! The system `programs`: the servers and the client of a file, under the workloads that WebAssembly modules have, too.
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `file` | the fields of the file |
+//! | `kinds`, `programs` | their checks, and the programs that they describe |
+//! | `definition` | the settings, faults and properties of the system |
+
+mod definition;
+mod file;
+mod kinds;
+mod programs;
+
+use definition::ProgramsSystem;
+use file::ProgramsFile;
+use interregnum_core::Fingerprint;
+use interregnum_sim::registry::{AnySystem, register};
+use interregnum_sim::scenario::{LocatedMistake, ScenarioReader};
+use kinds::InstalledKind;
+use programs::ProgramReader;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// The servers and the client that a file describes.
+pub struct Programs {
+    kinds: Vec<InstalledKind>,
+    hashes: Vec<(String, Fingerprint)>,
+}
+
+impl Programs {
+    /// Reads the bytes of a file in the folder `here`, and finds its programs. It executes nothing. Through `{here}`, nodes can
+    /// read the `visible_entries` of that folder.
+    ///
+    /// # Errors
+    /// Returns the mistakes with their places in the file.
+    pub fn read(bytes: &[u8], here: &Path, visible_entries: &[PathBuf]) -> Result<Self, Vec<LocatedMistake>> {
+        let mut document = ScenarioReader::parse(bytes).map_err(|mistake| vec![mistake])?;
+        let Some(file) = document.decode_as::<ProgramsFile>() else {
+            return Err(document.mistakes());
+        };
+        let mut reader = ProgramReader { here, visible_entries, mistakes: Vec::new(), hashes: BTreeMap::new() };
+        let kinds = reader.install(&file);
+        for mistake in reader.mistakes {
+            document.add(mistake);
+        }
+        if !document.is_clean() {
+            return Err(document.mistakes());
+        }
+        let mut hashes = Vec::new();
+        for (path, hash) in reader.hashes {
+            hashes.push((path.file_name().unwrap_or_default().to_string_lossy().into_owned(), hash));
+        }
+        // The order must not depend on the folder of the file.
+        hashes.sort();
+        let fields = serde_json::to_string(&file).unwrap_or_default();
+        hashes.push((Self::FIELDS.to_owned(), Fingerprint::of(fields.as_str())));
+        Ok(Self { kinds, hashes })
+    }
+
+    /// The name that stands for the content of the file itself in [`Self::hashes`].
+    pub const FIELDS: &str = "fields";
+
+    /// Returns the names and hashes of the binaries, of the other real files that the file names, and of its own fields.
+    #[must_use]
+    pub fn hashes(&self) -> &[(String, Fingerprint)] {
+        &self.hashes
+    }
+
+    /// Returns the number of servers and clients together.
+    #[must_use]
+    pub fn node_count(&self) -> u32 {
+        self.kinds.iter().map(|installed| installed.kind.nodes.len()).sum()
+    }
+
+    /// Returns the system `programs`.
+    #[must_use]
+    pub fn into_system(self) -> Box<dyn AnySystem> {
+        register(ProgramsSystem::new(self.kinds))
+    }
+
+    /// Returns the JSON schema of the file.
+    #[must_use]
+    pub fn schema() -> serde_json::Value {
+        let mut schema = schemars::schema_for!(ProgramsFile).to_value();
+        schema.sort_all_objects();
+        schema
+    }
+}

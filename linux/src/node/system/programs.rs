@@ -1,0 +1,139 @@
+//! Turns the fields of one program in the file of `--programs` into a [`Program`], and notes what its runs depend on.
+
+use super::file::ProgramFields;
+use crate::Hosts;
+use crate::node::installation::Installation;
+use crate::node::location::search;
+use crate::node::program::{FirstFile, Program, path_in_node};
+use crate::node::template::Template;
+use interregnum_core::{Fingerprint, FingerprintHasher};
+use interregnum_sim::scenario::{Mistake, path_step};
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+const HERE: &str = "{here}";
+/// The path at which nodes see the folder of the file. Its real path would make runs differ between computers.
+const HERE_IN_NODE: &str = "/here";
+
+pub(super) struct ProgramReader<'r> {
+    /// The folder of the file, and those of its entries that nodes may read.
+    pub(super) here: &'r Path,
+    pub(super) visible_entries: &'r [PathBuf],
+    pub(super) mistakes: Vec<Mistake>,
+    /// The hashes of the binaries and of the other real files that the commands name, by their paths.
+    pub(super) hashes: BTreeMap<PathBuf, Fingerprint>,
+}
+
+impl ProgramReader<'_> {
+    pub(super) fn report(&mut self, path: &str, message: impl Into<String>) {
+        self.mistakes.push(Mistake::new(path, message));
+    }
+
+    pub(super) fn program(&mut self, path: &str, fields: ProgramFields<'_>, hosts: &Hosts) -> Program {
+        let name = fields.command.first().map_or("", String::as_str);
+        let mut program = Program::new(name.replace(HERE, HERE_IN_NODE));
+        for (index, argument) in fields.command.iter().enumerate().skip(1) {
+            program.arguments.push(self.template(&format!("{path}.command[{index}]"), argument, hosts));
+        }
+        for (name, value) in fields.env {
+            let path = format!("{path}.env{}", path_step(name));
+            if name.is_empty() || name.contains(['=', '\0']) {
+                self.report(&path, "this is no name of a variable");
+            }
+            program.environment.insert(name.clone(), self.template(&path, value, hosts));
+        }
+        for (name, text) in fields.files {
+            let text = self.template(&format!("{path}.files{}", path_step(name)), text, hosts);
+            program.files.insert(path_in_node(Path::new(name)), FirstFile::Text(text));
+        }
+        for (seen, real) in fields.mounts {
+            let real = self.real_path(real);
+            match real.metadata() {
+                Ok(_) => program = program.mount(&real, seen),
+                Err(error) => {
+                    let message = format!("`{}` cannot be mounted: {error}", real.display());
+                    self.report(&format!("{path}.mounts{}", path_step(seen)), message);
+                }
+            }
+            self.add_hash(&real);
+        }
+        let mut texts = fields.command.iter().chain(fields.env.values()).chain(fields.files.values());
+        if texts.any(|text| text.contains(HERE)) {
+            for entry in self.visible_entries {
+                let seen = Path::new(HERE_IN_NODE).join(entry.file_name().unwrap_or_default());
+                program.mounts.insert(path_in_node(&seen), entry.clone());
+            }
+        }
+        if !(1..=64).contains(&fields.processors) {
+            self.report(&format!("{path}.processors"), format!("found `{}`, expected 1 to 64", fields.processors));
+        }
+        program.processors = fields.processors;
+        program
+    }
+
+    /// Finds the binary of a program.
+    pub(super) fn installation(&mut self, path: &str, mut program: Program) -> Option<Installation> {
+        let name = program.name.clone();
+        if name.as_os_str().is_empty() {
+            self.report(&format!("{path}.command"), "the command has no program");
+            return None;
+        }
+        let is_first_file = program.files.contains_key(&path_in_node(&name));
+        if let Ok(rest) = name.strip_prefix(HERE_IN_NODE) {
+            self.add_hash(&self.here.join(rest));
+        } else if !is_first_file && name.components().count() > 1 {
+            program.name = self.here.join(&name);
+            self.add_hash(&program.name);
+        } else if !is_first_file && let Some(real) = search(&name) {
+            self.add_hash(&real);
+        }
+        let installed = Installation::of(program).and_then(Installation::with_valid_layout);
+        installed.map_err(|reason| self.report(&format!("{path}.command[0]"), reason)).ok()
+    }
+
+    fn real_path(&self, text: &str) -> PathBuf {
+        self.here.join(text.strip_prefix(HERE).map_or(text, |rest| rest.trim_start_matches('/')))
+    }
+
+    fn template(&mut self, path: &str, text: &str, hosts: &Hosts) -> Template {
+        if text.contains('\0') {
+            self.report(path, "this text has a zero byte");
+        }
+        for (start, _) in text.match_indices(HERE) {
+            let is_end = |it: char| it.is_whitespace() || "\"':;,".contains(it);
+            let whole = self.real_path(&text[start..]);
+            let word = text[start..].split(is_end).next().unwrap_or_default();
+            let named = if whole.exists() { whole } else { self.real_path(word) };
+            // A path that goes on with a placeholder or a pattern names no single file.
+            if !named.exists() && !word[HERE.len()..].contains(['{', '$', '*']) {
+                self.report(path, format!("`{}` does not exist", named.display()));
+            }
+            self.add_hash(&named);
+        }
+        let parsed = Template::parse(&text.replace(HERE, HERE_IN_NODE));
+        let checked = parsed.and_then(|template| template.fill(hosts, hosts.own).map(|_| template));
+        checked.map_err(|reason| self.report(path, reason)).unwrap_or_default()
+    }
+
+    /// Does nothing for a folder, or for a file that cannot be read.
+    fn add_hash(&mut self, path: &Path) {
+        if path.is_file()
+            && !self.hashes.contains_key(path)
+            && let Ok(hash) = hash_of(path)
+        {
+            self.hashes.insert(path.to_owned(), hash);
+        }
+    }
+}
+
+fn hash_of(path: &Path) -> io::Result<Fingerprint> {
+    let mut file = std::fs::File::open(path)?;
+    let mut hasher = FingerprintHasher::new();
+    let mut part = Vec::new();
+    while file.by_ref().take(1 << 20).read_to_end(&mut part)? > 0 {
+        hasher.add_bytes(&part);
+        part.clear();
+    }
+    Ok(hasher.fingerprint())
+}
