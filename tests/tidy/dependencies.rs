@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 15] = [
+const LAYERS: [(&str, &[&str]); 16] = [
     (
         "interregnum",
         &[
@@ -22,7 +22,11 @@ const LAYERS: [(&str, &[&str]); 15] = [
         ],
     ),
     (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
-    ("interregnum-wasi", &["interregnum-files", "interregnum-sim", "interregnum-core"]),
+    (
+        "interregnum-wasi",
+        &["interregnum-workloads", "interregnum-files", "interregnum-sim", "interregnum-core"],
+    ),
+    ("interregnum-workloads", &["interregnum-sim", "interregnum-core"]),
     (
         "interregnum-tokio",
         &[

@@ -7,18 +7,15 @@
 //! | `module` | reads and checks a module, and runs an instance until it waits |
 //! | `os` | the calls of WASI preview 1: clocks, standard streams, limits, and files on the simulated disk |
 //! | `node` | the machine: turns inputs into lines, and lines into effects |
-//! | `protocol` | the lines, requests and replies |
-//! | `clients`, `checks` | the workloads and their properties |
+//! | `checks` | the properties of modules; those of the lines and workloads are in `interregnum-workloads` |
 //! | `system` | settings and faults |
 
 #![cfg(feature = "engine")]
 
 mod checks;
-mod clients;
 mod module;
 mod node;
 mod os;
-mod protocol;
 mod system;
 
 pub use module::Module;

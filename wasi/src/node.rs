@@ -4,12 +4,12 @@ use crate::module::{Module, Process};
 use crate::os::{
     Cause, Command, DiskChange, Files, Interrupt, NAMES, Os, Output, Record, Stop, Synced,
 };
-use crate::protocol::{
-    Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
-};
 use interregnum_core::{
     Context, DiskImage, DiskOutcome, DiskSlot, Input, Machine, Never, NodeId, ProcessId,
     SlotContent, Span, StableHash, Volume, Window,
+};
+use interregnum_workloads::{
+    Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
 use serde_json::{Value, json};
 use std::collections::VecDeque;

@@ -1,12 +1,12 @@
 //! The system `wasi`: its settings, and the faults that a module is to survive.
 
-use crate::checks::{self, LIMITS, PROPERTIES, SERVED, STEPS};
-use crate::clients::{Clients, Kind, Load, grid};
+use crate::checks::{Conduct, LIMITS, RUNS, STEPS};
 use crate::module::Module;
 use crate::node::{Config, Node};
 use crate::os::{Command, Record, Synced};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
+use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks, grid};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -75,7 +75,7 @@ impl System for WasiSystem {
     const SEAMS: &'static [&'static str] = &[DIRECTORY_SYNC];
 
     fn properties(&self) -> Vec<Property> {
-        PROPERTIES.into()
+        [RUNS, LIMITS].into_iter().chain(PROPERTIES).collect()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Node>, Vec<Mistake>> {
@@ -96,38 +96,26 @@ impl System for WasiSystem {
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
-        // A reduction drops every field that has a default, and would send the module requests that it does not know.
-        if !setup.scenario.workload.contains_key("name") {
-            let text = "expected a `name`: echo, unique-ids, broadcast or lin-kv";
-            return Err(vec![Mistake::new("workload", text)]);
-        }
-        let Load { clients, keys, timeout, pause, .. } = *setup.load;
-        let zeros = [
-            ("clients", clients == 0),
-            ("keys", keys == 0),
-            ("timeout", timeout.0 == Span::ZERO),
-            ("pause", pause.0 == Span::ZERO),
-        ];
-        match zeros.into_iter().find(|(_, is_zero)| *is_zero) {
-            Some((field, _)) => {
-                Err(vec![Mistake::new(format!("workload.{field}"), "found zero, expected more")])
-            }
-            None => Ok(Box::new(Clients::new(setup.load.clone(), setup.scenario.cluster.nodes))),
-        }
+        setup.load.check(setup.scenario)?;
+        let callers = Callers::AnyOf(setup.scenario.cluster.nodes);
+        Ok(Box::new(Clients::new(setup.load.clone(), callers)))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Node>>> {
-        checks::checks(setup.load.name, setup.settings.recovery.0)
+        let callers = Callers::AnyOf(setup.scenario.cluster.nodes);
+        let mut all = vec![Conduct::default().into_check()];
+        all.extend(checks(setup.load, callers, setup.settings.recovery.0));
+        all
     }
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         Tolerance::of(if setup.settings.durable { &FAULTS } else { &FAULTS[..2] })
     }
 
-    /// A broadcast may need every link of its topology.
+    /// A broadcast may need every link of its topology, and any node may be the only one with an element of a set.
     fn core(&self, setup: &Setup<'_, Self>, _: View<'_, Node>) -> SufficientSets {
         let majority = SufficientSets::majority(setup.scenario.cluster.nodes);
-        let at_least = if setup.load.name == Kind::Broadcast {
+        let at_least = if matches!(setup.load.name, Kind::Broadcast | Kind::Set) {
             majority.among.len()
         } else {
             majority.at_least
@@ -136,7 +124,7 @@ impl System for WasiSystem {
     }
 
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
-        setup.settings.recovery.0
+        setup.load.calm_bound(setup.settings.recovery.0)
     }
 
     fn service(&self) -> Option<&'static Property> {

@@ -1,8 +1,7 @@
 //! The check of the workload `unique-ids`.
 
 use super::OpenRequests;
-use crate::node::Node;
-use crate::protocol::Reply;
+use crate::protocol::{Reply, Request};
 use interregnum_sim::check::EventName;
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
@@ -17,11 +16,11 @@ pub(super) struct UniqueIds {
     ids: BTreeMap<Fingerprint, (NodeId, EventName)>,
 }
 
-impl CheckRule<Node> for UniqueIds {
+impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for UniqueIds {
     const PROPERTIES: &[Property] = &[UNIQUE];
     const EVENTS: EventKinds = OpenRequests::EVENTS;
 
-    fn observe(&mut self, event: &Event<'_, Node>, view: View<'_, Node>, judge: &mut Judge) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let Some(exchange) = self.requests.follow(event, view.now()) else { return };
         let Reply::GenerateOk(id) = exchange.reply else { return };
         judge.exercised_if(&UNIQUE, !self.ids.is_empty());

@@ -3,18 +3,20 @@
 use interregnum_core::{CallId, NodeId, StableHash};
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::fmt;
 use std::sync::Arc;
 
 /// The number of the client that sends `init` and `topology`. The clients of workloads have lower ones.
-pub(crate) const SETUP_CLIENT: u64 = 1_000;
+pub const SETUP_CLIENT: u64 = 1_000;
 /// The most characters of a line that an error quotes.
 const MAX_QUOTED_CHARS: usize = 120;
 
 /// A request of a client. Values are unique in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
-pub(crate) enum Request {
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the variants and fields are those of the protocol")]
+pub enum Request {
     Echo(u64),
     Generate,
     Broadcast(u64),
@@ -22,16 +24,22 @@ pub(crate) enum Request {
     Read { key: u64 },
     Write { key: u64, value: u64 },
     Cas { key: u64, from: u64, to: u64 },
+    Add(u64),
+    ReadElements,
+    Acquire { lease_ms: u64 },
+    Release,
 }
 
-/// A reply to a client.
+/// A reply to a client. Fingerprints depend on the order of the variants.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
-pub(crate) enum Reply {
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the variants and fields are those of the protocol")]
+pub enum Reply {
     EchoOk(Text),
     GenerateOk(Text),
     BroadcastOk,
     Messages(Vec<u64>),
-    /// `None` if the value is `null`, which some nodes return for a missing key.
+    /// `None` if the value is `null`, which some nodes return for a missing key or an empty set.
     ReadOk(Option<u64>),
     WriteOk,
     CasOk,
@@ -41,24 +49,36 @@ pub(crate) enum Reply {
     },
     /// The body of any other reply.
     Other(Text),
+    AddOk,
+    Elements(Vec<u64>),
+    AcquireOk {
+        token: Option<u64>,
+    },
+    ReleaseOk,
 }
 
-/// Text of a module. `Debug` prints it as it is, but on one line.
+/// Text that a node has printed. `Debug` prints it as it is, but on one line.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, StableHash)]
-pub(crate) struct Text(pub(crate) Arc<str>);
+pub struct Text(pub Arc<str>);
 
 /// A whole line for another node, which gets it unchanged.
 #[derive(Clone, StableHash)]
-pub(crate) struct Message(pub(crate) Arc<str>);
+pub struct Message(pub Arc<str>);
 
-/// The meaning of a line that a module has printed.
-pub(crate) enum Printed {
+/// The meaning of a line that a node has printed.
+#[derive(Debug)]
+pub enum Printed {
+    /// A message to this node.
     Message(NodeId, Message),
+    /// A reply to a request of the workload.
     Reply(CallId, Reply),
     /// A reply to `init` or `topology`.
     Setup {
+        /// The number in `in_reply_to`.
         message_id: u64,
+        /// The text in `type`.
         kind: String,
+        /// The whole body, as JSON.
         body: Text,
     },
 }
@@ -84,12 +104,15 @@ struct ReplyBody<'l> {
 }
 
 impl Text {
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+    /// Returns the text without white space at its end. Invalid UTF-8 is replaced.
+    #[must_use]
+    pub fn of(bytes: &[u8]) -> Self {
         Self(String::from_utf8_lossy(bytes).trim_end().into())
     }
 
     /// Returns the beginning, for a sentence.
-    pub(crate) fn quoted(&self) -> String {
+    #[must_use]
+    pub fn quoted(&self) -> String {
         let beginning: String = self.0.chars().take(MAX_QUOTED_CHARS).collect();
         let rest = if beginning.len() < self.0.len() { "…" } else { "" };
         format!("`{:?}{rest}`", Self(beginning.into()))
@@ -124,53 +147,79 @@ impl Request {
         format!("echo {number}").into()
     }
 
-    pub(crate) const fn name(self) -> &'static str {
+    /// Returns the text in `type`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Echo(_) => "echo",
             Self::Generate => "generate",
             Self::Broadcast(_) => "broadcast",
-            Self::ReadMessages | Self::Read { .. } => "read",
+            Self::ReadMessages | Self::ReadElements | Self::Read { .. } => "read",
             Self::Write { .. } => "write",
             Self::Cas { .. } => "cas",
+            Self::Add(_) => "add",
+            Self::Acquire { .. } => "acquire",
+            Self::Release => "release",
         }
     }
 
     /// Returns the line for a node. The upper half of a call's id is its client.
-    pub(crate) fn line(self, id: CallId, to: NodeId) -> Arc<str> {
+    #[must_use]
+    pub fn line(self, id: CallId, to: NodeId) -> Arc<str> {
         let mut body = match self {
             Self::Echo(number) => json!({ "echo": Self::echo_text(number) }),
-            Self::Generate | Self::ReadMessages => json!({}),
+            Self::Generate | Self::ReadMessages | Self::ReadElements | Self::Release => json!({}),
             Self::Broadcast(message) => json!({ "message": message }),
             Self::Read { key } => json!({ "key": key }),
             Self::Write { key, value } => json!({ "key": key, "value": value }),
             Self::Cas { key, from, to } => json!({ "key": key, "from": from, "to": to }),
+            Self::Add(element) => json!({ "element": element }),
+            Self::Acquire { lease_ms } => json!({ "lease_ms": lease_ms }),
         };
         body["type"] = self.name().into();
         request_line((id.0 >> 32, id.0 & u64::from(u32::MAX)), to, body)
     }
 }
 
-pub(crate) fn request_line(
-    (client, message_id): (u64, u64),
-    to: NodeId,
-    mut body: Value,
-) -> Arc<str> {
+/// Returns the line of a request with this body, without a line break.
+#[must_use]
+pub fn request_line((client, message_id): (u64, u64), to: NodeId, mut body: Value) -> Arc<str> {
     body["msg_id"] = message_id.into();
     // The order of fields must not depend on the features of `serde_json`.
     body.sort_all_objects();
     format!(r#"{{"src":"c{client}","dest":"{to}","body":{body}}}"#).into()
 }
 
-/// Reads a line of standard output. An error continues a sentence about the node.
-pub(crate) fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String> {
+/// Returns the request `topology` for a square grid.
+#[must_use]
+pub fn grid(node_count: u8) -> Value {
+    let side = node_count.saturating_sub(1).isqrt() + 1;
+    let distance = |one: u8, other: u8| {
+        (one / side).abs_diff(other / side) + (one % side).abs_diff(other % side)
+    };
+    let neighbours = |node: NodeId| {
+        let near = NodeId::first(node_count).filter(|other| distance(node.0, other.0) == 1);
+        (node.to_string(), near.map(|other| other.to_string()).collect())
+    };
+    let topology: Map<_, _> = NodeId::first(node_count).map(neighbours).collect();
+    json!({ "type": "topology", "topology": topology })
+}
+
+/// Reads a line of standard output. With a `node_count` of 0, only replies are valid.
+///
+/// # Errors
+///
+/// The mistake in the line. The text continues a sentence about the node.
+pub fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String> {
     let mistake = |what: &str, reason: &dyn fmt::Display| {
         format!("{what}; in {}: {reason}", Text::of(bytes).quoted())
     };
+    let expected = if node_count == 0 { "reply" } else { "message" };
     let no_message = |reason: &dyn fmt::Display| {
-        mistake(
-            "prints something other than one message on one line, but logs belong on standard error",
-            reason,
-        )
+        let what = format!(
+            "prints something other than one {expected} on one line, but logs belong on standard error"
+        );
+        mistake(&what, reason)
     };
     let text = str::from_utf8(bytes).map_err(|error| no_message(&error))?;
     let Envelope { dest, body, .. } =
@@ -185,12 +234,14 @@ pub(crate) fn parse_line(bytes: &[u8], node_count: u8) -> Result<Printed, String
         .strip_prefix('c')
         .and_then(|number| number.parse().ok())
         .filter(|client| *client <= SETUP_CLIENT);
-    let client: u64 = client.ok_or_else(|| {
-        mistake(
-            "sends to an unknown receiver",
-            &"expected a node or a client, because there are no services such as `lin-kv`",
-        )
-    })?;
+    let Some(client): Option<u64> = client else {
+        let reason = if node_count == 0 {
+            "expected the `src` of the request in `dest`"
+        } else {
+            "expected a node or a client, because there are no services such as `lin-kv`"
+        };
+        return Err(mistake("sends to an unknown receiver", &reason));
+    };
     let head: ReplyBody<'_> = serde_json::from_str(body.get()).map_err(|_| {
         mistake(
             "sends a client something that is no reply",
@@ -216,12 +267,18 @@ fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
         "broadcast_ok" => Reply::BroadcastOk,
         "write_ok" => Reply::WriteOk,
         "cas_ok" => Reply::CasOk,
+        "add_ok" => Reply::AddOk,
+        "acquire_ok" => Reply::AcquireOk { token: Option::deserialize(&fields()?["token"]).ok()? },
+        "release_ok" => Reply::ReleaseOk,
         "read_ok" => match fields()?.get("messages") {
             // Go prints an empty list as `null`.
             Some(messages) => {
                 Reply::Messages(Option::deserialize(messages).ok()?.unwrap_or_default())
             }
-            None => Reply::ReadOk(Option::deserialize(fields()?.get("value")?).ok()?),
+            None => match fields()?.get("value")? {
+                list @ Value::Array(_) => Reply::Elements(Vec::deserialize(list).ok()?),
+                value => Reply::ReadOk(Option::deserialize(value).ok()?),
+            },
         },
         "error" => {
             let fields = fields()?;
@@ -234,10 +291,31 @@ fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
 }
 
 impl Reply {
+    /// The code for a request that is impossible at present. For `acquire`, it says that the lock is taken.
+    const UNAVAILABLE: u64 = 11;
     pub(crate) const MISSING_KEY: u64 = 20;
     pub(crate) const OTHER_VALUE: u64 = 22;
     /// The other codes that promise that a request has no effect.
-    pub(crate) const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
+    const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
+
+    /// Returns the error 11, which promises that the request has no effect.
+    #[must_use]
+    pub fn refusal(text: &str) -> Self {
+        Self::Error { code: Self::UNAVAILABLE, text: Text(text.into()) }
+    }
+
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self, Self::Error { code, .. } if Self::REFUSALS.contains(code))
+    }
+
+    /// Returns the list in a reply to [`Request::ReadElements`]. Go prints an empty list as `null`.
+    pub(crate) fn elements(&self) -> Option<&[u64]> {
+        match self {
+            Self::Elements(elements) => Some(elements),
+            Self::ReadOk(None) => Some(&[]),
+            _ => None,
+        }
+    }
 
     /// Returns true if the client has its result.
     pub(crate) const fn is_result_of(&self, request: Request) -> bool {
@@ -246,12 +324,13 @@ impl Reply {
             (Self::Error { code, .. }, Request::Cas { .. }) => {
                 matches!(*code, Self::MISSING_KEY | Self::OTHER_VALUE)
             }
+            (Self::Error { code, .. }, Request::Acquire { .. }) => *code == Self::UNAVAILABLE,
             (reply, _) => !matches!(reply, Self::Error { .. }),
         }
     }
 
     /// Returns the form that a reply to this request must have, unless it has that form or is an error.
-    pub(crate) const fn lacks(&self, request: Request) -> Option<&'static str> {
+    pub(crate) fn lacks(&self, request: Request) -> Option<&'static str> {
         let (fits, form) = match request {
             Request::Echo(_) => (matches!(self, Self::EchoOk(_)), "`echo_ok` with `echo`"),
             Request::Generate => (matches!(self, Self::GenerateOk(_)), "`generate_ok` with `id`"),
@@ -264,6 +343,15 @@ impl Reply {
             }
             Request::Write { .. } => (matches!(self, Self::WriteOk), "`write_ok`"),
             Request::Cas { .. } => (matches!(self, Self::CasOk), "`cas_ok`"),
+            Request::Add(_) => (matches!(self, Self::AddOk), "`add_ok`"),
+            Request::ReadElements => {
+                (self.elements().is_some(), "`read_ok` with a list of numbers in `value`")
+            }
+            Request::Acquire { .. } => (
+                matches!(self, Self::AcquireOk { .. }),
+                "`acquire_ok` with a number or nothing in `token`",
+            ),
+            Request::Release => (matches!(self, Self::ReleaseOk), "`release_ok`"),
         };
         if fits || matches!(self, Self::Error { .. }) { None } else { Some(form) }
     }
@@ -281,8 +369,8 @@ mod tests {
         #[test]
         fn a_line_reaches_only_the_receiver_that_it_names(
             dest in "[nc][0-9]{1,4}|\\PC{0,3}",
-            kind in "(echo|generate|read|cas)_ok|error|\\PC{0,3}",
-            fields in r#"(,"(value|messages|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#,
+            kind in "(echo|generate|read|cas|acquire)_ok|error|\\PC{0,3}",
+            fields in r#"(,"(value|messages|token|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#,
         ) {
             let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
             match parse_line(line.as_bytes(), 3) {

@@ -1,15 +1,16 @@
 //! The check that a cluster does all of its work again after the faults.
 
 use super::OpenRequests;
-use crate::clients::Kind;
-use crate::node::Node;
+use crate::load::{Callers, Kind};
+use crate::protocol::{Reply, Request};
 use interregnum_sim::prelude::*;
 
-pub(crate) const SERVED: Property = Property::liveness(
+/// The property that clients get results.
+pub const SERVED: Property = Property::liveness(
     "W9",
     "clients are answered again after faults",
-    "within `settings.recovery` after the faults, each healed node gives a result; for `lin-kv`, each kind of request gets one \
-     from any node",
+    "within `settings.recovery` after the faults, each healed node gives a result; for `lin-kv`, `set` and client programs, each \
+     kind of request gets one from any node; for `lock`, any client acquires it, and has one lease more for that",
 );
 
 /// The number of results after the faults at which a run may end. They show what the last fault has destroyed.
@@ -17,6 +18,7 @@ const FINAL_RESULTS: u32 = 20;
 
 pub(super) struct Service {
     kind: Kind,
+    callers: Callers,
     bound: Span,
     requests: OpenRequests,
     calm_since: Option<TrueTime>,
@@ -26,9 +28,10 @@ pub(super) struct Service {
 }
 
 impl Service {
-    pub(super) fn new(kind: Kind, bound: Span) -> Self {
+    pub(super) fn new(kind: Kind, callers: Callers, bound: Span) -> Self {
         Self {
             kind,
+            callers,
             bound,
             requests: OpenRequests::default(),
             calm_since: None,
@@ -38,15 +41,18 @@ impl Service {
     }
 }
 
-impl CheckRule<Node> for Service {
+impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
     const PROPERTIES: &[Property] = &[SERVED];
     const EVENTS: EventKinds = OpenRequests::EVENTS.union(EventKinds::of(&[EventKind::Calm]));
 
-    fn observe(&mut self, event: &Event<'_, Node>, view: View<'_, Node>, judge: &mut Judge) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         if let Event::Calm { core } = *event
             && !core.is_empty()
         {
-            let from_each = |name| core.iter().map(|node| (name, Some(node))).collect();
+            let from_each = |name| match self.callers {
+                Callers::AnyOf(_) => core.iter().map(|node| (name, Some(node))).collect(),
+                Callers::Local(_) => vec![(name, None)],
+            };
             self.calm_since = Some(view.now());
             self.awaited = match self.kind {
                 Kind::Echo => from_each("echo"),
@@ -54,6 +60,8 @@ impl CheckRule<Node> for Service {
                 Kind::Broadcast => from_each("broadcast"),
                 // Followers may refuse all requests.
                 Kind::LinKv => vec![("read", None), ("write", None), ("cas", None)],
+                Kind::Set => vec![("read", None), ("add", None)],
+                Kind::Lock => vec![("acquire", None)],
             };
         }
         let Some((exchange, since)) = self.requests.follow(event, view.now()).zip(self.calm_since)
@@ -63,6 +71,9 @@ impl CheckRule<Node> for Service {
         if exchange.asked_at >= since && exchange.reply.is_result_of(exchange.request) {
             let was_waiting = !self.awaited.is_empty();
             self.result_count += 1;
+            if self.kind == Kind::Lock && exchange.reply.is_refusal() {
+                return;
+            }
             self.awaited.retain(|(name, node)| {
                 *name != exchange.request.name() || node.is_some_and(|node| node != exchange.node)
             });
@@ -80,19 +91,18 @@ impl CheckRule<Node> for Service {
         self.awaited.is_empty() && self.result_count >= FINAL_RESULTS
     }
 
-    fn finish(&mut self, view: View<'_, Node>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         let Some(since) = self.calm_since else { return };
         judge.exercised(&SERVED);
         if let Some((name, node)) = self.awaited.first() {
-            let subject =
-                node.map_or("no node gives a".to_owned(), |node| format!("{node} gives no"));
-            let mut failure = Failure::new(
-                &SERVED,
-                format!(
-                    "{subject} result for `{name}` in the {} after the faults",
-                    view.now().since(since)
-                ),
-            );
+            let lack = match node {
+                Some(node) => format!("{node} gives no result for `{name}`"),
+                None if self.kind == Kind::Lock => "no client acquires the lock".to_owned(),
+                None => format!("no node gives a result for `{name}`"),
+            };
+            let waited = view.now().since(since);
+            let mut failure =
+                Failure::new(&SERVED, format!("{lack} in the {waited} after the faults"));
             failure.nodes = node.iter().copied().collect();
             judge.fail(failure);
         }

@@ -1,7 +1,7 @@
 //! The checks of the workload `broadcast`.
 
 use super::OpenRequests;
-use crate::node::Node;
+use crate::load::Callers;
 use crate::protocol::{Reply, Request};
 use interregnum_sim::check::EventName;
 use interregnum_sim::prelude::*;
@@ -19,6 +19,7 @@ pub(super) const SPREAD: Property = Property::liveness(
 );
 
 pub(super) struct Broadcasts {
+    callers: Callers,
     bound: Span,
     requests: OpenRequests,
     sent: BTreeSet<u64>,
@@ -32,9 +33,18 @@ pub(super) struct Broadcasts {
 }
 
 impl Broadcasts {
-    pub(super) fn new(bound: Span) -> Self {
+    pub(super) fn new(callers: Callers, bound: Span) -> Self {
         let (requests, sent, acknowledged, final_reads) = Default::default();
-        Self { bound, requests, sent, acknowledged, calm: None, final_reads, is_spread: false }
+        Self {
+            callers,
+            bound,
+            requests,
+            sent,
+            acknowledged,
+            calm: None,
+            final_reads,
+            is_spread: false,
+        }
     }
 
     /// Returns a node that lacks a message, with the oldest such message. Without one, it has answered no read.
@@ -50,16 +60,18 @@ impl Broadcasts {
     }
 }
 
-impl CheckRule<Node> for Broadcasts {
+impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Broadcasts {
     const PROPERTIES: &[Property] = &[GENUINE, SPREAD];
     const EVENTS: EventKinds = OpenRequests::EVENTS.union(EventKinds::of(&[EventKind::Calm]));
 
-    fn observe(&mut self, event: &Event<'_, Node>, view: View<'_, Node>, judge: &mut Judge) {
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         match *event {
             Event::Asked { call: &Request::Broadcast(message), .. } => {
                 _ = self.sent.insert(message)
             }
-            Event::Calm { core } => self.calm = Some((view.now(), core)),
+            Event::Calm { core } => {
+                self.calm = Some((view.now(), core.intersection(self.callers.nodes())));
+            }
             _ => {}
         }
         let Some(exchange) = self.requests.follow(event, view.now()) else { return };
@@ -98,7 +110,7 @@ impl CheckRule<Node> for Broadcasts {
         self.is_spread
     }
 
-    fn finish(&mut self, view: View<'_, Node>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         let Some((since, nodes)) =
             self.calm.filter(|(_, nodes)| !nodes.is_empty() && !self.acknowledged.is_empty())
         else {

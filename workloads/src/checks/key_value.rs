@@ -1,6 +1,5 @@
 //! The object of the workload `lin-kv`, for the check of linearizability.
 
-use crate::node::Node;
 use crate::protocol::{Reply, Request};
 use interregnum_sim::prelude::*;
 
@@ -10,7 +9,7 @@ pub(super) const LINEARIZABLE: Property = Property::invariant(
     "one order of all operations on a key explains their results, including the errors 20 and 22",
 );
 
-pub(super) fn check() -> Box<dyn Check<Node>> {
+pub(super) fn check<M: Machine<Call = Request, Reply = Reply>>() -> Box<dyn Check<M>> {
     Box::new(Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default()))
 }
 
@@ -76,7 +75,7 @@ impl Sequential for Store {
     }
 }
 
-impl OperationDecoder<Node> for Store {
+impl<M: Machine<Call = Request, Reply = Reply>> OperationDecoder<M> for Store {
     fn asked(request: &Request) -> Option<RequestedOperation<Request>> {
         Some(RequestedOperation { op: *request, request: None, repeats: false })
     }
@@ -87,7 +86,7 @@ impl OperationDecoder<Node> for Store {
             Reply::WriteOk | Reply::CasOk => CallOutcome::Gave(Found::Done),
             Reply::Error { code: Reply::MISSING_KEY, .. } => CallOutcome::Gave(Found::NoKey),
             Reply::Error { code: Reply::OTHER_VALUE, .. } => CallOutcome::Gave(Found::OtherValue),
-            Reply::Error { code, .. } if Reply::REFUSALS.contains(&code) => CallOutcome::Nothing,
+            _ if reply.is_refusal() => CallOutcome::Nothing,
             _ => CallOutcome::Unknown,
         })
     }

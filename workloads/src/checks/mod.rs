@@ -1,0 +1,154 @@
+//! The properties of the workloads, and the checks that all of them have.
+
+mod broadcast;
+mod key_value;
+mod lock;
+mod service;
+mod set;
+mod unique_ids;
+
+use crate::load::{Callers, Kind, Load};
+use crate::protocol::{Reply, Request, Text};
+use interregnum_sim::check::EventName;
+use interregnum_sim::prelude::*;
+use std::collections::BTreeMap;
+
+pub use service::SERVED;
+
+/// The property of printed lines. [`checks`] judges only the form of replies, so the system must report other wrong lines.
+pub const PROTOCOL: Property = Property::invariant(
+    "W3",
+    "a node speaks the protocol",
+    "each line of standard output is a reply of the form that its request needs, or a module's message to a node",
+);
+const ECHOED: Property = Property::invariant(
+    "W4",
+    "an echo repeats its request",
+    "each `echo_ok` has the text of its request",
+);
+
+/// The properties of all workloads.
+pub const PROPERTIES: [Property; 11] = [
+    PROTOCOL,
+    ECHOED,
+    unique_ids::UNIQUE,
+    broadcast::GENUINE,
+    broadcast::SPREAD,
+    key_value::LINEARIZABLE,
+    SERVED,
+    set::GENUINE,
+    set::KEPT,
+    lock::EXCLUSIVE,
+    lock::FENCED,
+];
+
+/// Returns the checks of a workload. The calm phase must last [`Load::calm_bound`].
+#[must_use]
+pub fn checks<M: Machine<Call = Request, Reply = Reply>>(
+    load: &Load,
+    callers: Callers,
+    recovery: Span,
+) -> Vec<Box<dyn Check<M>>> {
+    let forms = Forms::default().into_check();
+    let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
+    let own = match load.name {
+        Kind::Echo => Echoes::default().into_check(),
+        Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),
+        Kind::Broadcast => broadcast::Broadcasts::new(callers, recovery).into_check(),
+        Kind::LinKv => key_value::check(),
+        // The first failure counts, and a loss is worse than a lack of service.
+        Kind::Set => return vec![forms, set::Elements::default().into_check(), service],
+        Kind::Lock => return vec![forms, lock::Holders::new(callers).into_check(), service],
+    };
+    vec![forms, service, own]
+}
+
+/// The requests without a reply. One that comes after the client's timeout is judged, too.
+#[derive(Default)]
+struct OpenRequests(BTreeMap<CallId, (Request, NodeId, TrueTime)>);
+
+/// The first reply to a request.
+struct Exchange<'e> {
+    request: Request,
+    reply: &'e Reply,
+    /// The node that was asked, and the time of that.
+    node: NodeId,
+    asked_at: TrueTime,
+    /// The arrival of the reply.
+    event: EventName,
+}
+
+impl OpenRequests {
+    const EVENTS: EventKinds = EventKinds::of(&[EventKind::Asked, EventKind::Answered]);
+
+    fn follow<'e, M: Machine<Call = Request, Reply = Reply>>(
+        &mut self,
+        event: &Event<'e, M>,
+        now: TrueTime,
+    ) -> Option<Exchange<'e>> {
+        match *event {
+            Event::Asked { id, to, call, .. } => self.0.insert(id, (*call, to.node, now)).and(None),
+            Event::Answered { id, reply, .. } => {
+                let (request, node, asked_at) = self.0.remove(&id)?;
+                Some(Exchange { request, reply, node, asked_at, event: EventName::of(event, now) })
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Exchange<'_> {
+    /// Returns a failure with this reply as its evidence.
+    fn failure(&self, property: &'static Property, description: String) -> Failure {
+        let mut failure = Failure::new(property, format!("{} {description}", self.node));
+        failure.nodes.insert(self.node);
+        failure.because_of(self.event, "the wrong reply")
+    }
+}
+
+/// Judges the form of each reply.
+#[derive(Default)]
+struct Forms(OpenRequests);
+
+impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Forms {
+    const PROPERTIES: &[Property] = &[PROTOCOL];
+    const EVENTS: EventKinds = OpenRequests::EVENTS;
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
+        let Some(exchange) = self.0.follow(event, view.now()) else { return };
+        judge.exercised(&PROTOCOL);
+        if let Some(form) = exchange.reply.lacks(exchange.request) {
+            let found = match exchange.reply {
+                Reply::Other(body) => body.quoted(),
+                reply => Text(format!("{reply:?}").into()).quoted(),
+            };
+            judge.fail(
+                exchange.failure(&PROTOCOL, format!("does not reply with {form}; found {found}")),
+            );
+        }
+    }
+}
+
+#[derive(Default)]
+struct Echoes(OpenRequests);
+
+impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Echoes {
+    const PROPERTIES: &[Property] = &[ECHOED];
+    const EVENTS: EventKinds = OpenRequests::EVENTS;
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
+        let Some(exchange) = self.0.follow(event, view.now()) else { return };
+        let (Request::Echo(number), Reply::EchoOk(text)) = (exchange.request, exchange.reply)
+        else {
+            return;
+        };
+        judge.exercised(&ECHOED);
+        let sent = Request::echo_text(number);
+        if serde_json::from_str(&text.0).ok() != Some(sent.clone()) {
+            judge.fail(exchange.failure(
+                &ECHOED,
+                format!("echoes another text; found {}, expected `{sent}`", text.quoted()),
+            ));
+        }
+    }
+}

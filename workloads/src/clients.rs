@@ -1,0 +1,226 @@
+//! The clients of all workloads. Each makes one request at a time, and never repeats it.
+
+use crate::load::{Callers, Kind, Load};
+use crate::protocol::{Reply, Request};
+use interregnum_sim::prelude::*;
+use std::collections::BTreeMap;
+
+/// The first value. Explanations follow numbers of four digits through the lines of a node.
+const FIRST_VALUE: u64 = 10_001;
+
+/// The number of reads with which `lin-kv` begins after the faults. A write could hide what the last fault has destroyed.
+const FINAL_READS: u64 = 15;
+
+/// The mean pause to which reads of a set slow down after the faults. Each of them fetches all elements.
+const SLOW_READ_PAUSE: Span = Span::millis(500);
+
+/// The clients of a run.
+#[derive(Debug)]
+pub struct Clients {
+    load: Load,
+    callers: Callers,
+    next_value: u64,
+    /// The requests without a reply, each with its node and true if it was made after the faults.
+    open: BTreeMap<CallId, (Request, NodeId, bool)>,
+    /// The request for which each client still waits.
+    latest: BTreeMap<Client, CallId>,
+    /// The last value of each key that any client has seen. Most compare-and-sets expect it.
+    seen: BTreeMap<u64, u64>,
+    calm_since: Option<TrueTime>,
+    /// The number of requests after the faults. They go to each node in turn. For client programs, only those with a
+    /// result count, because a busy program refuses many.
+    turn: u64,
+    /// The nodes that have acknowledged a message or an element after the faults.
+    acknowledging: NodeSet,
+    /// The last `acquire` of each client that may have the lock.
+    unreleased: BTreeMap<Client, CallId>,
+}
+
+impl Clients {
+    /// Creates the clients. `load` must have passed [`Load::check`], and `callers` must have a node.
+    #[must_use]
+    pub const fn new(load: Load, callers: Callers) -> Self {
+        Self {
+            load,
+            callers,
+            next_value: FIRST_VALUE,
+            open: BTreeMap::new(),
+            latest: BTreeMap::new(),
+            seen: BTreeMap::new(),
+            calm_since: None,
+            turn: 0,
+            acknowledging: NodeSet::EMPTY,
+            unreleased: BTreeMap::new(),
+        }
+    }
+
+    fn choose_node(&self, client: Client, rng: &mut SeededRng) -> NodeId {
+        match self.callers {
+            Callers::AnyOf(count) => {
+                let random = rng.word();
+                let number = if self.calm_since.is_some() { self.turn } else { random };
+                NodeId(u8::try_from(number % u64::from(count)).unwrap_or(0))
+            }
+            Callers::Local(nodes) => {
+                nodes.iter().nth(client.0 as usize).expect("each client has a node")
+            }
+        }
+    }
+
+    fn choose_request(&self, client: Client, node: NodeId, rng: &mut SeededRng) -> Request {
+        let key = rng.word() % u64::from(self.load.keys);
+        let choice = rng.word() % 16;
+        let value = self.next_value;
+        let seen = self.seen.get(&key).copied().unwrap_or(0);
+        let is_calm = self.calm_since.is_some();
+        match (self.load.name, is_calm, choice) {
+            (Kind::Echo, ..) => Request::Echo(value),
+            (Kind::UniqueIds, ..) => Request::Generate,
+            (Kind::Broadcast, false, 8..) => Request::Broadcast(value),
+            (Kind::Broadcast, true, _) if !self.acknowledging.contains(node) => {
+                Request::Broadcast(value)
+            }
+            (Kind::Broadcast, ..) => Request::ReadMessages,
+            (Kind::LinKv, true, _) if self.turn < FINAL_READS => Request::Read { key },
+            (Kind::LinKv, _, 0..4) => Request::Write { key, value },
+            (Kind::LinKv, _, 4..7) => Request::Cas { key, from: seen, to: value },
+            (Kind::LinKv, _, 7) => Request::Cas { key, from: seen.saturating_sub(1), to: value },
+            (Kind::LinKv, ..) => Request::Read { key },
+            (Kind::Set, false, 1..) => Request::Add(value),
+            // One more element shows that adding works again, and that a complete read is not from a deposed leader.
+            (Kind::Set, true, 8..) if self.acknowledging.is_empty() => Request::Add(value),
+            (Kind::Set, ..) => Request::ReadElements,
+            (Kind::Lock, ..) if self.unreleased.contains_key(&client) => Request::Release,
+            (Kind::Lock, ..) => Request::Acquire { lease_ms: self.load.lease_ms() },
+        }
+    }
+
+    fn timeout(&self, request: Request) -> Span {
+        match request {
+            // A client program may wait in a queue for the lock, and could not release it meanwhile.
+            Request::Acquire { .. } if self.callers.are_local() => {
+                self.load.timeout.0.max(self.load.lease.0)
+            }
+            _ => self.load.timeout.0,
+        }
+    }
+
+    /// Returns the time from a reply to the next request of its client.
+    fn pause_after(
+        &self,
+        request: Request,
+        reply: &Reply,
+        now: TrueTime,
+        rng: &mut SeededRng,
+    ) -> Span {
+        let pause = self.load.pause.0;
+        let is_uncertain = !reply.is_result_of(request) && !reply.is_refusal();
+        match (request, self.calm_since) {
+            (Request::Acquire { .. }, None) if matches!(reply, Reply::AcquireOk { .. }) => {
+                self.hold_time(rng)
+            }
+            // A server that is down fails requests at once, and many uncertain writes make a run inconclusive.
+            (Request::Write { .. } | Request::Cas { .. }, _)
+                if is_uncertain && self.callers.are_local() =>
+            {
+                self.load.timeout.0
+            }
+            (Request::ReadElements, Some(since)) => {
+                let slower = now.since(since).mul_div_floor(1, 8).min(SLOW_READ_PAUSE);
+                random_pause(pause.max(slower), rng)
+            }
+            _ => random_pause(pause, rng),
+        }
+    }
+
+    /// Returns the time for which a client keeps the lock. Short times give many acquisitions, and long ones outlast a
+    /// failover. After an overrun of the lease, the release must not end the lease of the next holder.
+    fn hold_time(&self, rng: &mut SeededRng) -> Span {
+        let lease = self.load.lease.0;
+        match rng.word() % 8 {
+            0..4 => random_pause(self.load.pause.0, rng),
+            4..7 => rng.between(lease.mul_div_floor(1, 2), lease),
+            _ => lease + random_pause(self.load.pause.0.times(5), rng),
+        }
+    }
+}
+
+fn random_pause(mean: Span, rng: &mut SeededRng) -> Span {
+    rng.between(Span::ZERO, mean.times(2))
+}
+
+impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
+    fn clients(&self) -> u32 {
+        match self.callers {
+            Callers::AnyOf(_) => self.load.clients,
+            Callers::Local(nodes) => nodes.len(),
+        }
+    }
+
+    fn begin(&mut self, context: &mut ClientContext<'_, M>) {
+        for client in 0..Workload::<M>::clients(self) {
+            let pause = random_pause(self.load.pause.0, context.rng());
+            context.set_alarm(Client(client), pause);
+        }
+    }
+
+    fn on_wake(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
+        let node = self.choose_node(client, context.rng());
+        let request = self.choose_request(client, node, context.rng());
+        let id = context.call(client, ProcessId::main(node), request);
+        let is_calm = self.calm_since.is_some();
+        self.open.insert(id, (request, node, is_calm));
+        self.latest.insert(client, id);
+        self.next_value += 1;
+        if is_calm && !self.callers.are_local() {
+            self.turn += 1;
+        }
+        if matches!(request, Request::Acquire { .. }) {
+            self.unreleased.insert(client, id);
+        }
+        context.set_alarm(client, self.timeout(request));
+    }
+
+    fn on_answer(
+        &mut self,
+        client: Client,
+        id: CallId,
+        reply: &Reply,
+        context: &mut ClientContext<'_, M>,
+    ) {
+        let Some((request, node, is_calm)) = self.open.remove(&id) else {
+            return context.not_served();
+        };
+        let acquisition = self.unreleased.get(&client).copied();
+        match (request, reply) {
+            (Request::Read { key }, &Reply::ReadOk(Some(value)))
+            | (Request::Write { key, value }, Reply::WriteOk)
+            | (Request::Cas { key, to: value, .. }, Reply::CasOk) => {
+                self.seen.insert(key, value);
+            }
+            (_, Reply::BroadcastOk | Reply::AddOk) if is_calm => {
+                self.acknowledging.insert(node);
+            }
+            (Request::Acquire { .. }, _) if reply.is_refusal() && acquisition == Some(id) => {
+                self.unreleased.remove(&client);
+            }
+            (Request::Release, Reply::ReleaseOk) if acquisition < Some(id) => {
+                self.unreleased.remove(&client);
+            }
+            _ => {}
+        }
+        if !reply.is_result_of(request) {
+            context.not_served();
+        } else if is_calm && self.callers.are_local() {
+            self.turn += 1;
+        }
+        if self.latest.get(&client) == Some(&id) {
+            let pause = self.pause_after(request, reply, context.now(), context.rng());
+            context.set_alarm(client, pause);
+        }
+    }
+
+    fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
+        self.calm_since = Some(context.now());
+    }
+}

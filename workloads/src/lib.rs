@@ -1,0 +1,22 @@
+//! Workloads for nodes that read and print Maelstrom's lines of JSON, such as WebAssembly modules and client programs.
+//!
+//! The clients and checks fit any machine whose calls are [`Request`] and whose replies are [`Reply`].
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `protocol` | the lines, requests and replies |
+//! | `load` | the field `workload` of a scenario |
+//! | `clients` | the choice of requests and of their times |
+//! | `checks` | the properties |
+
+mod checks;
+mod clients;
+mod load;
+mod protocol;
+
+pub use checks::{PROPERTIES, PROTOCOL, SERVED, checks};
+pub use clients::Clients;
+pub use load::{Callers, Kind, Load};
+pub use protocol::{
+    Message, Printed, Reply, Request, SETUP_CLIENT, Text, grid, parse_line, request_line,
+};
