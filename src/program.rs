@@ -59,7 +59,7 @@ impl Program {
     pub(crate) fn has_exact_version(&self) -> bool {
         let has_marker = |marker| self.version.contains(marker);
         // Real programs also depend on libraries, which have no hash in the version.
-![SIMULATOR_SEPARATOR, PROGRAMS_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
+        ![SIMULATOR_SEPARATOR, PROGRAMS_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
     }
 
     /// Returns true if the runs are those of real programs. One that ends in an error then has mostly met a limit of the
@@ -69,7 +69,11 @@ impl Program {
     }
 
     /// Describes a run that has ended without an outcome.
-    pub(crate) fn describe_error(&self, scenario: impl Display, error: &SimulatorFailure) -> String {
+    pub(crate) fn describe_error(
+        &self,
+        scenario: impl Display,
+        error: &SimulatorFailure,
+    ) -> String {
         if self.runs_real_programs() {
             format!("{scenario} cannot be simulated: {error}")
         } else {

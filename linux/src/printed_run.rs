@@ -33,7 +33,9 @@ impl PrintedRun {
                 "main" => "This command".to_owned(),
                 test => format!("The test `{test}`"),
             };
-            eprintln!("{printer} prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed.");
+            eprintln!(
+                "{printer} prints the logs of seed {seed:#x}. INTERREGNUM_SEED chooses the seed."
+            );
         }
         is_chosen
     }

@@ -4,7 +4,8 @@ use crate::input::programs;
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
-pub(crate) const WORKLOADS: [&str; 6] = ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+pub(crate) const WORKLOADS: [&str; 6] =
+    ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
 const LACKS_MODULES: bool = !cfg!(feature = "wasi");
 const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
 const DEFAULT_NODES: u8 = 3;

@@ -351,7 +351,9 @@ impl RunSession<'_> {
             if let Some(regressions) = &mut self.regressions {
                 progress.line.suspend(|| regressions.store(&mut failure, (scenario, &name), io));
                 if system.has_real_programs() {
-                    progress.line.suspend(|| regressions.store_program_evidence(&failure, system, (scenario, &name), io));
+                    progress.line.suspend(|| {
+                        regressions.store_program_evidence(&failure, system, (scenario, &name), io)
+                    });
                 }
             }
             explanations.push(failure.explanation);

@@ -37,7 +37,7 @@ pub(crate) fn text(program: &Program, path: &Path) -> Option<Cow<'static, str>> 
     let text = listed
         .map(|(_, text)| Cow::from(*text))
         .or_else(|| module::scenario_text(name).map(Cow::from))
-.or_else(|| programs::scenario_text(program, name).map(Cow::from))?;
+        .or_else(|| programs::scenario_text(program, name).map(Cow::from))?;
     has_system_of(program, &text).then_some(text)
 }
 
@@ -84,5 +84,6 @@ fn has_system_of(program: &Program, text: &str) -> bool {
 pub(super) fn needs_programs(program: &Program, file: &[u8]) -> bool {
     let without_comments = json_strip_comments::StripComments::new(file);
     let field: Result<SystemField, _> = serde_json::from_reader(without_comments);
-    field.is_ok_and(|it| it.system == programs::SYSTEM) && program.registry.find(programs::SYSTEM).is_none()
+    field.is_ok_and(|it| it.system == programs::SYSTEM)
+        && program.registry.find(programs::SYSTEM).is_none()
 }

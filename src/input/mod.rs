@@ -92,7 +92,10 @@ pub(crate) fn find_scenario_files(
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
-        if [module::MODULE_SEPARATOR, programs::PROGRAMS_SEPARATOR].iter().any(|it| program.version.contains(it)) {
+        if [module::MODULE_SEPARATOR, programs::PROGRAMS_SEPARATOR]
+            .iter()
+            .any(|it| program.version.contains(it))
+        {
             return format!(
                 "name a scenario file, or `--workload` with one of: {}",
                 crate::args::WORKLOADS.join(", ")

@@ -26,7 +26,11 @@ mod available {
     use std::path::PathBuf;
 
     /// Returns the program whose only system runs the programs in this file. Mistakes in the file are printed.
-    pub(crate) fn program_with_programs(program: &Program, path: &Path, io: &mut Io) -> Result<Program, CommandError> {
+    pub(crate) fn program_with_programs(
+        program: &Program,
+        path: &Path,
+        io: &mut Io,
+    ) -> Result<Program, CommandError> {
         let with_path = |error| path_error(path, &error);
         let bytes = crate::input::read_up_to(path, MAX_FILE_BYTES as u64).map_err(with_path)?;
         let absolute = std::path::absolute(path).map_err(with_path)?;
@@ -34,14 +38,20 @@ mod available {
         let programs = match Programs::read(&bytes, here, &visible_entries(here)) {
             Ok(programs) => programs,
             Err(mistakes) => {
-                io.print_note(&format_problems(io.stderr_style(), &path.display().to_string(), &bytes, &mistakes));
+                io.print_note(&format_problems(
+                    io.stderr_style(),
+                    &path.display().to_string(),
+                    &bytes,
+                    &mistakes,
+                ));
                 return Err(CommandError::PRINTED);
             }
         };
         let mut hashes = Vec::new();
         for (name, hash) in programs.hashes() {
             // The version stands in command lines without quotes.
-            let name = name.replace(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it), "_");
+            let name =
+                name.replace(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it), "_");
             hashes.push(format!("{name}={:.8}", hash.to_string()));
         }
         Ok(Program {
@@ -71,13 +81,22 @@ mod available {
     }
 }
 
-#[cfg(not(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+#[cfg(not(all(
+    feature = "programs",
+    target_os = "linux",
+    target_arch = "x86_64",
+    target_env = "gnu"
+)))]
 mod available {
     use super::*;
 
     const MISSING: &str = "this build cannot run programs; that needs Linux on x86-64 with glibc, and the default feature `programs`";
 
-    pub(crate) fn program_with_programs(_: &Program, _: &Path, _: &mut Io) -> Result<Program, CommandError> {
+    pub(crate) fn program_with_programs(
+        _: &Program,
+        _: &Path,
+        _: &mut Io,
+    ) -> Result<Program, CommandError> {
         Err(MISSING.into())
     }
 
@@ -97,13 +116,16 @@ pub(crate) fn describe_change(old_version: &str, new_version: &str) -> Option<St
     }
     let mut changes = Vec::new();
     for (name, old_hash) in old.split(',').filter_map(|entry| entry.split_once('=')) {
-        let mut hashes = new.split(',').filter_map(|entry| entry.strip_prefix(name)?.strip_prefix('='));
+        let mut hashes =
+            new.split(',').filter_map(|entry| entry.strip_prefix(name)?.strip_prefix('='));
         if hashes.clone().any(|hash| hash == old_hash) {
             continue;
         }
         changes.push(match hashes.next() {
             _ if name == "fields" => "the file of `--programs` has changed".to_owned(),
-            Some(hash) => format!("`{name}` has changed: its hash was {old_hash}, now it is {hash}"),
+            Some(hash) => {
+                format!("`{name}` has changed: its hash was {old_hash}, now it is {hash}")
+            }
             None => format!("`{name}` is no longer among the programs"),
         });
     }

@@ -87,10 +87,16 @@ impl RegressionStore {
         (scenario, name_prefix): (&Scenario, &str),
         io: &mut Io,
     ) {
-        let name = format!("{}-{}-{}", shorten_name(name_prefix), Seed(failure.run.outcome.seed), short_hash(scenario));
+        let name = format!(
+            "{}-{}-{}",
+            shorten_name(name_prefix),
+            Seed(failure.run.outcome.seed),
+            short_hash(scenario)
+        );
         let folder = self.folder.join(NODES_FOLDER).join(name);
         match failure.save_program_evidence(system, scenario, &folder) {
-            Ok(()) => io.print_note_line(&format!("{}: the logs and files of the nodes", folder.display())),
+            Ok(()) => io
+                .print_note_line(&format!("{}: the logs and files of the nodes", folder.display())),
             Err(error) => io.fail(Exit::Usage, &write_error(&folder, &error)),
         }
     }

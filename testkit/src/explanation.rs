@@ -70,7 +70,8 @@ pub(crate) fn explain(
     let mut evidence = String::new();
     if system.has_real_programs() {
         let nodes = folder.join(NODES_FOLDER);
-        evidence = describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
+        evidence =
+            describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
     }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
@@ -92,7 +93,8 @@ pub(crate) fn explain_refusal(loaded: &LoadedScenario, refusal: &SimulatorFailur
     let test = test_name();
     let folder = folder_of(&test, loaded, refusal.seed);
     let nodes = folder.join(NODES_FOLDER);
-    let evidence = describe_evidence(&nodes, save_program_evidence(&*loaded.prepared, refusal.seed, &nodes));
+    let evidence =
+        describe_evidence(&nodes, save_program_evidence(&*loaded.prepared, refusal.seed, &nodes));
     format!("{refusal}\n  To repeat it: {}\n{evidence}", replay_command(&test, refusal.seed))
 }
 

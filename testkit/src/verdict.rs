@@ -352,7 +352,9 @@ impl Test<'_> {
         });
         match ended {
             Ok(_) => Ok(found),
-            Err(refusal) if self.system.has_real_programs() => Err(explain_refusal(loaded, &refusal)),
+            Err(refusal) if self.system.has_real_programs() => {
+                Err(explain_refusal(loaded, &refusal))
+            }
             Err(error) => Err(error.to_string()),
         }
     }
@@ -390,9 +392,9 @@ impl Test<'_> {
             return Ok((coverage, failures));
         }
         let explained = failures.new.iter().take(MAX_EXPLAINED);
-        let mut parts = Vec::from_iter(explained.map(|(_, first, _)| {
-            explain(self.system, loaded, first, failures.known)
-        }));
+        let mut parts = Vec::from_iter(
+            explained.map(|(_, first, _)| explain(self.system, loaded, first, failures.known)),
+        );
         parts.extend(
             self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),
         );

@@ -40,7 +40,13 @@ const LAYERS: [(&str, &[&str]); 16] = [
     ),
     (
         "interregnum-linux",
-        &["interregnum-workloads", "interregnum-testkit", "interregnum-files", "interregnum-sim", "interregnum-core"],
+        &[
+            "interregnum-workloads",
+            "interregnum-testkit",
+            "interregnum-files",
+            "interregnum-sim",
+            "interregnum-core",
+        ],
     ),
     (
         "interregnum-testkit",

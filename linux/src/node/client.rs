@@ -4,7 +4,9 @@ use super::lines::OpenLine;
 use super::template::host_name;
 use crate::Hosts;
 use interregnum_core::{CallId, NodeId, Span};
-use interregnum_workloads::{Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line};
+use interregnum_workloads::{
+    Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
+};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
@@ -65,9 +67,19 @@ impl Client {
         request_line((SETUP_CLIENT, INIT_ID), node, init)
     }
 
-    pub(super) fn admit(&mut self, id: CallId, request: Request, node: NodeId, now: Span) -> Admission {
+    pub(super) fn admit(
+        &mut self,
+        id: CallId,
+        request: Request,
+        node: NodeId,
+        now: Span,
+    ) -> Admission {
         if self.work != Work::Idle {
-            return if now - self.since < MAX_BUSY_TIME { Admission::Busy } else { Admission::Stuck };
+            return if now - self.since < MAX_BUSY_TIME {
+                Admission::Busy
+            } else {
+                Admission::Stuck
+            };
         }
         self.work = Work::Request(id);
         self.since = now;
@@ -80,7 +92,10 @@ impl Client {
         let mut words = format!("has not answered {work} within {MAX_BUSY_TIME}");
         match self.open_line.bytes() {
             [] => words += "; a client must flush each line of its standard output",
-            bytes => words += &format!("; it has printed {} without a line break", Text::of(bytes).quoted()),
+            bytes => {
+                words +=
+                    &format!("; it has printed {} without a line break", Text::of(bytes).quoted())
+            }
         }
         words
     }
@@ -93,16 +108,26 @@ impl Client {
                 continue;
             }
             match (parse_line(&line, 0)?, self.work) {
-                (Printed::Setup { message_id: INIT_ID, kind, .. }, Work::Init) if kind == "init_ok" => {}
-                (Printed::Reply(id, reply), Work::Request(open)) if id == open => completed = Some((id, reply)),
+                (Printed::Setup { message_id: INIT_ID, kind, .. }, Work::Init)
+                    if kind == "init_ok" => {}
+                (Printed::Reply(id, reply), Work::Request(open)) if id == open => {
+                    completed = Some((id, reply))
+                }
                 (_, work) => {
                     let expected = match work {
-                        Work::Init => format!("`init_ok` for `c{SETUP_CLIENT}` in reply to {INIT_ID}"),
-                        Work::Request(_) => "the `src` of the request in `dest`, and its `msg_id` in `in_reply_to`".to_owned(),
+                        Work::Init => {
+                            format!("`init_ok` for `c{SETUP_CLIENT}` in reply to {INIT_ID}")
+                        }
+                        Work::Request(_) => {
+                            "the `src` of the request in `dest`, and its `msg_id` in `in_reply_to`"
+                                .to_owned()
+                        }
                         Work::Idle | Work::Unstarted => "only one reply to each request".to_owned(),
                     };
                     let found = Text::of(&line).quoted();
-                    return Err(format!("answers no open request; found {found}, expected {expected}"));
+                    return Err(format!(
+                        "answers no open request; found {found}, expected {expected}"
+                    ));
                 }
             }
             self.work = Work::Idle;

@@ -151,7 +151,15 @@ impl Version {
         }
         let environment = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let processors = self.program.processors;
-        Ok(Launch { command, environment, host_name, processors, seed, is_client: self.program.is_client, lists_calls: false })
+        Ok(Launch {
+            command,
+            environment,
+            host_name,
+            processors,
+            seed,
+            is_client: self.program.is_client,
+            lists_calls: false,
+        })
     }
 
     /// Puts the folder of the program first if it is no usual one, because scripts call the tools beside them.

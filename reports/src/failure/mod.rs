@@ -21,7 +21,9 @@ pub use debug_tree::outline;
 
 use explanation::Explanation;
 use interregnum_sim::campaign::odds::failure_odds;
-use interregnum_sim::campaign::recording::{save_program_evidence, record_failure_within, record_without_neighbour};
+use interregnum_sim::campaign::recording::{
+    record_failure_within, record_without_neighbour, save_program_evidence,
+};
 use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run, shrink_to_smallest};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
@@ -89,7 +91,11 @@ impl<'i> Investigation<'i> {
             records,
             campaign,
             real_run,
-            max_time: if system.has_real_programs() { PROGRAMS_TIME } else { SearchLimit::DEFAULT_TIME },
+            max_time: if system.has_real_programs() {
+                PROGRAMS_TIME
+            } else {
+                SearchLimit::DEFAULT_TIME
+            },
             deadline,
         }
     }
@@ -118,7 +124,8 @@ impl<'i> Investigation<'i> {
         };
         // The odds take hundreds of runs.
         if let Some((_, pool)) = self.campaign
- && reduced.is_some() && !system.has_real_programs()
+            && reduced.is_some()
+            && !system.has_real_programs()
             && let Ok(prepared) = system.prepare(scenario)
         {
             run.odds = failure_odds(&*prepared, &run.outcome, pool, &limit).unwrap_or_default();
@@ -136,12 +143,20 @@ impl InvestigatedFailure<'_> {
     ///
     /// # Errors
     /// Fails if the folder cannot be created.
-    pub fn save_program_evidence(&self, system: &dyn AnySystem, original: &Scenario, folder: &Path) -> io::Result<()> {
+    pub fn save_program_evidence(
+        &self,
+        system: &dyn AnySystem,
+        original: &Scenario,
+        folder: &Path,
+    ) -> io::Result<()> {
         let (scenario, seed) = match &self.reduced {
-            Some(reduced) if self.explanation.reduced.is_some() => (&reduced.scenario, reduced.outcome.seed),
+            Some(reduced) if self.explanation.reduced.is_some() => {
+                (&reduced.scenario, reduced.outcome.seed)
+            }
             _ => (original, self.run.outcome.seed),
         };
-        let prepared = system.prepare(scenario).map_err(|_| io::Error::other("the scenario is not valid"))?;
+        let prepared =
+            system.prepare(scenario).map_err(|_| io::Error::other("the scenario is not valid"))?;
         save_program_evidence(&*prepared, seed, folder)
     }
 

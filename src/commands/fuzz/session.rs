@@ -232,7 +232,8 @@ impl<'s> CampaignSession<'s> {
         let (path, loaded) = (&self.plan.paths[scenario], &self.plan.scenarios[scenario]);
         let replay = self.plan.program.replay_command(path, loaded, failure.seed, None);
         let path = self.io.stderr_style().printable(&path.display().to_string());
-        self.state.error = Some(format!("{}\n{replay}", self.plan.program.describe_error(path, failure)));
+        self.state.error =
+            Some(format!("{}\n{replay}", self.plan.program.describe_error(path, failure)));
     }
 
     /// Counts a run, and stores a finding if the run shows one.

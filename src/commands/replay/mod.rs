@@ -68,7 +68,11 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
             Err(CommandError::new(Exit::INTERRUPTED, message))
         }
         Err(panic) => {
-            let what = if program.runs_real_programs() { "this cannot be simulated" } else { "internal error" };
+            let what = if program.runs_real_programs() {
+                "this cannot be simulated"
+            } else {
+                "internal error"
+            };
             let message = format!("{what}: {}", describe_panic(&*panic));
             Err(CommandError::new(Exit::Internal, message))
         }

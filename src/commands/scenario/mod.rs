@@ -41,7 +41,9 @@ pub(crate) fn scenario(program: &Program, command: &ScenarioCommand, io: &mut Io
         ScenarioCommand::Glossary { system } => {
             print(&glossary(program, system.as_deref(), io.style())?, io)
         }
-        ScenarioCommand::Schema { of_programs: true } => print(&format!("{:#}\n", input::programs::schema()?), io),
+        ScenarioCommand::Schema { of_programs: true } => {
+            print(&format!("{:#}\n", input::programs::schema()?), io)
+        }
         ScenarioCommand::Schema { of_programs: false } => {
             print(&format!("{:#}\n", scenario_schema(&program.registry)), io)
         }
@@ -222,7 +224,9 @@ fn create_scenario(
     let schema = schema_line(path);
     let (text, options) = match system.id() {
         "wasi" => (input::module::first_scenario(&schema, "lin-kv", 3, false), " --module FILE"),
-        _ if let Some(text) = input::programs::first_scenario(program, &schema, "lin-kv") => (text, ""),
+        _ if let Some(text) = input::programs::first_scenario(program, &schema, "lin-kv") => {
+            (text, "")
+        }
         _ => (first_scenario_text(&program.command, system, &schema), ""),
     };
     let exit = write_scenario(program, path, &text, options, io)?;

@@ -1,9 +1,9 @@
 //! The descriptors of a process, and the calls that duplicate and close them.
 
 use super::{Object, ObjectId};
-use crate::kernel::{Kernel, Output};
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::tasks::Pid;
+use crate::kernel::{Kernel, Output};
 use libc::*;
 use std::collections::{BTreeMap, BTreeSet};
 use syscalls::Sysno;

@@ -6,10 +6,10 @@ use super::netlink::Netlink;
 use super::pipes::Pipe;
 use super::timerfd::Timer;
 use super::unix::{UnixName, UnixSocket};
-use crate::kernel::{Kernel, Output};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::files::OpenFile;
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
+use crate::kernel::{Kernel, Output};
 use libc::*;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,8 +3,8 @@
 use super::buffers::Buffers;
 use super::readiness::partial_result;
 use super::{Object, ObjectId};
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
 use crate::kernel::Kernel;
+use crate::kernel::call::{Call, Handler, Outcome, Stop};
 use libc::*;
 use syscalls::Sysno;
 

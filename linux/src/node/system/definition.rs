@@ -90,9 +90,16 @@ impl System for ProgramsSystem {
         let count = setup.scenario.cluster.nodes;
         let kinds = Vec::from_iter(self.kinds.iter().map(|it| (it.kind.name, it.kind.nodes)));
         if NodeSet::first(count) != self.nodes() {
-            let sizes = Vec::from_iter(kinds.iter().map(|(name, nodes)| format!("{} `{name}`", nodes.len())));
-            let mistake = Mistake::new("cluster.nodes", format!("found `{count}`, expected {}", self.nodes().len()));
-            return Err(vec![mistake.with_help(format!("the file of `--programs` has {}", sizes.join(" and ")))]);
+            let sizes = Vec::from_iter(
+                kinds.iter().map(|(name, nodes)| format!("{} `{name}`", nodes.len())),
+            );
+            let mistake = Mistake::new(
+                "cluster.nodes",
+                format!("found `{count}`, expected {}", self.nodes().len()),
+            );
+            return Err(vec![
+                mistake.with_help(format!("the file of `--programs` has {}", sizes.join(" and "))),
+            ]);
         }
         Ok(Deployment::one_each(count, |node| {
             let own = self.kinds.iter().find(|installed| installed.kind.nodes.contains(node));
@@ -100,7 +107,10 @@ impl System for ProgramsSystem {
         }))
     }
 
-    fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
+    fn workload(
+        &self,
+        setup: &Setup<'_, Self>,
+    ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
         setup.load.check(setup.scenario)?;
         Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
     }
@@ -109,7 +119,9 @@ impl System for ProgramsSystem {
         let mut all = vec![<Support as ProgramSupport<Process>>::check()];
         all.extend(checks(setup.load, self.callers(), setup.settings.recovery.0));
         for &role in &self.roles {
-            all.push(Box::new(RoleTimeline::with_closure(role, move |it: &Process| it.has_role(role))));
+            all.push(Box::new(RoleTimeline::with_closure(role, move |it: &Process| {
+                it.has_role(role)
+            })));
         }
         all
     }
@@ -117,7 +129,8 @@ impl System for ProgramsSystem {
     /// A scenario that names its kinds of random faults says that the servers must survive them.
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let has_default_faults = setup.scenario.chaos.as_ref().is_some_and(|it| it.kinds.is_none());
-        let mut tolerance = Tolerance::of(if has_default_faults { DEFAULT_FAULT_KINDS } else { ChaosKind::ALL });
+        let mut tolerance =
+            Tolerance::of(if has_default_faults { DEFAULT_FAULT_KINDS } else { ChaosKind::ALL });
         tolerance.clock_rate_ppm = CLOCK_RATE_PPM.max(setup.scenario.clocks.rate_ppm);
         let servers = self.kinds.iter().filter(|installed| !installed.kind.is_client);
         let fewest = servers.map(|installed| installed.kind.nodes.len()).min().unwrap_or(0);

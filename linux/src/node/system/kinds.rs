@@ -15,7 +15,8 @@ use regex_lite::Regex;
 /// The time that a server gets for its first start, if no line tells when it is ready. Computing takes no simulated time.
 const ASSUMED_START_TIME: Span = Span::secs(3);
 /// These words have a meaning in the targets of faults, or as host names.
-const RESERVED_NAMES: [&str; 7] = ["all", "majority", "minority", CLIENT_KIND, "clients", FileTarget::WORD, "localhost"];
+const RESERVED_NAMES: [&str; 7] =
+    ["all", "majority", "minority", CLIENT_KIND, "clients", FileTarget::WORD, "localhost"];
 
 pub(super) struct InstalledKind {
     pub(super) kind: NodeKind,
@@ -30,11 +31,16 @@ impl ProgramReader<'_> {
             return Vec::new();
         }
         let named = Vec::from_iter(kinds.iter().map(|kind| (kind.name, kind.nodes)));
-        let hosts = Hosts::new(NodeId(0), named.iter().flat_map(|(_, nodes)| nodes.iter()).collect(), named);
+        let hosts = Hosts::new(
+            NodeId(0),
+            named.iter().flat_map(|(_, nodes)| nodes.iter()).collect(),
+            named,
+        );
         let mut installed = Vec::new();
         for (index, kind) in kinds.into_iter().enumerate() {
             let server = file.servers.get(index);
-            let path = if server.is_some() { format!("servers[{index}]") } else { "client".to_owned() };
+            let path =
+                if server.is_some() { format!("servers[{index}]") } else { "client".to_owned() };
             let fields = server.map_or(file.client.program_fields(), Server::program_fields);
             let mut program = self.program(&path, fields, &hosts);
             match server {
@@ -62,11 +68,15 @@ impl ProgramReader<'_> {
             let mut kind = NodeKind::new(server.name.clone().leak(), nodes);
             kind.needed = server.needs.unwrap_or(server.count).into();
             if server.needs.is_some_and(|needs| !(1..=server.count).contains(&needs)) {
-                self.report(&format!("{path}.needs"), format!("found `{}`, expected 1 to {}", kind.needed, server.count));
+                self.report(
+                    &format!("{path}.needs"),
+                    format!("found `{}`, expected 1 to {}", kind.needed, server.count),
+                );
             }
             kinds.push(kind);
         }
-        let mut clients = NodeKind::new(CLIENT_KIND, self.take_nodes("client", file.client.count, &mut next));
+        let mut clients =
+            NodeKind::new(CLIENT_KIND, self.take_nodes("client", file.client.count, &mut next));
         clients.needed = clients.nodes.len();
         clients.is_client = true;
         kinds.push(clients);
@@ -76,7 +86,10 @@ impl ProgramReader<'_> {
     fn take_nodes(&mut self, path: &str, count: u8, next: &mut u8) -> NodeSet {
         let free = (NodeSet::CAPACITY - *next).min(100);
         if !(1..=free).contains(&count) {
-            let message = format!("found `{count}`, expected 1 to {free}; a cluster has at most {} nodes", NodeSet::CAPACITY);
+            let message = format!(
+                "found `{count}`, expected 1 to {free}; a cluster has at most {} nodes",
+                NodeSet::CAPACITY
+            );
             self.report(&format!("{path}.count"), message);
             return NodeSet::EMPTY;
         }
@@ -102,7 +115,13 @@ impl ProgramReader<'_> {
         }
     }
 
-    fn add_server_fields(&mut self, path: &str, server: &Server, hosts: &Hosts, program: &mut Program) {
+    fn add_server_fields(
+        &mut self,
+        path: &str,
+        server: &Server,
+        hosts: &Hosts,
+        program: &mut Program,
+    ) {
         program.is_restarted = server.restarted;
         program.level = if server.posix_files { Level::Posix } else { Level::Linux };
         program.assumed_start_time = ASSUMED_START_TIME;

@@ -33,12 +33,17 @@ impl Programs {
     ///
     /// # Errors
     /// Returns the mistakes with their places in the file.
-    pub fn read(bytes: &[u8], here: &Path, visible_entries: &[PathBuf]) -> Result<Self, Vec<LocatedMistake>> {
+    pub fn read(
+        bytes: &[u8],
+        here: &Path,
+        visible_entries: &[PathBuf],
+    ) -> Result<Self, Vec<LocatedMistake>> {
         let mut document = ScenarioReader::parse(bytes).map_err(|mistake| vec![mistake])?;
         let Some(file) = document.decode_as::<ProgramsFile>() else {
             return Err(document.mistakes());
         };
-        let mut reader = ProgramReader { here, visible_entries, mistakes: Vec::new(), hashes: BTreeMap::new() };
+        let mut reader =
+            ProgramReader { here, visible_entries, mistakes: Vec::new(), hashes: BTreeMap::new() };
         let kinds = reader.install(&file);
         for mistake in reader.mistakes {
             document.add(mistake);
@@ -48,7 +53,8 @@ impl Programs {
         }
         let mut hashes = Vec::new();
         for (path, hash) in reader.hashes {
-            hashes.push((path.file_name().unwrap_or_default().to_string_lossy().into_owned(), hash));
+            hashes
+                .push((path.file_name().unwrap_or_default().to_string_lossy().into_owned(), hash));
         }
         // The order must not depend on the folder of the file.
         hashes.sort();

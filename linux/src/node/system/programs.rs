@@ -30,11 +30,20 @@ impl ProgramReader<'_> {
         self.mistakes.push(Mistake::new(path, message));
     }
 
-    pub(super) fn program(&mut self, path: &str, fields: ProgramFields<'_>, hosts: &Hosts) -> Program {
+    pub(super) fn program(
+        &mut self,
+        path: &str,
+        fields: ProgramFields<'_>,
+        hosts: &Hosts,
+    ) -> Program {
         let name = fields.command.first().map_or("", String::as_str);
         let mut program = Program::new(name.replace(HERE, HERE_IN_NODE));
         for (index, argument) in fields.command.iter().enumerate().skip(1) {
-            program.arguments.push(self.template(&format!("{path}.command[{index}]"), argument, hosts));
+            program.arguments.push(self.template(
+                &format!("{path}.command[{index}]"),
+                argument,
+                hosts,
+            ));
         }
         for (name, value) in fields.env {
             let path = format!("{path}.env{}", path_step(name));
@@ -58,7 +67,8 @@ impl ProgramReader<'_> {
             }
             self.add_hash(&real);
         }
-        let mut texts = fields.command.iter().chain(fields.env.values()).chain(fields.files.values());
+        let mut texts =
+            fields.command.iter().chain(fields.env.values()).chain(fields.files.values());
         if texts.any(|text| text.contains(HERE)) {
             for entry in self.visible_entries {
                 let seen = Path::new(HERE_IN_NODE).join(entry.file_name().unwrap_or_default());
@@ -66,14 +76,21 @@ impl ProgramReader<'_> {
             }
         }
         if !(1..=64).contains(&fields.processors) {
-            self.report(&format!("{path}.processors"), format!("found `{}`, expected 1 to 64", fields.processors));
+            self.report(
+                &format!("{path}.processors"),
+                format!("found `{}`, expected 1 to 64", fields.processors),
+            );
         }
         program.processors = fields.processors;
         program
     }
 
     /// Finds the binary of a program.
-    pub(super) fn installation(&mut self, path: &str, mut program: Program) -> Option<Installation> {
+    pub(super) fn installation(
+        &mut self,
+        path: &str,
+        mut program: Program,
+    ) -> Option<Installation> {
         let name = program.name.clone();
         if name.as_os_str().is_empty() {
             self.report(&format!("{path}.command"), "the command has no program");

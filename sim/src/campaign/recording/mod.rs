@@ -14,8 +14,8 @@ mod neighbour;
 mod program_evidence;
 
 pub use failure_names::FailureNames;
-pub use program_evidence::save_program_evidence;
 pub use failure_trace::{FailureTrace, trace_failure};
+pub use program_evidence::save_program_evidence;
 
 use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};

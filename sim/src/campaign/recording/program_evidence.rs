@@ -28,7 +28,11 @@ impl Recorder for EvidenceRecorder<'_> {
 ///
 /// # Errors
 /// Fails if the folder cannot be created.
-pub fn save_program_evidence(prepared: &dyn PreparedScenario, seed: u64, folder: &Path) -> io::Result<()> {
+pub fn save_program_evidence(
+    prepared: &dyn PreparedScenario,
+    seed: u64,
+    folder: &Path,
+) -> io::Result<()> {
     // Logs of an earlier run would mix with the new ones.
     let _ = fs::remove_dir_all(folder);
     fs::create_dir_all(folder)?;

@@ -88,7 +88,8 @@ impl<'s> ClusterInfo<'s> {
         let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
         let names_clients =
             Target::client(0).as_client(roles).is_some() && !system.has_local_calls();
-        let clients = kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
+        let clients =
+            kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
         Self {
             node_count,
