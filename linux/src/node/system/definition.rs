@@ -68,8 +68,12 @@ impl ProgramsSystem {
         self.kinds.iter().flat_map(|installed| installed.kind.nodes.iter()).collect()
     }
 
+    fn client_nodes(&self) -> NodeSet {
+        self.kinds.last().map_or(NodeSet::EMPTY, |clients| clients.kind.nodes)
+    }
+
     fn callers(&self) -> Callers {
-        Callers::Local(self.kinds.last().map_or(NodeSet::EMPTY, |clients| clients.kind.nodes))
+        Callers::Local(self.client_nodes())
     }
 }
 
@@ -112,6 +116,11 @@ impl System for ProgramsSystem {
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
         setup.load.check(setup.scenario)?;
+        let needed = setup.load.name.min_clients();
+        if self.client_nodes().len() < needed {
+            let mistake = Mistake::new("workload.name", format!("this workload needs at least {needed} clients"));
+            return Err(vec![mistake.with_help("raise `client.count` in the file of `--programs`")]);
+        }
         Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
     }
 
