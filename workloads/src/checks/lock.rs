@@ -36,6 +36,8 @@ pub(super) struct Holders {
     overlap: Option<[Hold; 2]>,
     highest_token: Option<Token>,
     lane: RoleLane,
+    /// The names of the two holders of the failure.
+    rivals: Vec<String>,
     /// True once an `acquire` has met the hold of another client.
     was_contended: bool,
 }
@@ -76,6 +78,7 @@ impl Holders {
             overlap: None,
             highest_token: None,
             lane: RoleLane::new("lock", VERB),
+            rivals: Vec::new(),
             was_contended: false,
         }
     }
@@ -88,7 +91,8 @@ impl Holders {
         event: EventName,
         judge: &mut Judge,
     ) {
-        let is_contended = attempt.is_contended || !self.holds.is_empty();
+        let is_decided = matches!(reply, Reply::AcquireOk { .. }) || reply.is_refusal();
+        let is_contended = is_decided && (attempt.is_contended || !self.holds.is_empty());
         self.was_contended |= is_contended;
         judge.exercised_if(&EXCLUSIVE, is_contended);
         let Reply::AcquireOk { token } = *reply else { return };
@@ -161,6 +165,7 @@ impl Holders {
         judge.fail(second.add_to(failure, &format!("gets the lock while {} holds it", first.name)));
         let what = "two holders".to_owned();
         self.lane.stretches.push(LanePeriod { from_ns: second.since.0, to_ns: until.0, what });
+        self.rivals = vec![first.name, second.name];
     }
 }
 
@@ -226,6 +231,14 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
     }
 
     fn lanes(&self) -> Vec<RoleLane> {
-        vec![self.lane.clone()]
+        let mut lanes = vec![self.lane.clone()];
+        // In the common lane, one bar covers the other, and a short one has no room for a name.
+        for name in &self.rivals {
+            let mut lane = RoleLane::new(name, VERB);
+            lane.terms.extend(self.lane.terms.iter().rfind(|term| term.who == *name).cloned());
+            lane.stretches.clone_from(&self.lane.stretches);
+            lanes.push(lane);
+        }
+        lanes
     }
 }
