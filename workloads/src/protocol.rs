@@ -363,6 +363,47 @@ mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::{Config, RngSeed};
 
+    /// Returns the reply with these fields, and the form that it lacks for `request`.
+    fn parse(request: Request, fields: &str) -> (Reply, Option<&'static str>) {
+        let line = format!(r#"{{"src":"n0","dest":"c1","body":{{"in_reply_to":1,{fields}}}}}"#);
+        let Ok(Printed::Reply(_, reply)) = parse_line(line.as_bytes(), 0) else { panic!("{line}") };
+        let form = reply.lacks(request);
+        (reply, form)
+    }
+
+    #[test]
+    fn the_value_of_a_read_is_a_number_for_a_key_and_a_list_for_a_set() {
+        let values = [
+            ("7", true, false),
+            ("[7,7]", false, true),
+            ("null", true, true),
+            ("[-1]", false, false),
+        ];
+        for (value, fits_key, fits_set) in values {
+            let fields = format!(r#""type":"read_ok","value":{value}"#);
+            assert_eq!(parse(Request::Read { key: 0 }, &fields).1.is_none(), fits_key, "{value}");
+            assert_eq!(parse(Request::ReadElements, &fields).1.is_none(), fits_set, "{value}");
+        }
+    }
+
+    #[test]
+    fn a_token_is_a_number_or_absent() {
+        let acquire = Request::Acquire { lease_ms: 1 };
+        for (field, token) in [("", None), (r#","token":null"#, None), (r#","token":7"#, Some(7))] {
+            let fields = format!(r#""type":"acquire_ok"{field}"#);
+            assert_eq!(parse(acquire, &fields), (Reply::AcquireOk { token }, None));
+        }
+        assert!(parse(acquire, r#""type":"acquire_ok","token":"7""#).1.is_some());
+    }
+
+    #[test]
+    fn a_client_program_may_only_reply() {
+        let mistake = |line: &str| parse_line(line.as_bytes(), 0).unwrap_err();
+        assert!(mistake("connected").starts_with("prints something other than one reply"));
+        let to_node = mistake(r#"{"src":"c1","dest":"n0","body":{}}"#);
+        assert!(to_node.ends_with("expected the `src` of the request in `dest`"), "{to_node}");
+    }
+
     proptest! {
         #![proptest_config(Config { cases: 5_000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
 

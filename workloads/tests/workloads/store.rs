@@ -1,0 +1,227 @@
+//! A system whose first node keeps a set and a lock. The other nodes pass requests on to it.
+
+use interregnum_sim::prelude::*;
+use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, Reply, Request, SERVED, checks};
+use std::collections::BTreeMap;
+
+const NODE_COUNT: u8 = 4;
+const STORE: ProcessId = ProcessId::main(NodeId(0));
+const RECOVERY: Span = Span::secs(10);
+/// The time after which the store forgets or falls silent, in the variants that do so.
+const TURNING_POINT: Span = Span::secs(3);
+
+/// The behaviour of the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Variant {
+    Sound,
+    /// Reads show an element only after 3 s. This is sound, too.
+    Lagging,
+    /// Lags, and answers no read after 7 s.
+    FallsSilent,
+    Forgets,
+    ForgetsAndRefusesAdds,
+    Invents,
+    AddsWhileRefusing,
+    RefusesAll,
+    ReleasesForOthers,
+    HalvesLeases,
+    RepeatsTokens,
+}
+
+#[derive(Clone, Debug, StableHash)]
+pub(crate) enum Message {
+    Request { id: CallId, request: Request, life: Life },
+    Reply(CallId, Reply),
+    Started(Life),
+}
+
+#[derive(Debug)]
+struct Holder {
+    client: Client,
+    process: ProcessId,
+    life: Life,
+    deadline: Deadline,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Node {
+    /// Requests may be duplicated, and may overtake each other.
+    latest: BTreeMap<Client, CallId>,
+    elements: Vec<(u64, LocalTime)>,
+    holder: Option<Holder>,
+    token: u64,
+    has_turned: bool,
+    is_silent: bool,
+}
+
+impl Node {
+    fn add(&mut self, variant: Variant, element: u64, now: LocalTime) -> Reply {
+        if variant == Variant::ForgetsAndRefusesAdds && self.has_turned {
+            return Reply::refusal("the disk is full");
+        }
+        self.elements.push((element, now));
+        if variant == Variant::AddsWhileRefusing && element.is_multiple_of(10) {
+            return Reply::refusal("try again");
+        }
+        Reply::AddOk
+    }
+
+    fn read(&self, variant: Variant, now: LocalTime) -> Reply {
+        let lags = matches!(variant, Variant::Lagging | Variant::FallsSilent);
+        let mut elements = Vec::new();
+        for (element, added_at) in &self.elements {
+            if !lags || now.since(*added_at) > Span::secs(3) {
+                elements.extend([*element, *element]);
+            }
+        }
+        if variant == Variant::Invents {
+            elements.push(7);
+        }
+        if elements.is_empty() { Reply::ReadOk(None) } else { Reply::Elements(elements) }
+    }
+
+    fn acquire(&mut self, variant: Variant, holder: Holder, now: LocalTime) -> Reply {
+        if self.holder.as_ref().is_some_and(|holder| !holder.deadline.is_passed(now)) {
+            return Reply::refusal("the lock is taken");
+        }
+        self.holder = Some(holder);
+        if variant != Variant::RepeatsTokens {
+            self.token += 1;
+        }
+        Reply::AcquireOk { token: Some(self.token) }
+    }
+}
+
+#[machine]
+impl Machine for Node {
+    type Config = Toy;
+    type Message = Message;
+    type Call = Request;
+    type Reply = Reply;
+
+    fn boot(toy: &Toy, _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
+        cx.arm((), Window::exactly(TURNING_POINT));
+        if toy.is_local {
+            let life = cx.life();
+            cx.send(STORE, Message::Started(life));
+        }
+        Self::default()
+    }
+
+    fn step(&mut self, toy: &Toy, input: Input<Self>, cx: &mut Context<'_, Self>) {
+        let variant = toy.variant;
+        let now = cx.now();
+        match input {
+            Input::Timer(()) if self.has_turned => self.is_silent = variant == Variant::FallsSilent,
+            Input::Timer(()) => {
+                self.has_turned = true;
+                cx.arm((), Window::exactly(Span::secs(4)));
+                if matches!(variant, Variant::Forgets | Variant::ForgetsAndRefusesAdds) {
+                    self.elements.clear();
+                    self.holder = None;
+                }
+            }
+            Input::Call { id, call } => {
+                let life = cx.life();
+                cx.send(STORE, Message::Request { id, request: call, life });
+            }
+            Input::Message { message: Message::Reply(id, reply), .. } => cx.reply(id, reply),
+            // The lock ends with the session of a client program.
+            Input::Message { from, message: Message::Started(life) } => {
+                self.holder.take_if(|holder| holder.process == from && holder.life < life);
+            }
+            Input::Message { from, message: Message::Request { id, request, life } } => {
+                let client = Client::of(id);
+                if self.is_silent || self.latest.get(&client) >= Some(&id) {
+                    return;
+                }
+                self.latest.insert(client, id);
+                let reply = match request {
+                    _ if variant == Variant::RefusesAll => Reply::refusal("no leader"),
+                    Request::Add(element) => self.add(variant, element, now),
+                    Request::ReadElements => self.read(variant, now),
+                    Request::Acquire { lease_ms } => {
+                        let divisor = if variant == Variant::HalvesLeases { 2 } else { 1 };
+                        let deadline = Deadline::after(now, Span::millis(lease_ms / divisor));
+                        self.acquire(variant, Holder { client, process: from, life, deadline }, now)
+                    }
+                    Request::Release => {
+                        let is_careless = variant == Variant::ReleasesForOthers;
+                        self.holder.take_if(|holder| holder.client == client || is_careless);
+                        Reply::ReleaseOk
+                    }
+                    _ => unreachable!("no test has another workload"),
+                };
+                cx.send(from, Message::Reply(id, reply));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Toy {
+    pub(crate) variant: Variant,
+    /// True if the nodes other than the store stand for client programs.
+    pub(crate) is_local: bool,
+}
+
+impl Toy {
+    fn callers(self) -> Callers {
+        if self.is_local {
+            Callers::Local(NodeId::first(NODE_COUNT).skip(1).collect())
+        } else {
+            Callers::AnyOf(NODE_COUNT)
+        }
+    }
+}
+
+impl System for Toy {
+    type Process = Node;
+    type Settings = NoOptions;
+    type Load = Load;
+
+    const ID: &'static str = "toy";
+    const ABOUT: &'static str = "a set and a lock on one node";
+
+    fn properties(&self) -> Vec<Property> {
+        PROPERTIES.into()
+    }
+
+    fn deploy(&self, _: &Setup<'_, Self>) -> Result<Deployment<Node>, Vec<Mistake>> {
+        Ok(Deployment::one_each(NODE_COUNT, |_| *self))
+    }
+
+    fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
+        setup.load.check(setup.scenario)?;
+        Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
+    }
+
+    fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Node>>> {
+        checks(setup.load, self.callers(), RECOVERY)
+    }
+
+    fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
+        Tolerance::of(ChaosKind::ALL)
+    }
+
+    fn core(&self, _: &Setup<'_, Self>, _: View<'_, Node>) -> SufficientSets {
+        SufficientSets::majority(NODE_COUNT)
+    }
+
+    fn always_healed(&self, _: &Setup<'_, Self>) -> NodeSet {
+        NodeSet::first(1)
+    }
+
+    fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
+        setup.load.calm_bound(RECOVERY)
+    }
+
+    fn service(&self) -> Option<&'static Property> {
+        Some(&SERVED)
+    }
+
+    fn has_local_calls(&self) -> bool {
+        self.is_local
+    }
+}
