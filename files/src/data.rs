@@ -11,7 +11,7 @@ impl Store {
     /// Writes as many of the bytes as fit on the disk, and returns their number.
     ///
     /// # Errors
-    /// Fails if not even the first byte fits.
+    /// Fails if not even the first byte fits, or if this life has recorded millions of lengths.
     pub fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
         let subject = self.subject(file);
         let old_length = self.inode(file).content.length;
@@ -36,16 +36,19 @@ impl Store {
             if offset > old_length {
                 self.inode_mut(file).appended_from = offset;
             }
-            self.record_append(file);
+            self.record_append(file)?;
         }
         Ok(count)
     }
 
-    fn record_append(&mut self, file: FileId) {
+    fn record_append(&mut self, file: FileId) -> Result<(), Full> {
         self.inode_mut(file).length_at = self.last_serial;
         if !self.level.orders_appends() && self.inode(file).links > 0 {
+            let area = self.new_area()?;
+            self.move_length(file, area);
             self.record_length(file, self.inode(file).content.length);
         }
+        Ok(())
     }
 
     /// Returns the number of bytes from this offset on for which there is room, up to `wanted`.
@@ -181,9 +184,6 @@ impl Store {
             return Ok(());
         }
         let mut unused = Vec::new();
-        if let Some(old) = inode.length_area.replace(area) {
-            unused.push(old.length_slot());
-        }
         if is_cut {
             let first_sector = length / SECTOR_BYTES;
             while let Some(layer) = inode.layers.pop_if(|layer| layer.first_sector >= first_sector)
@@ -196,11 +196,19 @@ impl Store {
             let stump = inode.content.sectors.get(&first_sector).cloned();
             inode.layers.push(Layer { area, first_sector, stump });
         }
+        self.move_length(file, area);
         self.record_length(file, length);
         for slots in unused {
             self.disk.erase_after_sync(file.volume(), file.volume(), slots);
         }
         Ok(())
+    }
+
+    /// Gives the next length a slot of its own, so that a torn write cannot destroy the durable one.
+    fn move_length(&mut self, file: FileId, area: Area) {
+        if let Some(old) = self.inode_mut(file).length_area.replace(area) {
+            self.disk.erase_after_sync(file.volume(), file.volume(), old.length_slot());
+        }
     }
 
     fn record_length(&mut self, file: FileId, length: u64) {
