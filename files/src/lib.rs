@@ -26,8 +26,8 @@ pub use content::Content;
 pub use level::{Level, Rule};
 pub use losses::{Loss, losses};
 pub use records::{
-    Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, Name, RareChange, Record, SECTOR_BYTES,
-    SyncId, Ticket,
+    Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, NAMES_VOLUME, Name, RareChange, Record,
+    SECTOR_BYTES, SyncId, Ticket,
 };
 pub use recovery::{Cache, FirstFiles};
 
@@ -156,6 +156,11 @@ impl Store {
     /// Returns a file that [exists](Self::exists).
     pub fn inode(&self, file: FileId) -> &Inode {
         &self.inodes[&file]
+    }
+
+    /// Returns all files and folders that [exist](Self::exists).
+    pub fn inodes(&self) -> impl Iterator<Item = &Inode> {
+        self.inodes.values()
     }
 
     /// Returns true if this life has found a damaged or unreadable sector in a file.

@@ -7,12 +7,14 @@
 //! Linux may do, too. Volume 0 is a journal of the changes of names. At the level POSIX, each of these changes is on the volume
 //! of its folder instead, and volume 0 has only checkpoints with all names.
 
+use crate::index;
 use interregnum_core::{DiskPlace, DiskSlot, FingerprintHasher, StableHash, Volume, WallTime};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-pub(crate) const NAMES_VOLUME: u8 = 0;
+/// The volume of the journal of names.
+pub const NAMES_VOLUME: u8 = 0;
 /// The volumes from 1 to this one belong to files and folders.
 pub(crate) const FILE_VOLUMES: u8 = 253;
 /// It holds copies of sectors that must become durable without the rest of their file. Each copy has the slot of its original.
@@ -263,6 +265,13 @@ impl Record {
     /// Returns the path of the file. For a rename, it is the new one.
     pub fn path(&self) -> &str {
         &self.path
+    }
+
+    /// Returns the bytes that a record of data has changed, after their offset in the file.
+    pub fn written_bytes(&self) -> Option<(u64, &[u8])> {
+        let Body::Data { sector, changed, .. } = &self.body else { return None };
+        let rest = &sector.bytes[index(changed.start % SECTOR_BYTES)..];
+        Some((changed.start, &rest[..index(changed.end - changed.start)]))
     }
 
     /// Returns `None` for an ordinary write.

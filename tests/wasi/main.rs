@@ -90,7 +90,7 @@ fn raft_survives_partitions_and_power_failures() {
 fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
     let mistakes = [
         ("no-fsync", "/data/log"),
-        ("no-directory-sync", "Directory("),
+        ("no-directory-sync", "Names("),
         ("torn-record-is-fatal", "/data/log"),
         ("append-after-torn-record", "/data/log"),
         ("rename-without-fsync", "/data/log.new"),
@@ -197,6 +197,23 @@ fn a_failed_sync_may_end_a_module_and_damaged_data_is_noise() {
             && line.contains("GenerateOk")
     };
     assert!(trace.lines().any(has_noise), "{trace}");
+}
+
+#[test]
+fn faults_aim_at_the_sync_of_a_folder_and_at_names() {
+    let with_faults = |faults: Value| {
+        let other = json!({ "chaos": null, "faults": faults, "duration": "4s" });
+        Folder::new("c").with("unique-ids", json!({ "durable": true }), other)
+    };
+    let aimed = json!({ "at": "1s", "when": { "seam": "directory-sync", "side": "after" }, "for": "1s", "power_loss": { "target": "all" } });
+    with_faults(json!([aimed])).expect("run s.json --module node.wasm", 0, "passed");
+    let rot = json!({ "at": "1s", "rot": { "target": "all", "records": "names" } });
+    let crash = json!({ "at": "1s", "for": "1s", "crash": { "target": "all" } });
+    with_faults(json!([crash, rot])).expect(
+        "run s.json --module node.wasm",
+        1,
+        "the names of its files are damaged",
+    );
 }
 
 #[test]

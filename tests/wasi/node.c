@@ -59,7 +59,7 @@ static void try_the_sandbox(void) {
     assert(unlink("/data/e/f") == 0 && read(open_file, text, 7) == 6 && strcmp(text, "abcdef") == 0);
     assert(posix_fallocate(open_file, 0, 600) == 0 && fstat(open_file, &status) == 0 && status.st_size == 600);
     assert(ftruncate(open_file, 65 << 20) < 0 && errno == ENOSPC);
-    // More files than there are volumes.
+    // Deleted files do not count for the limit.
     for (int count = 0; count < 300; count++) assert(close(open("/data/t", O_WRONLY | O_CREAT | O_EXCL)) == 0 && unlink("/data/t") == 0);
     for (int count = 0; count < 200; count++) sprintf(line, "/data/e/segment-%d", count), close(creat(line, 0));
     folder = opendir("/data/e");

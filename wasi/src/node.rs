@@ -1,16 +1,15 @@
 //! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
 
 use crate::module::{Module, Process};
-use crate::os::{
-    Cause, Command, DiskChange, Files, Interrupt, NAMES, Os, Output, Record, Stop, Synced,
-};
+use crate::os::{Cause, Command, Files, Interrupt, Os, Output, Record, Stop};
 use crate::protocol::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
 use interregnum_core::{
-    Context, DiskImage, DiskOutcome, DiskSlot, Input, Machine, Never, NodeId, ProcessId,
-    SlotContent, Span, StableHash, Volume, Window,
+    Context, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, ProcessId, Span, StableHash,
+    Window,
 };
+use interregnum_files::{DiskChange, Ticket};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::fmt;
@@ -73,8 +72,6 @@ pub(crate) struct Node {
     wall_offset: i64,
     log_tail: VecDeque<Text>,
     logged_cause: Option<Text>,
-    /// True if the last sync has failed. The module may then give up.
-    has_failed_sync: bool,
 }
 
 impl fmt::Debug for Node {
@@ -98,7 +95,7 @@ impl Machine for Node {
     type Message = Message;
     type Timer = ();
     type Record = Record;
-    type Ticket = Synced;
+    type Ticket = Ticket;
     type Call = Request;
     type Reply = Reply;
     type Notice = Never;
@@ -106,7 +103,17 @@ impl Machine for Node {
 
     fn boot(config: &Arc<Config>, image: &DiskImage<Record>, cx: &mut Context<'_, Self>) -> Self {
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
-        let files = Files::recover(image, cx.life().0, !seed);
+        let files = match Files::recover(image, cx.life(), !seed) {
+            Ok(files) => {
+                // If modules ran here, all of them would run before the failure of the first one ends the run.
+                cx.arm((), Window::exactly(Span::ZERO));
+                files
+            }
+            Err(reason) => {
+                cx.halt(reason);
+                Files::default()
+            }
+        };
         let os = Os::new(Arc::clone(&config.command), files, seed);
         let mut node = Self {
             process: Process::new(&config.module, os)
@@ -117,19 +124,11 @@ impl Machine for Node {
             wall_offset: (seed % 1_000_000).cast_signed(),
             log_tail: VecDeque::new(),
             logged_cause: None,
-            has_failed_sync: false,
         };
         let names: Vec<_> = NodeId::first(config.node_count).map(|id| id.to_string()).collect();
         let init =
             json!({ "type": "init", "node_id": cx.me().node.to_string(), "node_ids": names });
         node.ask(Phase::Init, cx.me().node, init);
-        match image.content(NAMES) {
-            SlotContent::Damaged | SlotContent::Unreadable => {
-                cx.halt("the names of its files are damaged")
-            }
-            // If modules ran here, all of them would run before the failure of the first one ends the run.
-            _ => cx.arm((), Window::exactly(Span::ZERO)),
-        }
         node
     }
 
@@ -141,10 +140,9 @@ impl Machine for Node {
             Input::Message { message: Message(line), .. } => self.enqueue(&line, false),
             Input::Call { id, call } => self.enqueue(&call.line(id, cx.me().node), true),
             Input::Disk { ticket, outcome } => {
-                let result =
-                    if let DiskOutcome::Failed(error) = outcome { Err(error) } else { Ok(()) };
-                self.has_failed_sync = result.is_err();
-                self.process.os_mut().end_sync(&ticket, result);
+                let error =
+                    if let DiskOutcome::Failed(error) = outcome { Some(error) } else { None };
+                self.process.os_mut().end_sync(ticket.number, error);
             }
             Input::Timer(()) | Input::Notice { .. } | Input::Exited { .. } => {}
         }
@@ -186,7 +184,7 @@ impl Node {
         }
         loop {
             let result =
-                if self.process.os().files.sync_count == 0 { self.process.run() } else { Ok(()) };
+                if self.process.os().awaited_sync.is_none() { self.process.run() } else { Ok(()) };
             let unread = self.process.os().stdin.len();
             for output in std::mem::take(&mut self.process.os_mut().outputs) {
                 // The messages of a flood would only make its failure slow.
@@ -199,7 +197,7 @@ impl Node {
             result?;
             let os = self.process.os_mut();
             // The answer to `init` may need other nodes.
-            if self.phase == Phase::Serving || os.stdin.is_empty() && os.files.sync_count == 0 {
+            if self.phase == Phase::Serving || os.stdin.is_empty() && os.awaited_sync.is_none() {
                 os.stdin.extend(self.early_messages.drain(..));
             }
             if self.phase == Phase::Serving {
@@ -219,11 +217,11 @@ impl Node {
     ) -> Result<(), String> {
         match output {
             Output::Log(line) => self.log(Text::of(&line), cx),
-            Output::Disk(DiskChange::Write(at, records)) => cx.write_range(at, records),
-            Output::Disk(DiskChange::Erase(at)) => cx.erase(at.volume, at.slot..DiskSlot(u64::MAX)),
-            Output::Disk(DiskChange::Sync(volume, ticket)) => {
-                cx.sync(Volume::Local(volume), ticket)
+            Output::Disk(DiskChange::Write(at, records)) => {
+                cx.write_range(at, records.into_iter().map(Record).collect::<Vec<_>>());
             }
+            Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
+            Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, ticket),
             Output::Line(line) if line.trim_ascii().is_empty() => {}
             Output::Line(line) => match parse_line(&line, config.node_count)? {
                 Printed::Message(to, message) => cx.send(ProcessId::main(to), message),
@@ -263,7 +261,7 @@ impl Node {
         if !unfinished.is_empty() {
             self.log(Text::of(unfinished), cx);
         }
-        if cause == Cause::Ended && self.has_failed_sync {
+        if cause == Cause::Ended && self.process.os().has_failed_sync {
             return cx.halt("the module ends after a failed sync");
         }
         let tail: Vec<_> = self.log_tail.iter().map(Text::quoted).collect();

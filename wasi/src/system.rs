@@ -4,7 +4,7 @@ use crate::checks::{self, LIMITS, PROPERTIES, SERVED, STEPS};
 use crate::clients::{Clients, Kind, Load, grid};
 use crate::module::Module;
 use crate::node::{Config, Node};
-use crate::os::{Command, Record, Synced};
+use crate::os::{Command, Record};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
 use schemars::JsonSchema;
@@ -71,7 +71,7 @@ impl System for WasiSystem {
     const ID: &'static str = "wasi";
     const ABOUT: &'static str =
         "a WebAssembly module that speaks Maelstrom's protocol, named by `--module`";
-    const RECORD_KINDS: &'static [&'static str] = &Record::KINDS;
+    const RECORD_KINDS: &'static [&'static str] = &interregnum_files::Record::KINDS;
     const SEAMS: &'static [&'static str] = &[DIRECTORY_SYNC];
 
     fn properties(&self) -> Vec<Property> {
@@ -144,11 +144,15 @@ impl System for WasiSystem {
     }
 
     fn record_kind(record: &Record) -> &'static str {
-        record.kind()
+        record.0.kind()
     }
 
     fn seam(event: &Event<'_, Node>) -> Option<&'static str> {
-        matches!(event, Event::DiskDone { ticket: Synced::Directory, .. }).then_some(DIRECTORY_SYNC)
+        // A sync of any folder is one of the root.
+        match event {
+            Event::DiskDone { ticket, .. } if ticket.path() == "/" => Some(DIRECTORY_SYNC),
+            _ => None,
+        }
     }
 
     /// A run that exceeds a limit is too slow to be repeated often.

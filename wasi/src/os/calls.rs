@@ -2,6 +2,7 @@
 
 use super::memory::{index, number};
 use super::{Errno, Interrupt, Memory, Os, Outcome, Stop, SystemCall};
+use interregnum_files::Kind;
 
 const WALL_CLOCK: u64 = 0;
 /// Of the yields without a wait, each with this number sleeps. After 2,000 such sleeps, a module with unread input fails.
@@ -80,7 +81,8 @@ pub(super) const CALLS: &[(&str, SystemCall)] = &[
     }),
     ("path_create_directory", |os, memory, [fd, at, length, ..]| {
         let path = os.resolve(fd, memory.path(at, length)?)?;
-        Ok(os.files.create_folder(path)?)
+        os.files.create(&path, Kind::Folder)?;
+        Ok(())
     }),
     ("path_filestat_get", |os, memory, [fd, _, at, length, out, ..]| {
         memory.put_words(out, &os.stat(fd, Some(memory.path(at, length)?))?)

@@ -1,13 +1,13 @@
 //! Standard streams, and open files and folders.
 
-use super::files::{MAX_DATA_BYTES, MAX_PATH_BYTES};
-use super::memory::{index, number};
-use super::records::{Entry, NAMES_VOLUME};
+use super::files::MAX_DATA_BYTES;
+use super::memory::index;
 use super::{Errno, Interrupt, Memory, Os, Outcome};
-use interregnum_core::Fingerprint;
+use interregnum_files::{FileId, Kind};
 use std::collections::BTreeMap;
 
 const MAX_DESCRIPTORS: u64 = 1_024;
+const MAX_PATH_BYTES: usize = 1_024;
 /// The folder that a module finds open.
 const ROOT_DESCRIPTOR: u64 = 3;
 
@@ -34,7 +34,7 @@ enum Target {
     Stdin,
     Output { is_error: bool },
     Folder(String),
-    File(u8),
+    File(FileId),
 }
 
 struct Descriptor {
@@ -74,18 +74,17 @@ impl Descriptors {
 }
 
 impl Descriptor {
-    const fn volume(&self) -> Result<u8, Errno> {
+    const fn file(&self) -> Result<FileId, Errno> {
         match self.target {
-            Target::File(volume) => Ok(volume),
+            Target::File(file) => Ok(file),
             Target::Folder(_) => Err(Errno::IsFolder),
             Target::Stdin | Target::Output { .. } => Err(Errno::NoSeek),
         }
     }
 
-    fn volume_for(&self, right: u64) -> Result<u8, Errno> {
-        self.volume().and_then(|volume| {
-            if self.rights & right == 0 { Err(Errno::BadDescriptor) } else { Ok(volume) }
-        })
+    fn file_for(&self, right: u64) -> Result<FileId, Errno> {
+        let file = self.file()?;
+        if self.rights & right == 0 { Err(Errno::BadDescriptor) } else { Ok(file) }
     }
 }
 
@@ -105,7 +104,7 @@ impl Os {
             return Err(Errno::NotFolder.into());
         };
         for part in relative.split('/').filter(|part| !["", "."].contains(part)) {
-            self.files.require_folder(&path)?;
+            self.files.find_folder(&path)?;
             if path.len() + part.len() > MAX_PATH_BYTES || relative.len() > MAX_PATH_BYTES {
                 return Err(Errno::NameTooLong.into());
             }
@@ -121,32 +120,26 @@ impl Os {
         let fd = (0..MAX_DESCRIPTORS)
             .find(|fd| !self.descriptors.0.contains_key(fd))
             .ok_or(Errno::TooManyOpen)?;
-        let target = match self.files.entry(&path) {
-            Some(_) if how & (CREATE | EXCLUSIVE) == CREATE | EXCLUSIVE => {
+        let target = match self.files.find(&path) {
+            Ok(_) if how & (CREATE | EXCLUSIVE) == CREATE | EXCLUSIVE => {
                 return Err(Errno::Exists.into());
             }
-            Some(Entry::Folder) if how & ONLY_FOLDER == 0 && rights & MAY_WRITE != 0 => {
-                return Err(Errno::IsFolder.into());
-            }
-            Some(Entry::Folder) => Target::Folder(path),
-            Some(Entry::File { .. }) if how & ONLY_FOLDER != 0 => {
-                return Err(Errno::NotFolder.into());
-            }
-            Some(Entry::File { volume, .. }) => Target::File(volume),
-            None if how & CREATE == 0 => return Err(Errno::NotFound.into()),
-            None => {
-                // The volumes of deleted files are free once their deletion is durable.
-                if self.files.free_volume().is_none() {
-                    self.sync(NAMES_VOLUME)?;
+            Ok(file) if self.files.is_folder(file) => {
+                if how & ONLY_FOLDER == 0 && rights & MAY_WRITE != 0 {
+                    return Err(Errno::IsFolder.into());
                 }
-                Target::File(self.files.create(path)?)
+                Target::Folder(path)
             }
+            Ok(_) if how & ONLY_FOLDER != 0 => return Err(Errno::NotFolder.into()),
+            Ok(file) => Target::File(file),
+            Err(errno) if how & CREATE == 0 => return Err(errno.into()),
+            Err(_) => Target::File(self.files.create(&path, Kind::Regular)?),
         };
-        if let Target::File(volume) = target {
+        if let Target::File(file) = target {
             if how & TRUNCATE != 0 {
-                self.files.resize(volume, 0)?;
+                self.files.resize(file, 0)?;
             }
-            self.files.open(volume);
+            self.files.store.open(file);
         }
         self.descriptors
             .0
@@ -156,7 +149,9 @@ impl Os {
 
     pub(super) fn close(&mut self, fd: u64) -> Outcome {
         let closed = self.descriptors.0.remove(&fd).ok_or(Errno::BadDescriptor)?;
-        closed.volume().into_iter().for_each(|volume| self.files.close(volume));
+        if let Target::File(file) = closed.target {
+            self.files.store.close(file);
+        }
         Ok(())
     }
 
@@ -173,50 +168,43 @@ impl Os {
 
     /// Returns the `filestat` of a descriptor, or of a path below it. All times are zero.
     pub(super) fn stat(&self, fd: u64, relative: Option<&str>) -> Outcome<[u64; 8]> {
-        let (path, entry) = match (relative, &self.descriptors.get(fd)?.target) {
-            (None, Target::File(volume)) => (String::new(), Some(self.files.entry_on(*volume))),
+        let file = match (relative, &self.descriptors.get(fd)?.target) {
+            (None, Target::File(file)) => *file,
             (None, Target::Stdin | Target::Output { .. }) => {
                 return Ok([0, 0, TERMINAL, 1, 0, 0, 0, 0]);
             }
-            _ => self
-                .resolve(fd, relative.unwrap_or(""))
-                .map(|path| (path.clone(), self.files.entry(&path)))?,
+            _ => self.files.find(&self.resolve(fd, relative.unwrap_or(""))?)?,
         };
-        let (inode, kind, size) = self.summary(&path, entry.ok_or(Errno::NotFound)?);
-        Ok([1, inode, kind, 1, size, 0, 0, 0])
+        Ok([1, file.0, self.type_of(file), 1, self.files.content(file).length(), 0, 0, 0])
     }
 
-    /// Returns the inode, the type and the size.
-    fn summary(&self, path: &str, entry: Entry) -> (u64, u64, u64) {
-        match entry {
-            Entry::Folder => (number(&Fingerprint::of(path).0.to_le_bytes()[..8]), FOLDER, 0),
-            Entry::File { number, volume } => {
-                (number, FILE, self.files.content(volume).len() as u64)
-            }
-        }
+    fn type_of(&self, file: FileId) -> u64 {
+        if self.files.is_folder(file) { FOLDER } else { FILE }
     }
 
     /// Returns the `dirent`s of a folder, without the first `skipped`.
     pub(super) fn list(&mut self, fd: u64, skipped: u64) -> Outcome<Vec<u8>> {
         let path = self.resolve(fd, "")?;
-        let dirent = |(next, (name, entry)): (u64, (&str, Entry))| {
-            let (inode, kind, _) = self.summary(&format!("{path}/{name}"), entry);
-            let head = [next, inode, name.len() as u64 | kind << 32].map(u64::to_le_bytes);
-            [head.as_flattened(), name.as_bytes()].concat()
-        };
         if skipped == 0 {
-            self.descriptors.get_mut(fd)?.listing =
-                (1..).zip(self.files.children(&path)).map(dirent).collect();
+            let mut listing = Vec::new();
+            // A folder that has been removed is empty.
+            if let Ok(folder) = self.files.find(&path) {
+                for (next, (name, file)) in (1..).zip(&self.files.store.inode(folder).entries) {
+                    let head = [next, file.0, name.len() as u64 | self.type_of(*file) << 32];
+                    listing.push([head.map(u64::to_le_bytes).as_flattened(), name].concat());
+                }
+            }
+            self.descriptors.get_mut(fd)?.listing = listing;
         }
         Ok(self.descriptors.get(fd)?.listing.get(index(skipped)..).unwrap_or_default().concat())
     }
 
     pub(super) fn seek(&mut self, fd: u64, by: i64, whence: u64) -> Outcome<u64> {
         let descriptor = self.descriptors.get_mut(fd)?;
-        let length = match descriptor.volume() {
+        let length = match descriptor.file() {
             // Go rewinds a folder before it lists it again.
             Err(Errno::IsFolder) => 0,
-            volume => self.files.content(volume?).len() as u64,
+            file => self.files.content(file?).length(),
         };
         let from = *[0, descriptor.position, length].get(index(whence)).ok_or(Errno::Invalid)?;
         descriptor.position = from.checked_add_signed(by).ok_or(Errno::Invalid)?;
@@ -224,14 +212,15 @@ impl Os {
     }
 
     pub(super) fn resize(&mut self, fd: u64, new_length: impl Fn(u64) -> u64) -> Outcome {
-        let volume = self.descriptors.get(fd)?.volume_for(MAY_WRITE)?;
-        Ok(self.files.resize(volume, index(new_length(self.files.content(volume).len() as u64)))?)
+        let file = self.descriptors.get(fd)?.file_for(MAY_WRITE)?;
+        Ok(self.files.resize(file, new_length(self.files.content(file).length()))?)
     }
 
     pub(super) fn sync_descriptor(&mut self, fd: u64) -> Outcome {
         match self.descriptors.get(fd)?.target {
-            Target::File(volume) => self.sync(volume),
-            Target::Folder(_) => self.sync(NAMES_VOLUME),
+            Target::File(file) => self.sync(file),
+            // A sync of any folder covers all names, and this folder may have been removed.
+            Target::Folder(_) => self.sync(FileId::ROOT),
             Target::Stdin | Target::Output { .. } => Err(Errno::Invalid.into()),
         }
     }
@@ -253,19 +242,24 @@ impl Os {
                     Errno::Again.into()
                 });
             }
-            let length = memory.scatter(list, count, self.stdin.make_contiguous())?;
+            let length = memory.scatter(list, count, self.stdin.len() as u64, |done, size| {
+                self.stdin.range(index(done)..).take(size).copied().collect()
+            })?;
             self.yield_count = 0;
-            self.stdin.drain(..length).len()
+            self.stdin.drain(..index(length));
+            length
         } else {
-            let rest = self
-                .files
-                .content(descriptor.volume_for(MAY_READ)?)
-                .get(index(offset.unwrap_or(descriptor.position))..);
-            let length = memory.scatter(list, count, rest.unwrap_or_default())?;
-            descriptor.position += offset.map_or(length as u64, |_| 0);
+            let content = self.files.content(descriptor.file_for(MAY_READ)?);
+            let at = offset.unwrap_or(descriptor.position);
+            let rest = content.length().saturating_sub(at);
+            let length =
+                memory.scatter(list, count, rest, |done, size| content.read(at + done, size))?;
+            if offset.is_none() {
+                descriptor.position += length;
+            }
             length
         };
-        memory.put_size(out, length as u64)
+        memory.put_size(out, length)
     }
 
     pub(super) fn write(
@@ -276,22 +270,23 @@ impl Os {
         offset: Option<u64>,
         out: u64,
     ) -> Outcome {
-        let bytes = memory.gather(list, count, MAX_DATA_BYTES as u64 + 1)?;
+        let bytes = memory.gather(list, count, MAX_DATA_BYTES + 1)?;
         memory.put_size(out, bytes.len() as u64)?;
         let descriptor = self.descriptors.get_mut(fd)?;
         if let Target::Output { is_error } = descriptor.target {
             return self.print(is_error, &bytes);
         }
-        let (volume, must_sync) =
-            (descriptor.volume_for(MAY_WRITE)?, descriptor.flags & SYNC_WRITES != 0);
+        let file = descriptor.file_for(MAY_WRITE)?;
         // A repeated call has only waited for its sync.
         if self.sync_result.is_none() && !bytes.is_empty() {
-            let end =
-                (descriptor.flags & APPEND != 0).then(|| self.files.content(volume).len() as u64);
-            let at = offset.or(end).unwrap_or(descriptor.position);
-            self.files.write(volume, index(at), &bytes)?;
+            let at = match offset {
+                Some(offset) => offset,
+                None if descriptor.flags & APPEND != 0 => self.files.content(file).length(),
+                None => descriptor.position,
+            };
+            self.files.write(file, at, &bytes)?;
             descriptor.position = offset.map_or(at + bytes.len() as u64, |_| descriptor.position);
         }
-        if must_sync { self.sync(volume) } else { Ok(()) }
+        if descriptor.flags & SYNC_WRITES == 0 { Ok(()) } else { self.sync(file) }
     }
 }

@@ -1,373 +1,178 @@
-//! The file system of a node. Reads use a copy in memory, and each change is also written to the simulated disk.
+//! The files of a node by their paths, with the errors of WASI and the limits of a module.
+//!
+//! The crate `interregnum-files` decides what a power failure leaves. A path begins at the root, as in `/data/log`. That of the
+//! root is empty.
 
-use super::Errno;
 use super::memory::index;
-use super::records::{
-    DiskChange, Entry, NAMES, NAMES_VOLUME, Record, SECTOR_BYTES, Synced, sector_place,
+use super::{Errno, Record};
+use interregnum_core::{DiskImage, Life, SlotContent, Volume};
+use interregnum_files::{
+    Cache, Content, FileId, FirstFiles, Full, Kind, Level, NAMES_VOLUME, Store,
 };
-use interregnum_core::{DiskImage, DiskPlace, SlotContent, Volume};
-use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
-use std::collections::BTreeMap;
-use std::ops::Range;
-use std::sync::Arc;
 
-pub(super) const MAX_DATA_BYTES: usize = 64 << 20;
-const MAX_ENTRIES: usize = 512;
-pub(super) const MAX_PATH_BYTES: usize = 1_024;
-
-#[derive(Default)]
-struct File {
-    number: u64,
-    /// The last name.
-    path: Arc<str>,
-    content: Vec<u8>,
-    open_count: u32,
-    state: FileState,
-}
-
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum FileState {
-    Named,
-    /// A power failure could bring its name back.
-    #[default]
-    Deleted,
-    DurablyDeleted,
-}
+/// The limit for the sum of all lengths, so holes count.
+pub(super) const MAX_DATA_BYTES: u64 = 64 << 20;
+/// A deleted file counts while it is open.
+const MAX_FILES: usize = 255;
+const MAX_NAMES: usize = 512;
+/// WASI has no permissions.
+const MODE: u32 = 0o777;
 
 pub(crate) struct Files {
-    /// The folders and files by their paths, without the root.
-    entries: BTreeMap<Arc<str>, Entry>,
-    /// The files by their volumes.
-    files: BTreeMap<u8, File>,
-    last_number: u64,
-    /// The number of syncs that are under way. Until they end, the module does not run.
-    pub(crate) sync_count: usize,
-    pub(super) changes: Vec<DiskChange>,
+    pub(super) store: Store,
     /// The bytes by which the present call has made files grow. They cost fuel.
     pub(super) added_bytes: usize,
 }
 
+impl From<Full> for Errno {
+    fn from(_: Full) -> Self {
+        Self::NoSpace
+    }
+}
+
+impl Default for Files {
+    fn default() -> Self {
+        Self::recover(&DiskImage::default(), Life(0), 0).expect("an empty disk is sound")
+    }
+}
+
 impl Files {
-    /// Reads the files of a node's `life`. Damaged sectors become noise, which `seed` chooses.
-    pub(crate) fn recover(image: &DiskImage<Record>, life: u32, seed: u64) -> Self {
-        let entries = match image.record(NAMES) {
-            Some(Record::Names { entries, .. }) => BTreeMap::clone(entries),
-            _ => ["/data", "/tmp"].map(|path| (path.into(), Entry::Folder)).into(),
-        };
-        let used_volumes = image.iter().filter_map(|(place, _)| match place.volume {
-            Volume::Local(volume) if volume != NAMES_VOLUME => Some((volume, File::default())),
-            _ => None,
-        });
-        let (files, last_number) = (used_volumes.collect(), u64::from(life) << 32);
-        let mut all = Self {
-            entries: entries.clone(),
-            files,
-            last_number,
-            sync_count: 0,
-            changes: Vec::new(),
-            added_bytes: 0,
-        };
-        let mut rng = SeededRng::new(seed, RandomSource::Workload);
-        for (path, entry) in entries {
-            let Entry::File { number, volume } = entry else { continue };
-            let (content, length) = read_file(image, (number, volume), &mut rng);
-            all.files.insert(
-                volume,
-                File { number, path, content, open_count: 0, state: FileState::Named },
-            );
-            // Bytes beyond the length would come back if the file grew, and the write of their sector were lost.
-            let has_excess = all.content(volume).len() > length;
-            if has_excess {
-                all.truncate(volume, length);
-                all.begin_sync(volume);
-            }
+    /// Reads the files of a node, or returns the reason why it cannot start. Damaged sectors become noise, which `seed` chooses.
+    pub(crate) fn recover(
+        image: &DiskImage<Record>,
+        life: Life,
+        seed: u64,
+    ) -> Result<Self, &'static str> {
+        let image = unwrap_disk(image).ok_or("the names of its files are damaged")?;
+        let mut first_files = FirstFiles::new(Level::Wasi);
+        for name in ["data", "tmp"] {
+            first_files.add(FileId::ROOT, name.as_bytes(), Kind::Folder, MODE);
         }
-        all
+        match first_files.recover(&image, &Cache::default(), life, seed) {
+            Ok(store) => Ok(Self { store, added_bytes: 0 }),
+            Err(_) => Err("it has started too often for its files"),
+        }
     }
 
-    pub(super) fn entry(&self, path: &str) -> Option<Entry> {
-        if path.is_empty() { Some(Entry::Folder) } else { self.entries.get(path).copied() }
+    pub(super) fn find(&self, path: &str) -> Result<FileId, Errno> {
+        let mut file = FileId::ROOT;
+        for name in path.split('/').skip(1) {
+            file = *self.store.inode(file).entries.get(name.as_bytes()).ok_or(Errno::NotFound)?;
+        }
+        Ok(file)
     }
 
-    pub(super) fn entry_on(&self, volume: u8) -> Entry {
-        Entry::File { number: self.files[&volume].number, volume }
+    pub(super) fn find_folder(&self, path: &str) -> Result<FileId, Errno> {
+        let file = self.find(path)?;
+        if self.is_folder(file) { Ok(file) } else { Err(Errno::NotFolder) }
     }
 
-    pub(super) fn require_folder(&self, path: &str) -> Result<(), Errno> {
-        (self.entry(path).ok_or(Errno::NotFound)? == Entry::Folder)
-            .then_some(())
-            .ok_or(Errno::NotFolder)
+    /// Returns the folder of a path, and its last name.
+    fn place<'p>(&self, path: &'p str) -> Result<(FileId, &'p [u8]), Errno> {
+        let (folder, name) = path.rsplit_once('/').ok_or(Errno::Busy)?;
+        Ok((self.find_folder(folder)?, name.as_bytes()))
     }
 
-    /// Returns the names in a folder.
-    pub(super) fn children<'f>(
-        &'f self,
-        folder: &'f str,
-    ) -> impl Iterator<Item = (&'f str, Entry)> {
-        let below = self
-            .entries
-            .iter()
-            .filter_map(move |(path, entry)| Some((below(path, folder)?, *entry)));
-        below.filter(|(name, _)| !name.contains('/'))
+    pub(super) fn is_folder(&self, file: FileId) -> bool {
+        self.store.inode(file).attributes.kind == Kind::Folder
     }
 
-    pub(super) fn content(&self, volume: u8) -> &[u8] {
-        &self.files[&volume].content
+    pub(super) fn content(&self, file: FileId) -> &Content {
+        &self.store.inode(file).content
     }
 
-    fn file_mut(&mut self, volume: u8) -> &mut File {
-        self.files.get_mut(&volume).expect("a named or open file keeps its volume")
-    }
-
-    pub(super) fn free_volume(&self) -> Option<u8> {
-        (NAMES_VOLUME + 1..=u8::MAX).find(|volume| !self.files.contains_key(volume))
-    }
-
-    pub(super) fn create(&mut self, path: String) -> Result<u8, Errno> {
-        let (volume, number, path) =
-            (self.free_volume().ok_or(Errno::NoSpace)?, self.last_number + 1, Arc::from(path));
-        self.add_entry(Arc::clone(&path), Entry::File { number, volume })?;
-        self.files
-            .insert(volume, File { number, path, state: FileState::Named, ..File::default() });
-        self.last_number = number;
-        Ok(volume)
-    }
-
-    pub(super) fn create_folder(&mut self, path: String) -> Result<(), Errno> {
-        self.add_entry(path.into(), Entry::Folder)
-    }
-
-    fn add_entry(&mut self, path: Arc<str>, entry: Entry) -> Result<(), Errno> {
-        match self.entry(&path) {
-            Some(_) => return Err(Errno::Exists),
-            None if self.entries.len() >= MAX_ENTRIES => return Err(Errno::NoSpace),
-            None => self.entries.insert(Arc::clone(&path), entry),
-        };
-        self.write_names(format!("create {path}"));
-        Ok(())
+    pub(super) fn create(&mut self, path: &str, kind: Kind) -> Result<FileId, Errno> {
+        if self.find(path).is_ok() {
+            return Err(Errno::Exists);
+        }
+        let name_count: usize = self.store.inodes().map(|inode| inode.entries.len()).sum();
+        let file_count =
+            self.store.inodes().filter(|inode| inode.attributes.kind == Kind::Regular).count();
+        if name_count >= MAX_NAMES || kind == Kind::Regular && file_count >= MAX_FILES {
+            return Err(Errno::NoSpace);
+        }
+        let (folder, name) = self.place(path)?;
+        Ok(self.store.create(folder, name, kind, MODE)?)
     }
 
     pub(super) fn remove(&mut self, path: &str, is_folder: bool) -> Result<(), Errno> {
-        self.unlink(path, is_folder)?;
-        self.write_names(format!("remove {path}"));
-        Ok(())
-    }
-
-    fn unlink(&mut self, path: &str, is_folder: bool) -> Result<(), Errno> {
-        match (self.entry(path).ok_or(Errno::NotFound)?, is_folder) {
-            (Entry::Folder, false) => return Err(Errno::IsFolder),
-            (Entry::File { .. }, true) => return Err(Errno::NotFolder),
-            (Entry::Folder, true) if path.is_empty() => return Err(Errno::Busy),
-            (Entry::Folder, true) if self.children(path).next().is_some() => {
-                return Err(Errno::NotEmpty);
-            }
-            (Entry::Folder, true) => {}
-            (Entry::File { volume, .. }, false) => self.file_mut(volume).state = FileState::Deleted,
-        }
-        self.entries.remove(path);
-        self.release_deleted();
+        self.require_removable(self.find(path)?, is_folder)?;
+        let (folder, name) = self.place(path)?;
+        self.store.remove(folder, name);
         Ok(())
     }
 
     pub(super) fn rename(&mut self, from: &str, to: &str) -> Result<(), Errno> {
-        let entry = self.entry(from).ok_or(Errno::NotFound)?;
-        let moved: Vec<_> = self
-            .entries
-            .keys()
-            .filter(|path| ***path == *from || below(path, from).is_some())
-            .cloned()
-            .collect();
+        let file = self.find(from)?;
         if from == to {
             return Ok(());
-        } else if below(to, from).is_some() {
+        }
+        if to.starts_with(&format!("{from}/")) {
             return Err(Errno::Invalid);
-        } else if moved.iter().any(|path| path.len() - from.len() + to.len() > MAX_PATH_BYTES) {
-            return Err(Errno::NameTooLong);
-        } else if self.entry(to).is_some() {
-            self.unlink(to, entry == Entry::Folder)?;
         }
-        for old in moved {
-            let (new, Some(entry)) =
-                (Arc::from(old.replacen(from, to, 1)), self.entries.remove(&old))
-            else {
-                continue;
-            };
-            if let Entry::File { volume, .. } = entry {
-                self.file_mut(volume).path = Arc::clone(&new);
-            }
-            self.entries.insert(new, entry);
+        if let Ok(replaced) = self.find(to) {
+            self.require_removable(replaced, self.is_folder(file))?;
         }
-        self.write_names(format!("rename {from} to {to}"));
+        self.store.rename(self.place(from)?, self.place(to)?);
         Ok(())
     }
 
-    fn write_names(&mut self, change: String) {
-        self.changes.push(DiskChange::Write(
-            NAMES,
-            vec![Record::Names { entries: Arc::new(self.entries.clone()), change }],
-        ));
-    }
-
-    pub(super) fn open(&mut self, volume: u8) {
-        self.file_mut(volume).open_count += 1;
-    }
-
-    pub(super) fn close(&mut self, volume: u8) {
-        self.file_mut(volume).open_count -= 1;
-        self.release_deleted();
-    }
-
-    /// Frees the memory of deleted files that are closed, and their volumes once the deletion is durable.
-    fn release_deleted(&mut self) {
-        self.files.retain(|volume, file| {
-            let is_unused = file.state != FileState::Named && file.open_count == 0;
-            let is_free = is_unused && file.state == FileState::DurablyDeleted;
-            if is_unused {
-                file.content = Vec::new();
-            }
-            self.changes.extend(is_free.then(|| DiskChange::Erase(DiskPlace::local(*volume, 0))));
-            !is_free
-        });
-    }
-
-    pub(super) fn write(&mut self, volume: u8, at: usize, bytes: &[u8]) -> Result<(), Errno> {
-        let (old_length, end) = (self.content(volume).len(), at.saturating_add(bytes.len()));
-        self.grow(volume, end)?;
-        self.file_mut(volume).content[at..end].copy_from_slice(bytes);
-        self.write_sectors(volume, at..end);
-        if end > old_length {
-            self.write_length(volume);
+    /// `is_folder` is the kind that the caller expects.
+    fn require_removable(&self, file: FileId, is_folder: bool) -> Result<(), Errno> {
+        match (self.is_folder(file), is_folder) {
+            (true, false) => Err(Errno::IsFolder),
+            (false, true) => Err(Errno::NotFolder),
+            _ if file == FileId::ROOT => Err(Errno::Busy),
+            _ if !self.store.inode(file).entries.is_empty() => Err(Errno::NotEmpty),
+            _ => Ok(()),
         }
+    }
+
+    /// Writes all bytes or none. The store's own capacity is far above the limit of a module.
+    pub(super) fn write(&mut self, file: FileId, at: u64, bytes: &[u8]) -> Result<(), Errno> {
+        self.allow_length(file, at.saturating_add(bytes.len() as u64))?;
+        self.store.write(file, at, bytes)?;
         Ok(())
     }
 
-    pub(super) fn resize(&mut self, volume: u8, length: usize) -> Result<(), Errno> {
-        if length < self.content(volume).len() {
-            self.truncate(volume, length);
-        } else if length > self.content(volume).len() {
-            self.grow(volume, length)?;
-            self.write_length(volume);
-        }
-        Ok(())
+    pub(super) fn resize(&mut self, file: FileId, length: u64) -> Result<(), Errno> {
+        self.allow_length(file, length)?;
+        Ok(self.store.resize(file, length)?)
     }
 
-    fn grow(&mut self, volume: u8, length: usize) -> Result<(), Errno> {
-        let used: usize = self.files.values().map(|file| file.content.len()).sum();
-        let old_length = self.content(volume).len();
-        if length.saturating_sub(old_length) > MAX_DATA_BYTES.saturating_sub(used) {
+    /// Checks that the file has room to grow to this length, and counts the growth.
+    fn allow_length(&mut self, file: FileId, length: u64) -> Result<(), Errno> {
+        let used: u64 = self.store.inodes().map(|inode| inode.content.length()).sum();
+        let added = length.saturating_sub(self.content(file).length());
+        if added > MAX_DATA_BYTES.saturating_sub(used) {
             return Err(Errno::NoSpace);
         }
-        self.added_bytes += length.saturating_sub(old_length);
-        self.file_mut(volume).content.resize(length.max(old_length), 0);
+        self.added_bytes += index(added);
         Ok(())
     }
-
-    fn truncate(&mut self, volume: u8, length: usize) {
-        self.file_mut(volume).content.truncate(length);
-        self.file_mut(volume).content.shrink_to_fit();
-        self.write_length(volume);
-        self.write_sectors(volume, length - length % SECTOR_BYTES..length);
-        self.changes.push(DiskChange::Erase(sector_place(volume, length.div_ceil(SECTOR_BYTES))));
-    }
-
-    fn write_length(&mut self, volume: u8) {
-        let File { number, path, content, .. } = &self.files[&volume];
-        let record =
-            Record::Length { file: *number, path: Arc::clone(path), length: content.len() };
-        self.changes.push(DiskChange::Write(DiskPlace::local(volume, 0), vec![record]));
-    }
-
-    /// Writes the sectors that contain these bytes.
-    fn write_sectors(&mut self, volume: u8, changed: Range<usize>) {
-        let (File { number, path, content, .. }, first) =
-            (&self.files[&volume], changed.start / SECTOR_BYTES);
-        let sector = |offset: usize| {
-            let bytes: Arc<[u8]> = content[offset..content.len().min(offset + SECTOR_BYTES)].into();
-            let change =
-                changed.start.saturating_sub(offset)..bytes.len().min(changed.end - offset);
-            Record::Sector { file: *number, path: Arc::clone(path), bytes, offset, change }
-        };
-        let records: Vec<_> =
-            (first * SECTOR_BYTES..changed.end).step_by(SECTOR_BYTES).map(sector).collect();
-        self.changes.extend(
-            (!records.is_empty()).then(|| DiskChange::Write(sector_place(volume, first), records)),
-        );
-    }
-
-    pub(super) fn begin_sync(&mut self, volume: u8) {
-        let synced = self
-            .files
-            .get(&volume)
-            .map_or(Synced::Directory, |file| Synced::File(Arc::clone(&file.path)));
-        self.changes.push(DiskChange::Sync(volume, synced));
-        self.sync_count += 1;
-    }
-
-    pub(super) fn end_sync(&mut self, synced: &Synced, is_durable: bool) {
-        self.sync_count = self.sync_count.saturating_sub(1);
-        match (synced, is_durable) {
-            // As on Linux, a later sync does not cover the data of a failed one.
-            (Synced::File(_), _) => {}
-            (Synced::Directory, false) => self.write_names("after a failed sync".to_owned()),
-            (Synced::Directory, true) => {
-                let deleted =
-                    self.files.values_mut().filter(|file| file.state == FileState::Deleted);
-                deleted.for_each(|file| file.state = FileState::DurablyDeleted);
-                self.release_deleted();
-            }
-        }
-    }
 }
 
-/// Returns the rest of a path that leads through a folder.
-fn below<'p>(path: &'p str, folder: &str) -> Option<&'p str> {
-    path.strip_prefix(folder)?.strip_prefix('/')
-}
-
-/// Returns all bytes of a file that are on the disk, and its length. There are at least that many.
-fn read_file(
-    image: &DiskImage<Record>,
-    (number, volume): (u64, u8),
-    rng: &mut SeededRng,
-) -> (Vec<u8>, usize) {
-    let (mut content, mut length) = (Vec::new(), Some(0));
-    for (slot, found) in
-        image.range(Volume::Local(volume), 0..(MAX_DATA_BYTES / SECTOR_BYTES) as u64 + 1)
-    {
-        let noise: Vec<u8>;
-        let bytes = match (found, slot.0) {
-            (SlotContent::Intact { record: Record::Length { file, length: found, .. }, .. }, 0)
-                if *file == number =>
-            {
-                length = Some(*found);
-                continue;
+/// Returns the disk with the records of the store, unless names are damaged. The store would silently end its journal there.
+fn unwrap_disk(image: &DiskImage<Record>) -> Option<DiskImage<interregnum_files::Record>> {
+    let mut unwrapped = DiskImage::default();
+    for (place, content) in image.iter() {
+        let content = match content {
+            SlotContent::Intact { home, record } if *home == place => {
+                SlotContent::Intact { home: place, record: record.0.clone() }
             }
-            (SlotContent::Damaged | SlotContent::Unreadable, 0) => {
-                length = None;
-                continue;
-            }
-            (SlotContent::Intact { record: Record::Sector { file, bytes, .. }, .. }, 1..)
-                if *file == number =>
-            {
-                &**bytes
-            }
-            (SlotContent::Damaged | SlotContent::Unreadable, _) => {
-                noise = (0..SECTOR_BYTES / 8).flat_map(|_| rng.word().to_le_bytes()).collect();
-                &noise
-            }
-            _ => continue,
+            _ if place.volume == Volume::Local(NAMES_VOLUME) => return None,
+            _ => SlotContent::Damaged,
         };
-        content.resize(index(slot.0 - 1) * SECTOR_BYTES, 0);
-        content.extend_from_slice(bytes);
+        unwrapped.set(place, content);
     }
-    let length = length.unwrap_or(content.len());
-    content.resize(length.max(content.len()), 0);
-    (content, length)
+    Some(unwrapped)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use interregnum_core::DiskPlace;
+    use interregnum_files::DiskChange;
     use proptest::prelude::*;
     use proptest::test_runner::{Config, RngSeed};
 
@@ -380,17 +185,24 @@ mod tests {
 
     impl Disk {
         fn follow(&mut self, files: &mut Files) {
-            for change in std::mem::take(&mut files.changes) {
-                match change {
-                    DiskChange::Write(at, records) => self
-                        .unsynced
-                        .extend((0..).map(|by| at.offset(by)).zip(records.into_iter().map(Some))),
-                    DiskChange::Erase(at) => {
-                        self.unsynced.extend((0..20).map(|by| (at.offset(by), None)))
-                    }
-                    DiskChange::Sync(volume, synced) => {
-                        self.keep(|place| place.volume == Volume::Local(volume));
-                        files.end_sync(&synced, true);
+            while files.store.has_changes() {
+                for change in files.store.take_changes() {
+                    match change {
+                        DiskChange::Write(at, records) => {
+                            for (by, record) in (0..).zip(records) {
+                                self.unsynced.push((at.offset(by), Some(Record(record))));
+                            }
+                        }
+                        DiskChange::Erase(volume, slots) => {
+                            for (slot, _) in self.durable.range(volume, slots.start.0..slots.end.0)
+                            {
+                                self.unsynced.push((DiskPlace { volume, slot }, None));
+                            }
+                        }
+                        DiskChange::Sync(volume, ticket) => {
+                            self.keep(|place| place.volume == volume);
+                            files.store.end_sync(ticket.number, None);
+                        }
                     }
                 }
             }
@@ -398,18 +210,50 @@ mod tests {
 
         fn keep(&mut self, mut is_kept: impl FnMut(DiskPlace) -> bool) {
             for (home, record) in self.unsynced.extract_if(.., |(place, _)| is_kept(*place)) {
-                self.durable.set(
-                    home,
-                    record
-                        .map_or(SlotContent::Empty, |record| SlotContent::Intact { home, record }),
-                );
+                let intact = |record| SlotContent::Intact { home, record };
+                self.durable.set(home, record.map_or(SlotContent::Empty, intact));
             }
         }
     }
 
     fn content(files: &Files, path: &str) -> Option<Vec<u8>> {
-        let Entry::File { volume, .. } = files.entry(path)? else { return None };
-        Some(files.content(volume).to_vec())
+        Some(files.content(files.find(path).ok()?).read(0, usize::MAX))
+    }
+
+    fn own_byte(file: FileId) -> u8 {
+        u8::try_from(file.0 % 251).unwrap() + 1
+    }
+
+    #[test]
+    fn the_limits_of_files_names_and_data_are_exact() {
+        let mut files = Files::default();
+        for count in 2..MAX_NAMES {
+            let path = format!("/{count}");
+            let is_file = files.create(&path, Kind::Regular).is_ok();
+            assert_eq!(is_file, count < 2 + MAX_FILES);
+            assert_eq!(files.create(&path, Kind::Folder).is_ok(), !is_file);
+        }
+        assert_eq!(files.create("/last", Kind::Folder), Err(Errno::NoSpace));
+        files.resize(files.find("/2").unwrap(), MAX_DATA_BYTES - 1).unwrap();
+        let other = files.find("/3").unwrap();
+        assert_eq!(files.write(other, 0, b"ab"), Err(Errno::NoSpace));
+        assert_eq!(files.write(other, 0, b"a"), Ok(()));
+    }
+
+    #[test]
+    fn a_torn_length_leaves_the_synced_one() {
+        let mut disk = Disk::default();
+        let mut files = Files::default();
+        let file = files.create("/a", Kind::Regular).unwrap();
+        files.write(file, 0, b"synced").unwrap();
+        files.store.sync_all();
+        files.write(file, 6, b"later").unwrap();
+        disk.follow(&mut files);
+        let (place, length) = disk.unsynced.pop().unwrap();
+        assert_eq!(format!("{:?}", length.unwrap()), "Length(/a, 11B)");
+        disk.durable.set(place, SlotContent::Damaged);
+        let files = Files::recover(&disk.durable, Life(1), 0).unwrap();
+        assert_eq!(content(&files, "/a").unwrap(), b"synced");
     }
 
     proptest! {
@@ -418,40 +262,41 @@ mod tests {
         /// Each file is filled with its own byte, so the bytes of another one, or of an earlier life, are recognised.
         #[test]
         fn a_power_failure_keeps_synced_files_and_mixes_none(
-            steps in prop::collection::vec((0..9_u8, 0..2_usize, 0..1_500_usize, 1..900_usize, any::<u64>()), 1..60),
+            steps in prop::collection::vec((0..9_u8, 0..2_usize, 0..1_500_u64, 1..900_usize, any::<u64>()), 1..60),
         ) {
-            let (mut disk, mut life, paths) = (Disk::default(), 1, ["/data/a", "/data/b"]);
-            let mut files = Files::recover(&disk.durable, life, 0);
+            let paths = ["/data/a", "/data/b"];
+            let mut disk = Disk::default();
+            let mut life = Life(0);
+            let mut files = Files::default();
             let mut promised: [Option<Vec<u8>>; 2] = Default::default();
             for (action, which, at, length, mut luck) in steps {
                 let path = paths[which];
-                let file = files.entry(path).map(|entry| match entry {
-                    Entry::File { number, volume } => (u8::try_from(number % 251).unwrap() + 1, volume),
-                    Entry::Folder => unreachable!(),
-                });
                 let before = promised[which].take();
-                match (action, file) {
+                match (action, files.find(path)) {
                     (0, _) => {
                         disk.keep(|_| { luck = luck.rotate_left(1); luck & 1 == 0 });
                         disk.unsynced.clear();
-                        life += 1;
-                        (files, promised[which]) = (Files::recover(&disk.durable, life, 0), before);
+                        life.0 += 1;
+                        files = Files::recover(&disk.durable, life, 0).unwrap();
+                        promised[which] = before;
                         for (path, promised) in paths.iter().zip(&promised) {
-                            prop_assert!(promised.is_none() || content(&files, path) == *promised);
-                            let Some(Entry::File { number, volume }) = files.entry(path) else { continue };
-                            prop_assert!(files.content(volume).iter().all(|byte| *byte == 0 || u64::from(*byte) == number % 251 + 1));
+                            let found = content(&files, path);
+                            prop_assert!(promised.is_none() || found == *promised);
+                            let Ok(file) = files.find(path) else { continue };
+                            prop_assert!(found.unwrap().iter().all(|byte| [0, own_byte(file)].contains(byte)));
                         }
                     }
-                    (_, None) => drop(files.create(path.to_owned()).unwrap()),
-                    (1..=3, Some((byte, volume))) => files.write(volume, at, &vec![byte; length]).unwrap(),
-                    (4, Some((_, volume))) => files.resize(volume, at).unwrap(),
-                    (5, Some(_)) => files.remove(path, false).unwrap(),
-                    (6, Some(_)) => {
+                    (_, Err(_)) => drop(files.create(path, Kind::Regular).unwrap()),
+                    (1..=3, Ok(file)) => files.write(file, at, &vec![own_byte(file); length]).unwrap(),
+                    (4, Ok(file)) => files.resize(file, at).unwrap(),
+                    (5, Ok(_)) => files.remove(path, false).unwrap(),
+                    (6, Ok(_)) => {
                         files.rename(path, paths[1 - which]).unwrap();
                         promised[1 - which] = None;
                     }
-                    (_, Some((_, volume))) => {
-                        [volume, NAMES_VOLUME].into_iter().for_each(|volume| files.begin_sync(volume));
+                    (_, Ok(file)) => {
+                        files.store.sync(file);
+                        files.store.sync(FileId::ROOT);
                         promised[which] = content(&files, path);
                     }
                 }

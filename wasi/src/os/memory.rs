@@ -79,15 +79,21 @@ impl<'m> Memory<'m> {
         Ok(bytes)
     }
 
-    /// Fills a list of buffers, and returns the number of bytes that fit.
-    pub(super) fn scatter(&mut self, at: u64, count: u64, bytes: &[u8]) -> Outcome<usize> {
-        let mut rest = bytes;
+    /// Fills a list of buffers with at most `limit` bytes, and returns their number. `read` takes an offset and a size.
+    pub(super) fn scatter(
+        &mut self,
+        at: u64,
+        count: u64,
+        limit: u64,
+        read: impl Fn(u64, usize) -> Vec<u8>,
+    ) -> Outcome<u64> {
+        let mut done = 0;
         for (at, length) in self.buffers(at, count)? {
-            let part;
-            (part, rest) = rest.split_at(rest.len().min(index(length)));
-            self.put(at, part)?;
+            let buffer = self.get_mut(at, length.min(limit - done))?;
+            buffer.copy_from_slice(&read(done, buffer.len()));
+            done += buffer.len() as u64;
         }
-        Ok(bytes.len() - rest.len())
+        Ok(done)
     }
 }
 

@@ -6,7 +6,7 @@
 //! | --- | --- |
 //! | `calls` | the table of calls, and those for arguments, clocks and waiting |
 //! | `descriptors` | the calls for standard streams, files and folders |
-//! | `files`, `records` | the file system, and its layout on the simulated disk |
+//! | `files`, `records` | the paths, errors and limits of files, and their records in traces |
 //! | `memory` | access to the module's memory |
 
 mod calls;
@@ -18,12 +18,12 @@ mod records;
 pub(crate) use calls::find_call;
 pub(crate) use files::Files;
 pub(crate) use memory::Memory;
-pub(crate) use records::{DiskChange, NAMES, Record, Synced};
+pub(crate) use records::Record;
 
 use descriptors::Descriptors;
 use interregnum_core::{DiskError, Span, StableHash};
+use interregnum_files::{DiskChange, FileId, SECTOR_BYTES, SyncId};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
-use records::SECTOR_BYTES;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -36,7 +36,7 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 /// A longer line of standard error is split.
 const MAX_LOG_LINE_BYTES: usize = 4 << 10;
 /// Each line and record counts at least as much as a sector, so these are also 200,000 effects.
-const MAX_OUTPUT_BYTES: u64 = 200_000 * SECTOR_BYTES as u64;
+const MAX_OUTPUT_BYTES: u64 = 200_000 * SECTOR_BYTES;
 /// The simulated times in which spent fuel and spent output are whole again. Sound but wasteful programs need the short one.
 const FUEL_REFILL: Span = Span::millis(100);
 const OUTPUT_REFILL: Span = Span::secs(2);
@@ -153,12 +153,18 @@ pub(crate) struct Os {
     /// The beginnings of lines on standard output and standard error.
     pub(crate) unfinished_lines: [Vec<u8>; 2],
     descriptors: Descriptors,
-    pub(crate) files: Files,
+    files: Files,
+    /// The sync for which the present call waits. Until it ends, the module does not run.
+    pub(crate) awaited_sync: Option<SyncId>,
     /// The result of the sync for which the present call has waited.
     sync_result: Option<Result<(), DiskError>>,
+    /// True if the last sync has failed. The module may then give up.
+    pub(crate) has_failed_sync: bool,
     pub(crate) outputs: Vec<Output>,
     pub(crate) fuel: Allowance,
     output_bytes: Allowance,
+    /// The number of changes of files that `output_bytes` has paid for.
+    counted_changes: usize,
 }
 
 impl Os {
@@ -175,17 +181,20 @@ impl Os {
             unfinished_lines: Default::default(),
             descriptors: Descriptors::new(),
             files,
+            awaited_sync: None,
             sync_result: None,
+            has_failed_sync: false,
             outputs: Vec::new(),
             fuel: Allowance::new(command.fuel),
             command,
             output_bytes: Allowance::new(MAX_OUTPUT_BYTES),
+            counted_changes: 0,
         }
     }
 
     /// Returns a system for an instance that is never run.
     pub(crate) fn unused() -> Self {
-        Self::new(Default::default(), Files::recover(&Default::default(), 0, 0), 0)
+        Self::new(Default::default(), Files::default(), 0)
     }
 
     /// Sets the clocks for an input, in nanoseconds.
@@ -196,10 +205,13 @@ impl Os {
         (self.time, self.wall_ahead) = (self.time.max(now), wall_ahead);
     }
 
-    /// Passes on the result of a sync. That of a recovery has no call that waits for it.
-    pub(crate) fn end_sync(&mut self, synced: &Synced, result: Result<(), DiskError>) {
-        self.files.end_sync(synced, result.is_ok());
-        self.sync_result = Some(result).filter(|_| self.waiting_since.is_some());
+    /// Takes the disk's result of a sync. No call waits for a sync that the store has begun by itself.
+    pub(crate) fn end_sync(&mut self, sync: SyncId, error: Option<DiskError>) {
+        let error = self.files.store.end_sync(sync, error);
+        if self.awaited_sync == Some(sync) {
+            self.awaited_sync = None;
+            self.sync_result = Some(error.map_or(Ok(()), Err));
+        }
     }
 
     pub(crate) fn call(
@@ -211,7 +223,7 @@ impl Os {
         self.deadline = None;
         self.waiting_since.get_or_insert(self.time);
         let result = call(self, memory, arguments);
-        // New memory takes much longer than a copy.
+        // Growth costs more than a copy, so a loop of truncations soon runs out of fuel.
         memory.touch(8 * std::mem::take(&mut self.files.added_bytes));
         self.sync_result = None;
         if result != Err(Interrupt::Wait) {
@@ -221,21 +233,17 @@ impl Os {
     }
 
     pub(crate) fn collect_disk_changes(&mut self) -> Outcome {
-        std::mem::take(&mut self.files.changes)
-            .into_iter()
-            .try_for_each(|change| self.put_out(Output::Disk(change)))
+        self.outputs.extend(self.files.store.take_changes().into_iter().map(Output::Disk));
+        let count = self.files.store.change_count();
+        let added = count - std::mem::replace(&mut self.counted_changes, count);
+        self.count_output(added as u64 * SECTOR_BYTES)
     }
 
-    fn put_out(&mut self, output: Output) -> Outcome {
-        let bytes = match &output {
-            Output::Line(line) | Output::Log(line) => line.len(),
-            Output::Disk(change) => change.size(),
-        };
-        let left = self.output_bytes.left.checked_sub(bytes.max(SECTOR_BYTES) as u64);
+    fn count_output(&mut self, bytes: u64) -> Outcome {
+        let left = self.output_bytes.left.checked_sub(bytes);
         let flood =
             "floods: it prints and writes more than 200,000 lines and sectors in a short time";
         self.output_bytes.left = left.ok_or(Interrupt::Stop(Stop::limit(flood)))?;
-        self.outputs.push(output);
         Ok(())
     }
 
@@ -252,7 +260,8 @@ impl Os {
                 || is_error && line.len() >= MAX_LOG_LINE_BYTES
             {
                 let line = std::mem::take(line);
-                self.put_out(if is_error { Output::Log(line) } else { Output::Line(line) })?;
+                self.count_output(SECTOR_BYTES.max(line.len() as u64))?;
+                self.outputs.push(if is_error { Output::Log(line) } else { Output::Line(line) });
             }
         }
         Ok(())
@@ -263,16 +272,19 @@ impl Os {
         self.time
     }
 
-    /// Syncs a volume. The call waits, and gets the result when it is repeated.
-    fn sync(&mut self, volume: u8) -> Outcome {
-        match self.sync_result.take() {
-            Some(Ok(())) => Ok(()),
-            Some(Err(DiskError::Io)) => Err(Errno::Io.into()),
-            Some(Err(DiskError::Full)) => Err(Errno::NoSpace.into()),
-            None => {
-                self.files.begin_sync(volume);
-                Err(Interrupt::Wait)
-            }
+    /// Syncs a file or a folder. The call waits, and gets the result when it is repeated.
+    fn sync(&mut self, file: FileId) -> Outcome {
+        let Some(result) = self.sync_result.take() else {
+            // At the level of modules, this begins exactly one sync.
+            self.awaited_sync = self.files.store.sync(file).pop();
+            return Err(Interrupt::Wait);
+        };
+        let error = result.err().or(self.files.store.take_error(file));
+        self.has_failed_sync = error.is_some();
+        match error {
+            None => Ok(()),
+            Some(DiskError::Io) => Err(Errno::Io.into()),
+            Some(DiskError::Full) => Err(Errno::NoSpace.into()),
         }
     }
 }
