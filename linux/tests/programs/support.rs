@@ -1,9 +1,12 @@
 //! Runs probes.
 
 use interregnum_linux::prelude::*;
+use interregnum_sim::registry::PreparedScenario;
+use interregnum_sim::scenario::Scenario;
 use std::io::Read;
-use std::ops::Range;
+use std::ops::{Deref, Range};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 
@@ -109,4 +112,53 @@ pub(crate) fn alone(program: Program) -> Simulation<Process> {
 pub(crate) fn panic_of<T>(test: impl FnOnce() -> T) -> String {
     let panic = catch_unwind(AssertUnwindSafe(test)).err().expect("the test fails");
     *panic.downcast().expect("the panic has a formatted message")
+}
+
+pub(crate) fn scenario_of<M: Machine>(test: Simulation<M>) -> (Scenario, Simulation<M>) {
+    let mut seen = None;
+    let test = test.scenario(|scenario| seen = Some(scenario.clone()));
+    (seen.unwrap(), test)
+}
+
+pub(crate) fn prepared<M: Machine>(
+    test: Simulation<M>,
+) -> impl Deref<Target = dyn PreparedScenario> {
+    let (scenario, test) = scenario_of(test);
+    register(test).prepare(&scenario).unwrap()
+}
+
+/// Returns the lines of all nodes and lives in one run, which must hold.
+#[track_caller]
+pub(crate) fn lines_of(test: Simulation<Process>, seed: u64) -> Vec<Line> {
+    let lines = Arc::new(Mutex::new(Vec::new()));
+    let shared = Arc::clone(&lines);
+    let keep = move |(): &mut (), line: &Line| shared.lock().unwrap().push(line.clone());
+    let outcome = prepared(test.line_invariant("lines are kept", (), keep)).run(seed);
+    assert_eq!(outcome.violation.map(|violation| violation.what), None);
+    lines.lock().unwrap().clone()
+}
+
+/// Returns the message of a test that must fail, and requires these parts in it.
+#[track_caller]
+pub(crate) fn failure<M: Machine>(test: Simulation<M>, parts: &[&str]) -> String {
+    let message = panic_of(|| test.assert_holds(0..1));
+    assert_contains(&message, parts);
+    message
+}
+
+#[track_caller]
+pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no `{part}` in:\n{text}");
+    }
+}
+
+pub(crate) fn during(fault: Fault, at_millis: u64, for_millis: u64) -> Fault {
+    fault.at(Span::millis(at_millis)).lasting(Span::millis(for_millis))
+}
+
+/// Returns the folder with logs and files that the message of a failure names.
+pub(crate) fn folder_in(message: &str) -> PathBuf {
+    let (_, rest) = message.split_once("The logs and files of the nodes: ").expect(message);
+    rest.lines().next().unwrap().into()
 }

@@ -1,12 +1,14 @@
 //! Probes of files.
 
-mod counter;
 mod data;
+mod engine;
+mod load;
 mod locks;
 mod mappings;
 mod names;
 mod pipes;
 mod random;
+mod script;
 mod view;
 
 use libc::*;
@@ -14,13 +16,15 @@ use std::ffi::CStr;
 use std::hash::{DefaultHasher, Hasher};
 
 pub(crate) const PROBES: &[&[crate::Probe]] = &[
-    counter::PROBES,
     data::PROBES,
+    engine::PROBES,
+    load::PROBES,
     locks::PROBES,
     mappings::PROBES,
     names::PROBES,
     pipes::PROBES,
     random::PROBES,
+    script::PROBES,
     view::PROBES,
 ];
 

@@ -94,7 +94,7 @@ fn a_refusal_in_a_test_with_clients_leaves_logs_too() {
         register_test(probe("node_ends").arg("refusal")),
         &["n2 (db-0)", "sets `O_ASYNC`", "To repeat it"],
     );
-    let log = std::fs::read_to_string(evidence::folder_in(&message).join("db-0/log.txt"));
+    let log = std::fs::read_to_string(folder_in(&message).join("db-0/log.txt"));
     assert_contains(&log.unwrap(), &["last words"]);
 }
 

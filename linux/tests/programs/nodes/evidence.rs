@@ -7,11 +7,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-pub(super) fn folder_in(message: &str) -> PathBuf {
-    let (_, rest) = message.split_once("The logs and files of the nodes: ").expect(message);
-    rest.lines().next().unwrap().into()
-}
-
 #[track_caller]
 fn read(path: PathBuf) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))

@@ -2,6 +2,7 @@
 
 use super::*;
 use interregnum_sim::scenario::Ratio;
+use interregnum_sim::scenario::Scenario;
 
 /// Returns the life, the time in tenths of a second, and the text of each line.
 fn timeline(program: Program, faults: impl IntoIterator<Item = Fault>) -> Vec<String> {
