@@ -42,7 +42,7 @@ fn the_reduction_keeps_only_the_needed_loss_and_the_files_after_it_are_saved() {
     let program = ready_after(first, "show wal/7.log; open wal/7.log; write c");
     // Without random faults, the message would show the original run.
     let test = forbidding(program, "wal/7.log=a").random_faults([ChaosKind::Loss]);
-    let parts = ["loses power: `wal/7.log` loses its last 512 bytes\n", "only the level Linux"];
+    let parts = ["loses power: `wal/7.log` loses its last 512 bytes\n", "at the level Linux"];
     let folder = folder_in(&failure(test, &parts)).join("node-0");
     let mut entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let is_saved = |path: &PathBuf| path.to_string_lossy().contains("files-after-power-failure");

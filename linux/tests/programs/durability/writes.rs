@@ -91,9 +91,9 @@ fn any_subset_of_the_overwritten_sectors_survives() {
 }
 
 #[test]
-fn a_prefix_of_the_appends_survives() {
-    let states = ["f=aaaa", "f=aaaab", "f=aaaabc"];
-    assert_outputs(&changing("pwrite 4 bc"), &[power_failure()], &states);
+fn a_prefix_of_the_appends_survives_up_to_the_end_of_a_write_or_of_a_block() {
+    let states = ["f=aaaa", "f=aaaab", "f=aaaabccc", "f=aaaabcccc"];
+    assert_outputs(&changing("pwrite 4 b; pwrite 5 cccc"), &[power_failure()], &states);
 }
 
 /// The number of earlier changes decides between zeros and garbage.
