@@ -60,6 +60,11 @@ pub(crate) enum Output {
     Printed(Vec<u8>),
     /// Bytes for the standard output of a client.
     Answered(Vec<u8>),
+    /// Bytes for [`files::ASSERTIONS_PATH`]. They need not be whole lines.
+    Asserted {
+        thread: c_int,
+        bytes: Vec<u8>,
+    },
     /// Words for the steps of a failure.
     Note(String),
     /// One line for the list of system calls.

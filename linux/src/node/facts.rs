@@ -25,6 +25,11 @@ pub(super) enum Action {
     /// An end that the test allows, also that of a child, or a signal that asks for one.
     Stops(String),
     Failed(String),
+    /// An assertion has failed. Here the text is a sentence of its own.
+    Violated {
+        name: &'static str,
+        what: String,
+    },
 }
 
 #[derive(Clone)]
@@ -43,6 +48,7 @@ impl Debug for Fact {
             Action::Printed(line) => {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
+            Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
             Action::Unfinished(_) | Action::Called(_) => Ok(()),
             Action::Stops(what) | Action::Failed(what) => write!(f, "program {what}"),
         }

@@ -1,10 +1,11 @@
 //! The programs of a node once their binaries are found, and what each life begins with.
 
+use super::assertions::OUTPUT_VARIABLE;
 use super::location::{Location, is_executable};
 use super::program::{FirstFile, Occasion, Program, path_in_node};
 use super::template::host_name;
 use crate::Hosts;
-use crate::kernel::files::{HOME, Layout};
+use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout};
 use crate::kernel::{Launch, USER_NAME};
 use interregnum_core::{Life, NodeId, NodeSet};
 use std::collections::BTreeMap;
@@ -145,6 +146,7 @@ impl Version {
             ("HOSTNAME", host_name.clone()),
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),
+            (OUTPUT_VARIABLE, ASSERTIONS_PATH.to_owned()),
         ]);
         for (name, value) in &self.program.environment {
             variables.insert(name, value.fill(hosts, hosts.own)?);

@@ -1,5 +1,6 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
+use super::assertions::Assertions;
 use super::client::{Admission, Client};
 use super::evidence::CALLS;
 use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
@@ -42,6 +43,7 @@ pub struct Process {
     open_line: OpenLine,
     /// `None` for a server.
     client: Option<Client>,
+    assertions: Assertions,
     is_ready: bool,
     roles: BTreeSet<&'static str>,
     phase: Phase,
@@ -128,6 +130,7 @@ impl Machine for Process {
             lines: Vec::new(),
             open_line: OpenLine::default(),
             client: None,
+            assertions: Assertions::default(),
             is_ready: false,
             roles: BTreeSet::new(),
             phase: Phase::Running,
@@ -316,6 +319,13 @@ impl Process {
                 }
             }
             Output::Answered(bytes) => self.on_answer(&bytes, cx),
+            Output::Asserted { thread, bytes } => {
+                let counted = with_history(self.node(), |it| it.count_output(&bytes));
+                if let Err(what) = counted.and_then(|()| self.assertions.append(thread, &bytes, cx))
+                {
+                    refuse(self.node(), self.elapsed, &what);
+                }
+            }
             Output::ChildCrashed { program, signal } => {
                 let what = format!(
                     "loses its process `{}` to {}",

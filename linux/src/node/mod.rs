@@ -8,10 +8,12 @@
 //! | `machine` | the steps of a kernel, and the end of its program |
 //! | `client` | the requests and replies of a program that serves a workload |
 //! | `lines`, `facts` | what a program prints, and what its machine reports |
+//! | `assertions` | the assertions that a program makes with an SDK of Antithesis |
 //! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
 //! | `operations` | the check that a storage engine keeps what it has acknowledged |
 //! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
 
+mod assertions;
 mod client;
 mod evidence;
 mod facts;

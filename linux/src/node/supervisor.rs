@@ -6,9 +6,9 @@ use super::lines::escaped;
 use super::run::{with_history, with_run};
 use super::simulation::RunsPrograms;
 use crate::PrintedRun;
-use interregnum_core::{NodeId, Span};
+use interregnum_core::{Assertion, NodeId, Span};
 use interregnum_sim::check::common::PROGRAMS_RUN;
-use interregnum_sim::check::{Check, PropertyCounts, Report, View};
+use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
 
 pub(super) struct Supervisor(PropertyCounts);
@@ -52,6 +52,13 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         line.extend(&bytes.0);
                     }),
                     Action::Stops(what) => log(&format!("--- {what}")),
+                    Action::Violated { name, what } => {
+                        log(&format!("--- violates `{name}`: {what}"));
+                        let host = with_history(node, |history| history.host.clone());
+                        let property = Property::of_assertion(Assertion::Always, name);
+                        let failure = Failure::new(property, format!("on {node} ({host}), {what}"));
+                        report.fail(failure.because(now, node, "this assertion must hold"));
+                    }
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));
                         let description = with_history(node, |it| it.describe(node, what));

@@ -1,5 +1,6 @@
 //! Small servers, and programs that end or print in odd ways. They run only as nodes, so they may use fixed ports.
 
+use std::ffi::CString;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
@@ -13,6 +14,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[&[
     ("node_ends", end),
     ("node_prints_odd_text", print_odd_text),
     ("node_prints_without_end", print_without_end),
+    ("node_opens_assertions", open_assertions),
     ("node_ticks", tick),
     ("node_reads_clocks", read_clocks),
     ("node_leaves_files", leave_files),
@@ -43,6 +45,21 @@ fn describe_itself() {
     for argument in arguments() {
         println!("{}", fs::read_to_string(&argument).unwrap_or(argument));
     }
+}
+
+/// Opens the file of assertions as the SDKs for Go and C++ do. Then writes each argument as a line, and exits without a flush.
+fn open_assertions() {
+    let path = env::var("ANTITHESIS_SDK_LOCAL_OUTPUT").unwrap();
+    File::options().read(true).append(true).create(true).open(&path).unwrap().set_len(0).unwrap();
+    let path = CString::new(path).unwrap();
+    let stream = unsafe { libc::fopen(path.as_ptr(), c"w".as_ptr()) };
+    assert_eq!(unsafe { libc::fchmod(libc::fileno(stream), 0o644) }, 0);
+    println!("opened");
+    for argument in arguments() {
+        let line = CString::new(format!("{argument}\n")).unwrap();
+        unsafe { libc::fputs(line.as_ptr(), stream) };
+    }
+    unsafe { libc::_exit(0) }
 }
 
 fn end() {

@@ -1,7 +1,9 @@
 //! The calls that change the permissions, owner and times of a file.
 
+use super::fixed::Device;
 use super::paths::UserPath;
 use super::processes::Part;
+use super::transfers::device_of;
 use super::tree::Node;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::{Kernel, USER};
@@ -92,6 +94,10 @@ fn umask(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 fn chmod(kernel: &mut Kernel, call: &Call, node: Node, next: usize) -> Outcome {
     if kernel.type_of(node) == S_IFLNK {
         return Err(EOPNOTSUPP.into());
+    }
+    // The SDK of Antithesis for C++ writes nothing if this fails.
+    if device_of(node) == Some(Device::Assertions) {
+        return Ok(0);
     }
     change(kernel, node, |attributes| attributes.mode = call.int(next).cast_unsigned() & 0o7777)
 }

@@ -7,6 +7,9 @@ use interregnum_core::{FingerprintHasher, StableHash};
 use interregnum_files::Name;
 use std::fmt::Write;
 
+/// The device to which the SDKs of Antithesis write. Unlike a file, it takes no space on the disk and meets none of its faults.
+pub(crate) const ASSERTIONS_PATH: &str = "/dev/assertions";
+
 pub(super) struct FixedFile {
     pub(super) path: &'static str,
     pub(super) source: Source,
@@ -27,6 +30,7 @@ pub(super) enum Source {
 /// Each has its minor number.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Device {
+    Assertions = 0,
     Null = 3,
     Zero = 5,
     Full = 7,
@@ -39,6 +43,7 @@ const fn fixed(path: &'static str, source: Source) -> FixedFile {
 }
 
 pub(super) const FIXED_FILES: &[FixedFile] = &[
+    fixed(ASSERTIONS_PATH, Source::Device(Device::Assertions)),
     fixed("/dev/fd", Source::Link("/proc/self/fd")),
     fixed("/dev/full", Source::Device(Device::Full)),
     fixed("/dev/null", Source::Device(Device::Null)),

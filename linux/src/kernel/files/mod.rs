@@ -20,6 +20,7 @@ mod transfers;
 mod tree;
 
 pub(crate) use errors::Question;
+pub(crate) use fixed::ASSERTIONS_PATH;
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout};
 pub(super) use open::{Executable, OpenFile};

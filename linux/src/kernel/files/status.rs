@@ -1,6 +1,6 @@
 //! The calls that describe a file or the file system.
 
-use super::fixed::{FIXED_FILES, Source};
+use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
 use super::tree::Node;
@@ -42,6 +42,7 @@ const OWN_DEVICE: u32 = 1;
 const OTHER_DEVICE: u32 = 2;
 /// The major number of `/dev/null` and its kin.
 const MEMORY_DEVICES: u32 = 1;
+const TERMINALS: u32 = 136;
 const STAT_FLAGS: c_int =
     AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE;
 
@@ -169,7 +170,9 @@ impl Kernel {
         let file = &FIXED_FILES[index];
         status.inode = number_of(0, file.path.as_bytes());
         if let Source::Device(device) = file.source {
-            status.special = [MEMORY_DEVICES, device as u32];
+            // For a terminal, glibc passes on each line at once. The SDK of Antithesis for C++ never flushes.
+            let major = if device == Device::Assertions { TERMINALS } else { MEMORY_DEVICES };
+            status.special = [major, device as u32];
         } else if let Some(target) = file.link_target() {
             status.size = target.len() as u64;
         } else if file.path.starts_with("/etc/") {

@@ -4,9 +4,9 @@ use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::UserPath;
 use super::real_failure;
 use super::tree::Node;
-use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::io::ObjectId;
+use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::{FileId, MAX_FILE_BYTES, index};
 use libc::*;
@@ -48,7 +48,7 @@ impl Kernel {
         let node = file.node;
         let start = offset.unwrap_or(file.position);
         match device_of(node) {
-            Some(Device::Null) => return Ok(Vec::new()),
+            Some(Device::Null | Device::Assertions) => return Ok(Vec::new()),
             Some(Device::Zero | Device::Full) => return Ok(vec![0; room]),
             Some(Device::Random | Device::UnblockingRandom) => {
                 return Ok(self.random_bytes(room.min(MAX_RANDOM_BYTES)));
@@ -133,6 +133,11 @@ impl Kernel {
         let Some(file) = self.own_regular_file(id) else {
             return match self.node_of(id).and_then(device_of) {
                 Some(Device::Full) => Err(ENOSPC.into()),
+                Some(Device::Assertions) => {
+                    let thread = call.thread.0;
+                    self.outputs.push(Output::Asserted { thread, bytes: bytes.to_vec() });
+                    Ok(bytes.len())
+                }
                 Some(_) => Ok(bytes.len()),
                 None => Err(EBADF.into()),
             };
@@ -231,6 +236,8 @@ fn ftruncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         Some(file) if kernel.description(id).is_writable() => {
             kernel.resize_file(call, file, length)
         }
+        // The SDK of Antithesis for Go writes nothing if this fails.
+        _ if kernel.node_of(id).and_then(device_of) == Some(Device::Assertions) => Ok(0),
         _ => Err(EINVAL.into()),
     }
 }

@@ -1,5 +1,6 @@
 //! Programs as the nodes of a test: their descriptions, lines, faults and evidence.
 
+mod assertions;
 mod clients;
 mod descriptions;
 mod evidence;

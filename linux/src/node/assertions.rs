@@ -1,0 +1,158 @@
+//! Turns the lines that the SDKs of Antithesis write into assertions of the simulator.
+//!
+//! An SDK reports each assertion when it is first true and when it is first false. Most also list all assertions of a program at its
+//! start, in lines whose `hit` is false.
+
+use super::facts::{Action, Fact, MAX_SHOWN_CHARS};
+use super::lines::{OpenLine, escaped};
+use super::machine::Process;
+use crate::kernel::files::ASSERTIONS_PATH;
+use interregnum_core::{Assertion, Context};
+use interregnum_sim::check::Property;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The variable that tells an SDK where to write.
+pub(super) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+
+/// The most different messages in one life. Each becomes a property, whose memory is never freed.
+const MAX_MESSAGES: usize = 2_000;
+/// Longer messages are cut.
+const MAX_MESSAGE_CHARS: usize = 200;
+const MAX_DETAILS_CHARS: usize = 2_000;
+
+/// Lines without an assertion have the SDK's version, events, or hints for a search.
+#[derive(Deserialize)]
+#[serde(expecting = "a JSON object")]
+struct SdkLine {
+    antithesis_assert: Option<SdkAssertion>,
+}
+
+#[derive(Deserialize)]
+struct SdkAssertion {
+    assert_type: AssertType,
+    message: String,
+    condition: bool,
+    hit: bool,
+    /// False for `AlwaysOrUnreachable` and `Unreachable`.
+    must_hit: bool,
+    location: Option<Location>,
+    #[serde(default)]
+    details: Value,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum AssertType {
+    Always,
+    Sometimes,
+    Reachability,
+}
+
+#[derive(Deserialize)]
+struct Location {
+    file: Option<String>,
+    begin_line: Option<i64>,
+}
+
+/// The reader for one life of a node.
+#[derive(Default)]
+pub(super) struct Assertions {
+    /// Each thread has its own, because the SDK for Rust writes a line in several calls without a lock.
+    open_lines: BTreeMap<libc::c_int, OpenLine>,
+    messages: BTreeSet<String>,
+}
+
+impl Assertions {
+    /// Judges the lines that these bytes complete. An error continues the name of the node.
+    pub(super) fn append(
+        &mut self,
+        thread: libc::c_int,
+        bytes: &[u8],
+        cx: &mut Context<'_, Process>,
+    ) -> Result<(), String> {
+        for line in self.open_lines.entry(thread).or_default().append(bytes) {
+            let Some(assertion) = parse(&String::from_utf8_lossy(&line))? else { continue };
+            let message = escaped(&assertion.message, MAX_MESSAGE_CHARS);
+            self.messages.insert(message.clone());
+            if self.messages.len() > MAX_MESSAGES {
+                return Err(format!(
+                    "has assertions with more than {MAX_MESSAGES} different messages, which is the limit. The last \
+                     one is `{message}`; values that vary belong in the details"
+                ));
+            }
+            assertion.judge(&message, cx);
+        }
+        Ok(())
+    }
+}
+
+/// A line that cannot be read is an error, because it may hold a false assertion.
+fn parse(line: &str) -> Result<Option<SdkAssertion>, String> {
+    if line.trim().is_empty() {
+        return Ok(None);
+    }
+    match serde_json::from_str::<SdkLine>(line) {
+        Ok(parsed) => Ok(parsed.antithesis_assert),
+        Err(error) => Err(format!(
+            "writes a line to {ASSERTIONS_PATH} that is not in the format of Antithesis: {}. The line is `{}`. To \
+             ignore the program's assertions, set {OUTPUT_VARIABLE} to /dev/null in its environment",
+            escaped(&error.to_string(), MAX_SHOWN_CHARS),
+            escaped(line, MAX_SHOWN_CHARS)
+        )),
+    }
+}
+
+impl SdkAssertion {
+    fn judge(self, message: &str, cx: &mut Context<'_, Process>) {
+        match self.assert_type {
+            AssertType::Sometimes => sometimes(self.hit && self.condition, message, cx),
+            AssertType::Reachability if self.must_hit => sometimes(self.hit, message, cx),
+            AssertType::Reachability => self.require(false, message, "it is reached", cx),
+            AssertType::Always => {
+                if self.must_hit {
+                    sometimes(self.hit, &format!("{message} (is reached)"), cx);
+                }
+                let is_true = self.condition;
+                self.require(is_true, message, "it is false", cx);
+            }
+        }
+    }
+
+    fn require(mut self, holds: bool, message: &str, fault: &str, cx: &mut Context<'_, Process>) {
+        if !self.hit {
+            return;
+        }
+        let name = lasting_name(Assertion::Always, message);
+        // This only counts the assertion. The supervisor reports a failure, because it can add the location and the details.
+        cx.always(true, name);
+        if holds {
+            return;
+        }
+        let mut what = fault.to_owned();
+        if let Some(Location { file: Some(file), begin_line }) = &self.location {
+            what += &format!(" at {}", escaped(file, MAX_SHOWN_CHARS));
+            if let Some(line) = begin_line {
+                what += &format!(":{line}");
+            }
+        }
+        // The order of fields must not depend on the features of `serde_json`.
+        self.details.sort_all_objects();
+        let details = self.details.to_string();
+        if details != "null" && details != "{}" {
+            what += &format!(", with the details {}", escaped(&details, MAX_DETAILS_CHARS));
+        }
+        cx.fact(Fact(Action::Violated { name, what }));
+    }
+}
+
+fn sometimes(is_true: bool, message: &str, cx: &mut Context<'_, Process>) {
+    cx.sometimes(is_true, lasting_name(Assertion::Sometimes, message));
+}
+
+/// Returns the copy of a name with which the id of its property ends, so that no second one is kept.
+fn lasting_name(kind: Assertion, name: &str) -> &'static str {
+    let id = Property::of_assertion(kind, name).id;
+    &id[id.len() - name.len()..]
+}
