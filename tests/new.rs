@@ -78,10 +78,45 @@ fn packages_of_the_command_contain_the_templates() {
     let (exit, packed, error) =
         process::run(Command::new(env!("CARGO")).args(arguments).current_dir(root));
     assert_eq!(exit, Some(0), "{error}");
-    for (path, _) in read_files(&root.join("template")) {
-        let path = format!("template/{path}");
-        assert!(packed.lines().any(|packed| packed == path), "{path} is missing");
+    for folder in ["template", "examples/programs"] {
+        for (path, _) in read_files(&root.join(folder)) {
+            let path = format!("{folder}/{path}");
+            assert!(packed.lines().any(|packed| packed == path), "{path} is missing");
+        }
     }
+}
+
+#[test]
+fn an_example_is_copied_into_a_new_or_an_empty_folder() {
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/programs");
+    for (template, path, programs) in [
+        ("etcd", ".", "./programs.json"),
+        ("redis", "my/Own Test", "'my/Own Test/programs.json'"),
+        ("nats", "register", "register/programs.json"),
+    ] {
+        let folder = Folder::new();
+        let (exit, _, error) = folder.run(&format!("new '{path}' --template {template}"));
+        assert_eq!(exit, Some(0), "{error}");
+        assert!(error.contains(&format!("apt-get install {template}-server ")), "{error}");
+        assert!(error.contains(&format!("run --programs {programs} --workload ")), "{error}");
+        assert_eq!(read_files(&folder.join(path)), read_files(&examples.join(template)));
+    }
+}
+
+#[test]
+fn an_example_replaces_nothing() {
+    let folder = Folder::new();
+    fs::write(folder.join("client.py"), "mine").unwrap();
+    for (args, expected) in [
+        (".", "error: .: this is not an empty folder and was not changed; "),
+        ("client.py", "error: client.py: this is not an empty folder and was not changed; "),
+        ("good --source .", "error: this template is no crate, so it needs no --source"),
+    ] {
+        let (exit, _, error) = folder.run(&format!("new {args} --template etcd"));
+        assert_eq!(exit, Some(2), "{args:?}");
+        assert!(error.starts_with(expected), "{error}");
+    }
+    assert_eq!(read_files(folder.path()), [("client.py".to_owned(), "mine".to_owned())].into());
 }
 
 #[test]

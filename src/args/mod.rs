@@ -134,7 +134,7 @@ pub(crate) enum Command {
     /// Check, list and write scenario files.
     #[command(subcommand)]
     Scenario(ScenarioCommand),
-    /// Create a crate with a small protocol, its scenarios and a command of its own.
+    /// Create a crate with a small protocol, or a test of real servers.
     New(NewArgs),
     /// Print the completion script for a shell.
     Completions {

@@ -5,20 +5,20 @@ use std::path::PathBuf;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct NewArgs {
-    /// The folder to create. Its last part becomes the name of the protocol. Missing parent folders are created. An
-    /// existing folder is never changed.
-    #[arg(value_name = "NAME")]
+    /// The folder to create, with any missing parent folders. For a crate, its last part becomes the name of the protocol.
+    /// An example with real servers can also go into an empty folder, such as `.`. Existing files are never changed.
+    #[arg(value_name = "FOLDER")]
     pub(crate) path: PathBuf,
     /// The source of Interregnum that the crate depends on: a folder or the URL of a git repository. With a URL, the
     /// crate can be built on any computer. Default: the folder from which this command was built.
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
-    /// The protocol to begin with.
-    #[arg(long, value_name = "PROTOCOL", default_value = "short")]
+    /// The protocol or the example to begin with.
+    #[arg(long, value_name = "NAME", default_value = "short")]
     pub(crate) template: Template,
 }
 
-/// A protocol that the command can write.
+/// A crate or an example that the command can write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Template {
     /// A register and its test in one file. Begin here.
@@ -27,4 +27,10 @@ pub(crate) enum Template {
     Leader,
     /// Every node can write a value to a majority. There is no leader. It implements `System`.
     Register,
+    /// Three real nodes of etcd, and a client in Python. It needs no Rust.
+    Etcd,
+    /// Real nodes of Redis with sentinels, and a client in Python. It needs no Rust.
+    Redis,
+    /// Three real nodes of NATS JetStream, and a client in Python. It needs no Rust.
+    Nats,
 }

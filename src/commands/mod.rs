@@ -35,7 +35,7 @@ pub(crate) fn run(program: &Program, command: &Command, io: &mut Io) -> CommandR
         Command::Judge(args) => live::judge(program, args, io),
         Command::Report(args) => report::report(program, args, io),
         Command::Scenario(command) => scenario::scenario(program, command, io),
-        Command::New(args) => new::create_protocol(program, args, io),
+        Command::New(args) => new::create_project(program, args, io),
         Command::Completions { shell } => manual::print_completions(program, *shell, io),
         Command::Man { out } => manual::print_manual(program, out.as_deref(), io),
     }

@@ -1,12 +1,12 @@
-//! `interregnum new`: creates a crate with a small protocol.
+//! `interregnum new`: creates a crate with a small protocol, or copies a folder of `examples/programs/`.
 //!
-//! The files come from `template/`, which is compiled and tested with this project. Only the name changes, and the
+//! The files of a crate come from `template/`, which is compiled and tested with this project. Only the name changes, and the
 //! location of Interregnum's crates. They are not published, so they come from a folder or a git repository.
 
 use crate::Program;
 use crate::args::{NewArgs, Template};
 use crate::exit::{CommandResult, Exit};
-use crate::files::{plain_io_error, temporary_folder};
+use crate::files::{plain_io_error, temporary_folder, write_new_file};
 use crate::io::Io;
 use interregnum_reports::shell_quoted;
 use interregnum_sim::registry::AnySystem;
@@ -37,10 +37,10 @@ const COMMON_FILES: [TemplateFile; 8] = [
     (".github/workflows/nightly.yml", include_str!("../../template/.github/workflows/nightly.yml")),
 ];
 
-/// Lists files of a folder in `template/`.
+/// Lists files of a folder of this project.
 macro_rules! files_in {
     ($folder:literal: $($path:literal),* $(,)?) => {
-        &[$(($path, include_str!(concat!("../../template/", $folder, $path)))),*]
+        &[$(($path, include_str!(concat!("../../", $folder, $path)))),*]
     };
 }
 
@@ -57,7 +57,7 @@ const SHORT_FILES: &[TemplateFile] = &[
 const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../../template/src/main.rs"));
 
 /// The protocol with a leader. A folder of scenarios has the name of the system.
-const LEADER_FILES: &[TemplateFile] = files_in!("":
+const LEADER_FILES: &[TemplateFile] = files_in!("template/":
     "src/protocol.rs",
     "src/server.rs",
     "src/system.rs",
@@ -69,7 +69,7 @@ const LEADER_FILES: &[TemplateFile] = files_in!("":
 );
 
 /// The protocol without a leader.
-const REGISTER_FILES: &[TemplateFile] = files_in!("register/":
+const REGISTER_FILES: &[TemplateFile] = files_in!("template/register/":
     "src/protocol.rs",
     "src/server.rs",
     "src/system.rs",
@@ -77,6 +77,32 @@ const REGISTER_FILES: &[TemplateFile] = files_in!("register/":
     "scenarios/restarts.json",
     "scenarios/audit/my-protocol/answers-early.json",
 );
+
+/// A test of real servers.
+struct Example {
+    files: &'static [TemplateFile],
+    /// Their names in Debian 12.
+    packages: &'static str,
+    workload: &'static str,
+}
+
+const ETCD: Example = Example {
+    files: files_in!("examples/programs/etcd/": "programs.json", "client.py"),
+    packages: "etcd-server python3-etcd3",
+    workload: "lin-kv",
+};
+
+const REDIS: Example = Example {
+    files: files_in!("examples/programs/redis/": "programs.json", "client.py"),
+    packages: "redis-server redis-sentinel python3-redis",
+    workload: "lock",
+};
+
+const NATS: Example = Example {
+    files: files_in!("examples/programs/nats/": "programs.json", "client.py", "libnats.py"),
+    packages: "nats-server libnats3.4 python3",
+    workload: "set",
+};
 
 /// Advice for crates that depend on a folder of this computer.
 const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this computer; for a crate that builds anywhere, \
@@ -86,10 +112,72 @@ const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this comp
 const LOCAL_REPOSITORY_NOTE: &str = "it needs a git repository on this computer; GitHub can test it if --source is a URL \
      that GitHub can reach\n";
 
-/// Creates the crate.
-pub(crate) fn create_protocol(program: &Program, args: &NewArgs, io: &mut Io) -> CommandResult {
+/// Writes the files of the template.
+pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> CommandResult {
+    match args.template {
+        Template::Short => create_protocol(program, args, SHORT_FILES, io),
+        Template::Leader => {
+            create_protocol(program, args, &[LEADER_FILES, &[SYSTEM_MAIN]].concat(), io)
+        }
+        Template::Register => {
+            create_protocol(program, args, &[REGISTER_FILES, &[SYSTEM_MAIN]].concat(), io)
+        }
+        Template::Etcd => copy_example(&ETCD, args, io),
+        Template::Redis => copy_example(&REDIS, args, io),
+        Template::Nats => copy_example(&NATS, args, io),
+    }
+}
+
+fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult {
     let name = args.path.display().to_string();
-    let source = create_crate(program, args).map_err(|reason| format!("{name}: {reason}"))?;
+    if args.source.is_some() {
+        return Err("this template is no crate, so it needs no --source".to_owned().into());
+    }
+    write_example(&args.path, example.files).map_err(|error| {
+        let reason = match error.kind() {
+            io::ErrorKind::AlreadyExists => {
+                "this is not an empty folder and was not changed".to_owned()
+            }
+            _ => plain_io_error(&error),
+        };
+        format!("{name}: {reason}; choose a new or an empty folder that can be written")
+    })?;
+    let name = io.stderr_style().printable(&name);
+    let programs = shell_quoted(&args.path.join("programs.json"));
+    let Example { packages, workload, .. } = example;
+    io.print_note(&format!(
+        "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
+         interregnum run --programs {programs} --workload {workload} --seeds 0..10 --out report\n"
+    ));
+    Ok(Exit::Passed)
+}
+
+/// Writes all files or none. Unlike a crate, the folder is not put in place by a rename, because a shell may be in it.
+fn write_example(folder: &Path, files: &[TemplateFile]) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    if fs::read_dir(folder)?.next().is_some() {
+        return Err(io::ErrorKind::AlreadyExists.into());
+    }
+    for (count, (path, text)) in files.iter().enumerate() {
+        if let Err(error) = write_new_file(&folder.join(path), text) {
+            for (written, _) in &files[..count] {
+                _ = fs::remove_file(folder.join(written));
+            }
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+fn create_protocol(
+    program: &Program,
+    args: &NewArgs,
+    protocol_files: &[TemplateFile],
+    io: &mut Io,
+) -> CommandResult {
+    let name = args.path.display().to_string();
+    let source = create_crate(program, args, protocol_files)
+        .map_err(|reason| format!("{name}: {reason}"))?;
     let (name, path) = (io.stderr_style().printable(&name), shell_quoted(&args.path));
     io.print_note(&format!(
         "wrote {name}; to try it:\n  cd {path}\n  cargo run -- run scenarios\n"
@@ -103,7 +191,11 @@ pub(crate) fn create_protocol(program: &Program, args: &NewArgs, io: &mut Io) ->
 }
 
 /// Checks the name and the location of Interregnum, and writes the crate. Returns the location.
-fn create_crate(program: &Program, args: &NewArgs) -> Result<SourceLocation, String> {
+fn create_crate(
+    program: &Program,
+    args: &NewArgs,
+    protocol_files: &[TemplateFile],
+) -> Result<SourceLocation, String> {
     let name = args.path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     if !is_valid_name(name) {
         return Err(format!(
@@ -119,12 +211,7 @@ fn create_crate(program: &Program, args: &NewArgs) -> Result<SourceLocation, Str
         return Err("this exists already and was not changed; choose another folder".to_owned());
     }
     let source = find_source(args.source.as_deref())?;
-    let protocol_files = match args.template {
-        Template::Short => SHORT_FILES.to_vec(),
-        Template::Leader => [LEADER_FILES, &[SYSTEM_MAIN]].concat(),
-        Template::Register => [REGISTER_FILES, &[SYSTEM_MAIN]].concat(),
-    };
-    write_files(&args.path, name, &source, &protocol_files).map_err(|error| {
+    write_crate(&args.path, name, &source, protocol_files).map_err(|error| {
         format!("{}; choose a folder that can be written", plain_io_error(&error))
     })?;
     Ok(source)
@@ -192,7 +279,7 @@ impl SourceLocation {
 }
 
 /// Writes all files or none: the folder gets its name after everything is in it.
-fn write_files(
+fn write_crate(
     folder: &Path,
     name: &str,
     source: &SourceLocation,
