@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The variable that tells an SDK where to write.
 pub(super) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+/// The SDK for Python prints this on the standard output, which a client otherwise has only for its replies.
+pub(super) const SDK_GREETING: &[u8] = b"Assertion output will be sent to: ";
 
 /// The most different messages in one life. Each becomes a property, whose memory is never freed.
 const MAX_MESSAGES: usize = 2_000;

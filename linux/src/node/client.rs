@@ -1,5 +1,6 @@
 //! A program that performs the requests of a workload. It reads each one from its standard input, and prints the reply.
 
+use super::assertions::SDK_GREETING;
 use super::lines::OpenLine;
 use super::template::host_name;
 use crate::Hosts;
@@ -104,7 +105,7 @@ impl Client {
     pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<(CallId, Reply)>, String> {
         let mut completed = None;
         for line in self.open_line.append(bytes) {
-            if line.trim_ascii().is_empty() {
+            if line.trim_ascii().is_empty() || line.starts_with(SDK_GREETING) {
                 continue;
             }
             match (parse_line(&line, 0)?, self.work) {
