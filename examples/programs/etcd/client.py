@@ -4,7 +4,6 @@ It reads a request from each line of its input, and prints the reply.
 """
 
 import json
-import math
 import random
 import sys
 from typing import Any
@@ -30,7 +29,7 @@ def error(code: int, text: str) -> Body:
 class Client:
     def __init__(self, hosts: list[str]) -> None:
         self.hosts = hosts
-        self.lease_id: int | None = None
+        self.owner = ""
         self.connect()
 
     def connect(self) -> None:
@@ -64,11 +63,10 @@ class Client:
                 elements = [int(value) for value, _ in self.etcd.get_prefix("set/")]
                 return {"type": "read_ok", "value": elements}
             case {"type": "acquire", "lease_ms": lease_ms}:
-                return self.acquire(math.ceil(lease_ms / 1000))
+                # The margin allows for a server whose clock runs fast.
+                return self.acquire(seconds=round(lease_ms / 1000) + 1)
             case {"type": "release"}:
-                if self.lease_id is not None:
-                    self.etcd.revoke_lease(self.lease_id)
-                return {"type": "release_ok"}
+                return self.release()
         raise ValueError(f"this client does not know the request {request}")
 
     def compare_and_set(self, key: str, old: str, new: str) -> Body:
@@ -85,16 +83,27 @@ class Client:
         return error(MISSING_KEY, "the key does not exist")
 
     def acquire(self, seconds: int) -> Body:
-        self.lease_id = self.etcd.lease(seconds).id
+        lease = self.etcd.lease(seconds)
+        self.owner = str(lease.id)
         steps = self.etcd.transactions
         is_acquired, results = self.etcd.transaction(
             compare=[steps.create("lock") == 0],
-            success=[steps.put("lock", "", lease=self.lease_id)],
+            success=[steps.put("lock", self.owner, lease=lease)],
             failure=[],
         )
         if not is_acquired:
             return error(REFUSED, "the lock is taken")
         return {"type": "acquire_ok", "token": results[0].response_put.header.revision}
+
+    def release(self) -> Body:
+        # The lease may have ended, and the lock may belong to another client by now.
+        steps = self.etcd.transactions
+        self.etcd.transaction(
+            compare=[steps.value("lock") == self.owner],
+            success=[steps.delete("lock")],
+            failure=[],
+        )
+        return {"type": "release_ok"}
 
 
 def main() -> None:

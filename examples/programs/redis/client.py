@@ -14,6 +14,8 @@ from redis.sentinel import MasterNotFoundError, Sentinel
 Body = dict[str, Any]
 
 TIMEOUT_SECONDS = 0.5
+# This allows for a server whose clock runs fast.
+MARGIN_MS = 100
 
 # Only the first of these errors leaves open whether the request has had an effect.
 UNKNOWN_OUTCOME = 13
@@ -51,7 +53,7 @@ class Client:
         match request:
             case {"type": "acquire", "lease_ms": lease_ms}:
                 self.owner = secrets.token_hex(8)
-                if self.redis.set("lock", self.owner, nx=True, px=lease_ms):
+                if self.redis.set("lock", self.owner, nx=True, px=lease_ms + MARGIN_MS):
                     return {"type": "acquire_ok"}
                 return error(REFUSED, "the lock is taken")
             case {"type": "release"}:
