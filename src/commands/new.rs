@@ -87,19 +87,19 @@ struct Example {
 }
 
 const ETCD: Example = Example {
-    files: files_in!("examples/programs/etcd/": "programs.json", "client.py"),
+    files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py"),
     packages: "etcd-server python3-etcd3",
     workload: "lin-kv",
 };
 
 const REDIS: Example = Example {
-    files: files_in!("examples/programs/redis/": "programs.json", "client.py"),
+    files: files_in!("examples/programs/redis/": "README.md", "programs.json", "client.py"),
     packages: "redis-server redis-sentinel python3-redis",
     workload: "lock",
 };
 
 const NATS: Example = Example {
-    files: files_in!("examples/programs/nats/": "programs.json", "client.py", "libnats.py"),
+    files: files_in!("examples/programs/nats/": "README.md", "programs.json", "client.py", "libnats.py"),
     packages: "nats-server libnats3.4 python3",
     workload: "set",
 };
