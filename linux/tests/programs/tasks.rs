@@ -31,6 +31,11 @@ fn processes_are_as_on_linux() {
 }
 
 #[test]
+fn orphans_are_adopted_as_on_linux() {
+    same_as_on_linux("orphans");
+}
+
+#[test]
 fn signals_are_as_on_linux() {
     for probe in ["handlers", "masks", "interruptions", "timers", "faults"] {
         same_as_on_linux(probe);

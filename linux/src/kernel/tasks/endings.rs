@@ -1,6 +1,6 @@
 //! The ends of threads and processes, and the calls that wait for children.
 
-use super::{INIT, Pid, SignalInfo, Tid, as_result};
+use super::{INIT, Pid, Process, SignalInfo, Tid, as_result};
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::tracer::Tracee;
@@ -170,7 +170,10 @@ impl Kernel {
     /// Tells the parent of a process that it has ended, stopped or continued.
     pub(super) fn tell_parent(&mut self, child: Pid, code: c_int, status: c_int) {
         let news = ChildNews { group: self.process(child).group, code, status };
-        let id = self.process(child).parent;
+        self.give_news(self.process(child).parent, child, news);
+    }
+
+    fn give_news(&mut self, id: Pid, child: Pid, news: ChildNews) {
         let Some(parent) = self.processes.get_mut(&id) else { return };
         let action = parent.actions.of(SIGCHLD);
         let has_ended = news.option() == WEXITED;
@@ -210,12 +213,13 @@ impl Kernel {
             Ending::Exited(status) => self.tell_parent(id, CLD_EXITED, status.into()),
             Ending::Killed(signal) => self.tell_parent(id, CLD_KILLED, signal),
         }
-        let program = self.process(id).program.clone();
-        self.processes.remove(&id);
+        let adopter = self.adopter_of_orphans(id);
+        let Process { program, child_news, .. } =
+            self.processes.remove(&id).expect("the process exists");
         let mut orphans = Vec::new();
         for (child, process) in &mut self.processes {
             if process.parent == id {
-                process.parent = INIT;
+                process.parent = adopter;
                 orphans.push((*child, process.orphan_signal));
             }
         }
@@ -234,5 +238,22 @@ impl Kernel {
                 self.send_to_process(orphan, SignalInfo::from_process(signal, id));
             }
         }
+        for (child, news) in child_news {
+            if news.option() == WEXITED {
+                self.give_news(adopter, child, news);
+            }
+        }
+    }
+
+    /// Returns the nearest ancestor of a process that adopts orphans.
+    fn adopter_of_orphans(&self, id: Pid) -> Pid {
+        let mut ancestor = self.process(id).parent;
+        while let Some(process) = self.processes.get(&ancestor) {
+            if process.adopts_orphans {
+                return ancestor;
+            }
+            ancestor = process.parent;
+        }
+        INIT
     }
 }

@@ -1,7 +1,7 @@
 //! The calls about the numbers, groups, user and name of a process.
 
 use super::{Pid, as_result};
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::dispatch::needs_root;
 use crate::kernel::{Kernel, USER};
 use libc::*;
@@ -147,9 +147,11 @@ fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         PR_SET_DUMPABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS | PR_SET_TIMERSLACK
         | PR_SET_THP_DISABLE | PR_SET_PTRACER => {}
         PR_SET_CHILD_SUBREAPER => {
-            return Err(Stop::Unsupported(
-                "adopts orphans with `PR_SET_CHILD_SUBREAPER`, which is not simulated".to_owned(),
-            ));
+            kernel.process_mut(call.process).adopts_orphans = call.word(1) != 0;
+        }
+        PR_GET_CHILD_SUBREAPER => {
+            let adopts_orphans = kernel.process(call.process).adopts_orphans;
+            call.memory.write(call.word(1), &c_int::from(adopts_orphans))?;
         }
         // An older Linux gives this answer, too.
         _ => return Err(EINVAL.into()),

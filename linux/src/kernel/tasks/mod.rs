@@ -41,7 +41,7 @@ pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
     timers::CALLS,
 ];
 
-/// The parent of the first process and of all orphans. It does not exist otherwise.
+/// The parent of the first process and of the orphans that no process adopts. It does not exist otherwise.
 const INIT: Pid = Pid(1);
 
 /// The number of a process as programs see it. It is also that of its first thread.
@@ -80,6 +80,8 @@ pub(super) struct Process {
     child_news: BTreeMap<Pid, ChildNews>,
     /// The signal that it gets when its parent ends, or 0.
     orphan_signal: c_int,
+    /// True after `PR_SET_CHILD_SUBREAPER`. Its children do not inherit that.
+    adopts_orphans: bool,
 }
 
 impl Process {
@@ -103,6 +105,7 @@ impl Process {
             timers: BTreeMap::new(),
             child_news: BTreeMap::new(),
             orphan_signal: 0,
+            adopts_orphans: false,
         }
     }
 

@@ -10,6 +10,7 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("children", children),
     ("programs", programs),
     ("groups", groups),
+    ("orphans", orphans),
     ("shared-memory", shared_memory),
 ];
 
@@ -102,6 +103,70 @@ fn groups() {
         0
     });
     show_change(daemon, 0);
+}
+
+fn show_if_adopting() {
+    let mut value = -1;
+    show!(SYS_prctl, PR_GET_CHILD_SUBREAPER, &mut value);
+    println!("adopts orphans: {value}");
+}
+
+/// Starts a child that ends with `status` once its parent has ended, and returns 0.
+fn leave_orphan(status: i32) -> i32 {
+    let parent = call!(SYS_getpid);
+    in_child(|| {
+        while call!(SYS_getppid) == parent {
+            sleep(1);
+        }
+        status
+    });
+    0
+}
+
+/// Waits for all children, and prints their statuses in rising order.
+fn show_all_statuses() {
+    let mut statuses = Vec::new();
+    let mut status = 0;
+    while call!(SYS_wait4, -1, &mut status, 0, 0) > 0 {
+        statuses.push(WEXITSTATUS(status));
+    }
+    statuses.sort_unstable();
+    println!("{statuses:?}");
+}
+
+fn orphans() {
+    show_if_adopting();
+    show!(SYS_prctl, PR_GET_CHILD_SUBREAPER, NOWHERE);
+    show!(SYS_prctl, PR_SET_CHILD_SUBREAPER, 7);
+    show_if_adopting();
+    in_child(|| {
+        show_if_adopting();
+        leave_orphan(5)
+    });
+    show_all_statuses();
+
+    // A child has ended, and its parent ends without waiting for it.
+    in_child(|| {
+        let mut info: siginfo_t = unsafe { std::mem::zeroed() };
+        call!(SYS_waitid, P_PID, in_child(|| 6), &mut info, WEXITED | WNOWAIT, 0);
+        0
+    });
+    show_all_statuses();
+
+    // An orphan passes over an ancestor that does not adopt, and stays with the nearest one that does.
+    for adopts in [0, 1] {
+        in_child(|| {
+            call!(SYS_prctl, PR_SET_CHILD_SUBREAPER, adopts);
+            in_child(|| leave_orphan(5));
+            show_all_statuses();
+            1
+        });
+        show_all_statuses();
+    }
+
+    show!(SYS_prctl, PR_SET_CHILD_SUBREAPER, 0);
+    in_child(|| leave_orphan(0));
+    show_all_statuses();
 }
 
 fn shared_memory() {
