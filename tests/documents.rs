@@ -22,7 +22,7 @@ const PATENTS: &str = "docs/patents.md";
 /// The document that gives a first command for each system.
 const BUILT_IN_SYSTEMS: &str = "docs/built-in-systems.md";
 
-const DOCUMENTS: [&str; 23] = [
+const DOCUMENTS: [&str; 25] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
@@ -40,7 +40,9 @@ const DOCUMENTS: [&str; 23] = [
     "docs/regent.md",
     "docs/reports.md",
     "docs/scenarios.md",
+    "docs/servers.md",
     "docs/speed.md",
+    "docs/storage.md",
     "docs/stores.md",
     "docs/systems.md",
     "docs/tokio.md",
@@ -302,7 +304,11 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let examples =
         ["election", "lease", "numbers", "payments", "raft", "store_lease", "two_phase_commit"];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
-    let programs = ["examples/tickets/test.rs", "tests/foreign/servers/tests/servers/etcd.rs"];
+    let programs = [
+        "examples/engine.rs",
+        "examples/tickets/test.rs",
+        "tests/foreign/servers/tests/servers/etcd.rs",
+    ];
     let source = source + &programs.map(read).concat();
     let guide = [
         "README.md",
@@ -311,6 +317,7 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
         "docs/tokio.md",
         "docs/stores.md",
         "docs/programs.md",
+        "docs/storage.md",
     ]
     .map(read)
     .concat();

@@ -23,6 +23,7 @@ mod memory;
 mod new;
 mod pipeline;
 mod process;
+mod programs;
 mod report;
 mod schema;
 mod support;

@@ -39,9 +39,9 @@ pub(super) struct Settings {
 }
 
 impl Default for Settings {
-    /// After a partition of 20 s, TCP can be silent for about as long again. A client that waits for it is then restarted.
+    /// After a partition of 20 s, TCP can be silent for 13 s. An election and the restart of a client may follow.
     fn default() -> Self {
-        Self { recovery: Duration(Span::secs(60)) }
+        Self { recovery: Duration(Span::secs(30)) }
     }
 }
 
@@ -118,8 +118,13 @@ impl System for ProgramsSystem {
         setup.load.check(setup.scenario)?;
         let needed = setup.load.name.min_clients();
         if self.client_nodes().len() < needed {
-            let mistake = Mistake::new("workload.name", format!("this workload needs at least {needed} clients"));
-            return Err(vec![mistake.with_help("raise `client.count` in the file of `--programs`")]);
+            let mistake = Mistake::new(
+                "workload.name",
+                format!("this workload needs at least {needed} clients"),
+            );
+            return Err(vec![
+                mistake.with_help("raise `client.count` in the file of `--programs`"),
+            ]);
         }
         Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
     }

@@ -72,12 +72,6 @@ impl Programs {
         &self.hashes
     }
 
-    /// Returns the number of servers and clients together.
-    #[must_use]
-    pub fn node_count(&self) -> u32 {
-        self.kinds.iter().map(|installed| installed.kind.nodes.len()).sum()
-    }
-
     /// Returns the system `programs`.
     #[must_use]
     pub fn into_system(self) -> Box<dyn AnySystem> {

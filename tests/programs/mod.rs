@@ -1,0 +1,215 @@
+//! Tests of `--programs`, with a client in the language of the shell that needs no real server.
+#![cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+
+use serde_json::{Value, json};
+use std::fs;
+use std::process::Command;
+use tempfile::TempDir;
+
+/// A folder with `client.sh`, a file of programs, and a scenario in which the only client loses power.
+struct Folder(TempDir);
+
+struct Printed {
+    code: i32,
+    stdout: String,
+    stderr: String,
+}
+
+impl Folder {
+    fn with_client(command: &[&str]) -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        folder.write("client.sh", include_str!("client.sh"));
+        let server = json!({ "name": "db", "command": ["sh", "-c", "echo ready; exec sleep 1000"], "ready_when_prints": "ready" });
+        folder.write("p.json", json!({ "version": 1, "servers": [server], "client": { "count": 1, "command": command } }));
+        let power_loss =
+            json!({ "target": { "files": { "on": "client", "loses": [{ "path": "elements" }] } } });
+        let scenario = json!({
+            "version": 1, "title": "The client loses power", "system": "programs", "cluster": { "nodes": 2 },
+            "settings": { "recovery": "1s" }, "workload": { "name": "set" }, "duration": "1s",
+            "faults": [{ "at": "600ms", "for": "10ms", "power_loss": power_loss }],
+        });
+        folder.write("power.json", scenario);
+        folder
+    }
+
+    fn write(&self, name: &str, text: impl ToString) {
+        fs::write(self.0.path().join(name), text.to_string()).unwrap();
+    }
+
+    fn edit(&self, name: &str, change: impl FnOnce(&mut Value)) {
+        let mut json =
+            serde_json::from_slice(&fs::read(self.0.path().join(name)).unwrap()).unwrap();
+        change(&mut json);
+        self.write(name, json);
+    }
+
+    #[track_caller]
+    fn run(&self, arguments: &str, code: i32) -> Printed {
+        let mut command = Command::new("timeout");
+        command.args(["120", env!("CARGO_BIN_EXE_interregnum")]).args(arguments.split(' '));
+        let output = command.current_dir(&self.0).env_remove("INTERREGNUM_SEED").output().unwrap();
+        let printed = Printed {
+            code: output.status.code().unwrap(),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        };
+        assert_eq!(printed.code, code, "{}{}", printed.stdout, printed.stderr);
+        printed
+    }
+
+    /// Returns the path of the only entry of a folder.
+    fn only_entry(&self, folder: &str) -> String {
+        let names = Vec::from_iter(
+            fs::read_dir(self.0.path().join(folder)).unwrap().map(|it| it.unwrap().file_name()),
+        );
+        assert_eq!(names.len(), 1, "{names:?}");
+        format!("{folder}/{}", names[0].display())
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in:\n{text}");
+}
+
+const SOUND: &[&str] = &["sh", "{here}/client.sh", "sync"];
+const HASTY: &[&str] = &["sh", "{here}/client.sh"];
+
+#[test]
+fn a_sound_program_passes_listed_and_random_faults() {
+    let folder = Folder::with_client(SOUND);
+    folder.run("run power.json --programs p.json --verify", 0);
+    let printed = folder.run("run --programs p.json --workload set --format json", 0);
+    assert_has(&printed.stdout, "power_loss");
+}
+
+#[test]
+fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
+    let folder = Folder::with_client(HASTY);
+    let failure = folder.run("run power.json --programs p.json --out report", 1).stdout;
+    assert_has(&failure, "acknowledged elements are lost");
+    assert_has(&failure, "loses power: `elements` loses its last");
+    assert_has(&failure, "at the level Linux");
+    let log = fs::read_to_string(
+        folder.0.path().join(folder.only_entry("report/nodes")).join("client-0/log.txt"),
+    );
+    assert_has(&log.unwrap(), "--- loses power");
+    folder.run(&format!("run {} --programs p.json", folder.only_entry("report/regressions")), 1);
+
+    // The report beside the programs does not change the run.
+    let replay = failure.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
+    assert_has(&folder.run(&format!("{replay} --steps"), 1).stdout, "elements are lost");
+    folder.write("client.sh", format!("# changed\n{}", include_str!("client.sh")));
+    assert_has(&folder.run(replay, 2).stderr, "`client.sh` has changed: its hash was");
+}
+
+#[test]
+fn a_run_does_not_depend_on_the_folder_of_its_programs() {
+    let [one, other] = [(); 2].map(|()| {
+        let printed = Folder::with_client(HASTY).run("run power.json --programs p.json", 1);
+        printed.stdout.lines().last().unwrap().to_owned()
+    });
+    assert_has(&one, "--fingerprint");
+    assert_eq!(one, other);
+}
+
+#[test]
+fn a_campaign_stores_a_finding_with_the_logs_and_resumes() {
+    let folder = Folder::with_client(HASTY);
+    folder.edit("power.json", |scenario| {
+        scenario["chaos"] = json!({ "for": "1s", "kinds": ["delay"] })
+    });
+    let fuzz = "fuzz power.json --programs p.json --seeds 2 --seed 1 --out campaign --resume";
+    folder.run(fuzz, 1);
+    let finding = folder.0.path().join(folder.only_entry("campaign/findings"));
+    assert_has(&fs::read_to_string(finding.join("finding.json")).unwrap(), "client.sh=");
+    assert!(finding.join("nodes/db-0/log.txt").is_file());
+    assert!(!folder.run(fuzz, 1).stderr.contains("starting a new campaign"));
+}
+
+#[test]
+fn a_scenario_alone_executes_nothing() {
+    let printed = Folder::with_client(SOUND).run("run power.json", 2);
+    assert_has(&printed.stderr, "add `--programs FILE`");
+}
+
+#[test]
+fn mistakes_in_the_file_have_their_places_and_the_nearest_names() {
+    let folder = Folder::with_client(&["sh", "{here}/clint.sh"]);
+    folder.edit("p.json", |file| {
+        file["servers"][0] = json!({ "name": "db", "cont": 3, "command": ["no-such-server", "{adress}"], "ready_when_prints": "(" });
+    });
+    let message = folder.run("run --programs p.json --workload set", 2).stderr;
+    for part in [
+        "p.json:1:",
+        "did you mean `count`?",
+        "the program `no-such-server`",
+        "did you mean `{address}`?",
+        "no regular expression",
+        "clint.sh",
+    ] {
+        assert_has(&message, part);
+    }
+}
+
+#[test]
+fn mistakes_in_a_scenario_for_programs_are_named() {
+    let folder = Folder::with_client(SOUND);
+    assert_has(
+        &folder.run("run --programs p.json --workload lock", 2).stderr,
+        "at least 2 clients",
+    );
+    folder.edit("power.json", |scenario| scenario["cluster"]["nodes"] = json!(3));
+    assert_has(
+        &folder.run("run power.json --programs p.json", 2).stderr,
+        "has 1 `db` and 1 `client`",
+    );
+    folder.edit("power.json", |scenario| {
+        let files = json!({ "on": "clent", "path": "a***", "once": true, "loses": [{ "path": "a", "records": "dat" }] });
+        scenario["faults"][0]["power_loss"]["target"]["files"] = files;
+    });
+    let message = folder.run("run power.json --programs p.json", 2).stderr;
+    for part in [
+        "did you mean `client`?",
+        "no pattern of paths",
+        "fails no operations",
+        "did you mean `data`?",
+    ] {
+        assert_has(&message, part);
+    }
+}
+
+#[test]
+fn a_client_that_breaks_the_protocol_fails_with_the_reason() {
+    for (script, reason) in [
+        ("echo hello; exec sleep 1000", "logs belong on standard error"),
+        (
+            r#"read line; echo '{"src":"","dest":"c0","body":{"type":"add_ok","in_reply_to":9}}'; exec sleep 1000"#,
+            "expected `init_ok`",
+        ),
+        ("echo 'no library' >&2; exit 3", "no library"),
+    ] {
+        let printed =
+            Folder::with_client(&["sh", "-c", script]).run("run power.json --programs p.json", 1);
+        assert_has(&printed.stdout, reason);
+    }
+}
+
+#[test]
+fn a_client_that_hangs_is_restarted() {
+    let script = "[ -e started ] && exec sh {here}/client.sh sync; touch started; exec sleep 1000";
+    let folder = Folder::with_client(&["sh", "-c", script]);
+    folder.edit("power.json", |scenario| {
+        scenario["faults"] = json!([]);
+        scenario["duration"] = json!("11s");
+    });
+    let printed = folder.run("replay power.json --programs p.json --seed 1 --grep init", 0);
+    assert_has(&printed.stdout, "has not answered `init` within 10s");
+}
+
+/// To update the file, run `SNAPSHOTS=overwrite cargo test --workspace --test command schema`.
+#[test]
+fn the_committed_schema_of_programs_is_current() {
+    let printed = Folder::with_client(SOUND).run("scenario schema --of-programs", 0).stdout;
+    snapbox::assert_data_eq!(printed, snapbox::file!["../../linux/programs.schema.json"].raw());
+}
