@@ -4,7 +4,7 @@ use crate::records::{
     Attributes, Body, Edit, FILE_VOLUMES, FileId, Kind, NAMES_VOLUME, Name, NameChange, Record,
     names_slot,
 };
-use crate::{Full, Inode, Store};
+use crate::{Full, Inode, Level, Store};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -66,7 +66,9 @@ impl Store {
         }
         // While there are few files, each gets a volume of its own, so that the sync of another file does not cover it.
         let mut used_volumes = BTreeSet::new();
-        if self.inodes.len() < usize::from(FILE_VOLUMES / 2) {
+        // The search uses up numbers, more of them the fewer volumes are free. Modules create too few files for that to matter.
+        let max_count = if self.level == Level::Wasi { FILE_VOLUMES } else { FILE_VOLUMES / 2 };
+        if self.inodes.len() < max_count.into() {
             used_volumes.extend(self.inodes.keys().map(|file| file.volume()));
         }
         loop {
