@@ -36,7 +36,7 @@ fn errors_find_a_second_sync_of_an_engine() {
 
 #[test]
 fn the_level_posix_finds_that_an_engine_does_not_sync_its_folder() {
-    simulation(with_mistakes(&["no-folder-sync"]).posix_files()).assert_holds_for(TIME);
+    simulation(with_mistakes(&["no-folder-sync"]).posix_files()).assert_holds(0..4);
 }
 
 #[test]
