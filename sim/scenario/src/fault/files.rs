@@ -115,10 +115,8 @@ impl FileTarget {
     /// Returns `None` for any other target, and for one with mistakes.
     #[must_use]
     pub fn of(target: &Target) -> Option<Self> {
-        match target {
-            Target::Asked(word, fields) if word == Self::WORD => Self::deserialize(fields).ok(),
-            _ => None,
-        }
+        let Target::Asked(word, fields) = target else { return None };
+        if word == Self::WORD { Self::deserialize(fields).ok() } else { None }
     }
 }
 
