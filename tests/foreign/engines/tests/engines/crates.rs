@@ -8,6 +8,8 @@ use interregnum_linux::prelude::*;
 /// A faulty release must fail within as many seeds as its successor must pass.
 const SEEDS: u64 = 200;
 
+const LOST: &str = "the data lacks an acknowledged operation";
+
 /// Requires a failure whose explanation has all these texts, and prints it.
 fn assert_fails_with(test: Simulation<Process>, texts: &[&str]) {
     let failure = failure_of(test, 0..SEEDS);
@@ -17,20 +19,23 @@ fn assert_fails_with(test: Simulation<Process>, texts: &[&str]) {
     }
 }
 
-fn with_disk_errors(driver: Program) -> Simulation<Process> {
-    simulation(driver).further_faults([ChaosKind::DiskError, ChaosKind::FullDisk])
+/// A full disk fails writes, but no syncs.
+fn with_failed_writes(driver: Program) -> Simulation<Process> {
+    simulation(driver).further_faults([ChaosKind::FullDisk])
 }
 
 /// `flush` calls `sync_file_range`, which promises nothing. Only a thread in the background syncs, twice in a second.
 #[test]
 fn sled_0_34_7_loses_flushed_batches() {
-    assert_fails_with(simulation(rust_driver("faulty", "sled")), &[]);
+    assert_fails_with(simulation(rust_driver("faulty", "sled")), &[LOST, "`data/db` loses"]);
 }
 
 /// A header that names the new length of the file can survive without that length.
 #[test]
 fn redb_4_1_0_cannot_open_a_file_whose_growth_was_lost() {
-    assert_fails_with(simulation(rust_driver("faulty", "redb")), &[]);
+    let panic = "assertion failed: storage.raw_file_len()? >= header.layout().len()";
+    let rule = "A new length is durable only after a sync of the file";
+    assert_fails_with(simulation(rust_driver("faulty", "redb")), &[panic, rule]);
 }
 
 #[test]
@@ -40,7 +45,10 @@ fn redb_5_0_1_is_durable() {
 
 #[test]
 fn atomicwrites_0_2_4_renames_unsynced_data() {
-    assert_fails_with(simulation(rust_driver("faulty", "atomicwrites")), &["the data ends early"]);
+    assert_fails_with(
+        simulation(rust_driver("faulty", "atomicwrites")),
+        &["the data ends early", "A rename may survive without the unsynced data"],
+    );
 }
 
 #[test]
@@ -51,10 +59,18 @@ fn atomicwrites_0_2_5_is_durable() {
 /// `commit` ignores the error of a write to the journal, and the sync after it succeeds.
 #[test]
 fn fjall_3_1_6_acknowledges_a_batch_after_a_failed_write() {
-    assert_fails_with(with_disk_errors(rust_driver("faulty", "fjall")), &[]);
+    let test = with_failed_writes(rust_driver("faulty", "fjall"));
+    assert_fails_with(test, &[LOST, "full disk on n0"]);
 }
 
 #[test]
 fn fjall_3_1_9_is_durable() {
-    with_disk_errors(rust_driver("sound", "fjall")).assert_holds(seeds(SEEDS));
+    with_failed_writes(rust_driver("sound", "fjall")).assert_holds(seeds(SEEDS));
+}
+
+/// The next life reads the unwritten batch from the cache, and appends to the journal. After a power failure, the journal ends at that batch.
+#[test]
+fn fjall_3_1_9_loses_the_batches_after_a_failed_sync() {
+    let test = simulation(rust_driver("sound", "fjall")).further_faults([ChaosKind::DiskError]);
+    assert_fails_with(test, &[LOST, "`data/0.jnl` loses", "After a failed sync"]);
 }
