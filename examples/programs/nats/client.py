@@ -14,9 +14,6 @@ from libnats import Connection, NatsError, NoRespondersError, Subscription
 
 Body = dict[str, Any]
 
-STREAM = {"name": "set", "subjects": ["set"], "storage": "file", "num_replicas": 3}
-STREAM_NOT_FOUND = 10059
-
 # Only the first of these errors leaves open whether the request has had an effect.
 UNKNOWN_OUTCOME = 13
 REFUSED = 11
@@ -31,13 +28,6 @@ def call(nats: Connection, subject: str, text: str) -> None:
     reply = json.loads(nats.request(subject, text))
     if "error" in reply:
         raise NatsError(reply["error"]["description"])
-
-
-def create_stream_if_missing(nats: Connection) -> None:
-    """Creates the stream at the start, and if the servers have lost all of it."""
-    reply = json.loads(nats.request("$JS.API.STREAM.INFO.set", ""))
-    if reply.get("error", {}).get("err_code") == STREAM_NOT_FOUND:
-        call(nats, "$JS.API.STREAM.CREATE.set", json.dumps(STREAM))
 
 
 def read_all(nats: Connection) -> list[int]:
@@ -59,10 +49,8 @@ def read_all(nats: Connection) -> list[int]:
 
 
 class Client:
-    def __init__(self, init: Body) -> None:
-        self.hosts = init["servers"]["nats"]
-        # Two clients that create a stream at the same time could replace each other's.
-        self.creates_stream = init["node_id"] == init["node_ids"][0]
+    def __init__(self, hosts: list[str]) -> None:
+        self.hosts = hosts
         self.nats: Connection | None = None
 
     def answer(self, request: Body) -> Body:
@@ -70,8 +58,6 @@ class Client:
         try:
             if self.nats is None:
                 self.nats = Connection(random.choice(self.hosts))
-                if self.creates_stream:
-                    create_stream_if_missing(self.nats)
             code = UNKNOWN_OUTCOME
             return perform(self.nats, request)
         except NatsError as failure:
@@ -98,7 +84,7 @@ def main() -> None:
         message = json.loads(line)
         request = message["body"]
         if request["type"] == "init":
-            client = Client(request)
+            client = Client(request["servers"]["nats"])
             reply: Body = {"type": "init_ok"}
         else:
             reply = client.answer(request)
