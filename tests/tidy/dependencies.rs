@@ -64,7 +64,11 @@ const LAYERS: [(&str, &[&str]); 16] = [
     ),
     ("interregnum-files", &["interregnum-core"]),
     ("interregnum-scenario", &["interregnum-core"]),
-    ("interregnum-regent", &["interregnum-host", "interregnum-core"]),
+    // Only its tests use the simulator.
+    (
+        "interregnum-regent",
+        &["interregnum-linux", "interregnum-sim", "interregnum-host", "interregnum-core"],
+    ),
     ("interregnum-host", &["interregnum-core"]),
     ("interregnum-core", &["interregnum-derive"]),
     ("interregnum-derive", &[]),
