@@ -68,7 +68,8 @@ fn fjall_3_1_9_is_durable() {
     with_failed_writes(rust_driver("sound", "fjall")).assert_holds(seeds(SEEDS));
 }
 
-/// The next life reads the unwritten batch from the cache, and appends to the journal. After a power failure, the journal ends at that batch.
+/// The next life reads the unwritten batch from the cache, and appends to the journal. After a power failure, the journal
+/// ends at that batch.
 #[test]
 fn fjall_3_1_9_loses_the_batches_after_a_failed_sync() {
     let test = simulation(rust_driver("sound", "fjall")).further_faults([ChaosKind::DiskError]);
