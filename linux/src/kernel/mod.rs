@@ -15,7 +15,7 @@ mod time;
 use crate::tracer::{Pinning, Vdso};
 use crate::{Network, Packet};
 use files::{DiskChange, Files};
-use interregnum_core::{FingerprintHasher, LocalTime, NodeId, WallTime};
+use interregnum_core::{DiskError, FingerprintHasher, LocalTime, NodeId, WallTime};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
@@ -69,6 +69,12 @@ pub(crate) enum Output {
     Note(String),
     /// One line for the list of system calls.
     Call(String),
+    /// A fault fails a call on the file with this path.
+    DiskFailed {
+        path: String,
+        error: DiskError,
+        is_sync: bool,
+    },
     /// A process that does not end the node has been killed by a fault or by `abort`.
     ChildCrashed {
         program: String,

@@ -22,8 +22,8 @@ pub(super) enum Action {
     Unfinished(Bytes),
     /// The digest of all system calls so far. It is only for the fingerprint of the run.
     Called(Fingerprint),
-    /// An end that the test allows, also that of a child, or a signal that asks for one.
-    Stops(String),
+    /// Something for the log and the steps that is no failure, such as a signal, an allowed exit or an error of the disk.
+    Notable(String),
     Failed(String),
     /// An assertion has failed. Here the text is a sentence of its own.
     Violated {
@@ -50,7 +50,7 @@ impl Debug for Fact {
             }
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
             Action::Unfinished(_) | Action::Called(_) => Ok(()),
-            Action::Stops(what) | Action::Failed(what) => write!(f, "program {what}"),
+            Action::Notable(what) | Action::Failed(what) => write!(f, "program {what}"),
         }
     }
 }

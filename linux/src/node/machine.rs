@@ -229,7 +229,7 @@ impl Process {
     }
 
     fn on_sigterm(&mut self, cx: &mut Context<'_, Self>) {
-        cx.fact(Fact(Action::Stops("gets SIGTERM".to_owned())));
+        cx.fact(Fact(Action::Notable("gets SIGTERM".to_owned())));
         match self.phase {
             Phase::Running => {
                 self.phase = Phase::Stopping(cx.now().after(GRACE));
@@ -273,7 +273,7 @@ impl Process {
             && cx.now() >= kill_at
         {
             self.close_line(cx);
-            cx.fact(Fact(Action::Stops(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
+            cx.fact(Fact(Action::Notable(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
             self.restart_after(MIN_DOWN_TIME, cx);
         }
         let program = &self.version.program;
@@ -332,7 +332,13 @@ impl Process {
                     program.escape_debug(),
                     signal_name(signal)
                 );
-                cx.fact(Fact(Action::Stops(what)));
+                cx.fact(Fact(Action::Notable(what)));
+            }
+            Output::DiskFailed { path, error, is_sync } => {
+                let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };
+                let call = if is_sync { "the sync of" } else { "a call on" };
+                let what = format!("gets {code} from {call} `{}`", path.escape_debug());
+                cx.fact(Fact(Action::Notable(what)));
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
             Output::Call(text) => with_run(|run| {
@@ -401,7 +407,7 @@ impl Process {
         if !has_obeyed && !has_finished && !may_stop {
             return self.fail(what, cx);
         }
-        cx.fact(Fact(Action::Stops(what)));
+        cx.fact(Fact(Action::Notable(what)));
         self.roles.clear();
         if has_obeyed {
             self.restart_after(MIN_DOWN_TIME, cx);
@@ -448,7 +454,7 @@ impl Process {
                 let what = client.describe_delay();
                 cx.reply(id, Reply::refusal("the client is restarted"));
                 self.close_line(cx);
-                cx.fact(Fact(Action::Stops(what)));
+                cx.fact(Fact(Action::Notable(what)));
                 self.restart_after(MIN_DOWN_TIME, cx);
             }
         }

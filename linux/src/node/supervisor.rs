@@ -51,7 +51,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         *at = Span::nanos(now.0);
                         line.extend(&bytes.0);
                     }),
-                    Action::Stops(what) => log(&format!("--- {what}")),
+                    Action::Notable(what) => log(&format!("--- {what}")),
                     Action::Violated { name, what } => {
                         log(&format!("--- violates `{name}`: {what}"));
                         let host = with_history(node, |history| history.host.clone());

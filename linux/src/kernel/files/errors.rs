@@ -4,8 +4,8 @@
 //! scheduler calls it again when the question is answered.
 
 use super::layout::VOLATILE_FOLDERS;
-use crate::kernel::Kernel;
 use crate::kernel::call::{Outcome, Stop};
+use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::FileId;
 use libc::{EIO, ENOSPC, c_int};
@@ -79,12 +79,19 @@ impl Kernel {
             return Ok(None);
         }
         let question = Question { operation, path };
-        let faults = &mut self.files.faults;
-        let Some((_, answer)) = faults.answers.iter().find(|(asked, _)| *asked == question) else {
+        let answers = &self.files.faults.answers;
+        let Some(&(_, answer)) = answers.iter().find(|(asked, _)| *asked == question) else {
             return Err(Stop::Asks(question));
         };
-        faults.have_hit |= answer.is_some();
-        Ok(*answer)
+        if let Some(error) = answer {
+            self.meet_error(&question.path, error, false);
+        }
+        Ok(answer)
+    }
+
+    pub(super) fn meet_error(&mut self, path: &str, error: DiskError, is_sync: bool) {
+        self.files.faults.have_hit = true;
+        self.outputs.push(Output::DiskFailed { path: path.to_owned(), error, is_sync });
     }
 
     /// Notes whether the program gets damaged data from this range of a file.

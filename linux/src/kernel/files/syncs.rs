@@ -2,9 +2,9 @@
 
 use super::errors::code_of;
 use super::tree::Node;
-use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
+use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, DiskOutcome};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
@@ -103,6 +103,7 @@ impl Kernel {
             self.files.sync_waits.insert(call.thread, wait);
             return Err(Stop::Wait(vec![Channel::Sync(call.thread)], OnSignal::Continues));
         }
+        let first_file = wait.files.first().copied();
         for file in wait.files {
             wait.error = wait.error.or(self.files.store.take_error(file));
             // Linux reports a failed sync once to each open file.
@@ -118,7 +119,8 @@ impl Kernel {
             None => Ok(wait.result),
             Some(_) if wait.ignores_errors => Ok(wait.result),
             Some(error) => {
-                self.files.faults.have_hit = true;
+                let path = first_file.map_or("/".into(), |file| self.files.store.subject(file));
+                self.meet_error(&path, error, true);
                 Err(code_of(error).into())
             }
         }
@@ -164,6 +166,11 @@ fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         call.long(1) >= 0 && call.long(2) >= 0 && call.long(1).checked_add(call.long(2)).is_some();
     if !is_range || call.int(3).cast_unsigned() & !known_flags != 0 {
         return Err(EINVAL.into());
+    }
+    if let Some(file) = kernel.own_regular_file(id) {
+        let path = kernel.files.store.subject(file);
+        let note = format!("calls `sync_file_range` for `{path}`, which makes nothing durable");
+        kernel.outputs.push(Output::Note(note));
     }
     match kernel.node_of(id).map(|node| kernel.type_of(node)) {
         Some(S_IFREG | S_IFDIR) => Ok(0),

@@ -8,6 +8,7 @@ use super::lines::{Line, escaped};
 use interregnum_core::{Life, NodeId};
 use ledger::{Changes, Ledger};
 use std::collections::BTreeMap;
+use std::fmt::{self, Debug};
 
 const BEGIN: &str = "@begin";
 const ACK: &str = "@ack";
@@ -16,8 +17,14 @@ const FOUND: &str = "@found";
 const MAX_SHOWN_CHARS: usize = 60;
 
 /// The operations of all nodes.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Ledgers(BTreeMap<NodeId, Ledger>);
+
+impl Debug for Ledgers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
 
 impl Ledgers {
     /// Returns a verdict for a wrong line, and for `@found` after an acknowledgement.
