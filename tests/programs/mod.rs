@@ -202,6 +202,7 @@ fn a_client_that_hangs_is_restarted() {
     folder.edit("power.json", |scenario| {
         scenario["faults"] = json!([]);
         scenario["duration"] = json!("11s");
+        scenario["settings"]["recovery"] = json!("15s");
     });
     let printed = folder.run("replay power.json --programs p.json --seed 1 --grep init", 0);
     assert_has(&printed.stdout, "has not answered `init` within 10s");
