@@ -12,7 +12,7 @@ const DEFAULT_NODES: u8 = 3;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WorkloadArgs {
-    /// Run the --programs or the --module with this workload and random faults, in place of scenario files.
+    /// Test your programs with this workload and random faults, in place of scenario files.
     #[arg(long, value_parser = WORKLOADS, conflicts_with = "paths", value_name = "NAME", hide = LACKS_WORKLOADS)]
     workload: Option<String>,
     /// The number of nodes that run the --module. Default: 3.

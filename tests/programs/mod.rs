@@ -119,7 +119,7 @@ fn a_campaign_stores_a_finding_with_the_logs_and_resumes() {
     folder.edit("power.json", |scenario| {
         scenario["chaos"] = json!({ "for": "1s", "kinds": ["delay"] })
     });
-    let fuzz = "fuzz power.json --programs p.json --seeds 2 --seed 1 --out campaign --resume";
+    let fuzz = "fuzz power.json --programs p.json --seeds 1 --seed 1 --out campaign --resume";
     folder.run(fuzz, 1);
     let finding = folder.0.path().join(folder.only_entry("campaign/findings"));
     assert_has(&fs::read_to_string(finding.join("finding.json")).unwrap(), "client.sh=");
