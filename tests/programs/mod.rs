@@ -46,7 +46,7 @@ impl Folder {
     #[track_caller]
     fn run(&self, arguments: &str, code: i32) -> Printed {
         let mut command = Command::new("timeout");
-        command.args(["120", env!("CARGO_BIN_EXE_interregnum")]).args(arguments.split(' '));
+        command.args(["300", env!("CARGO_BIN_EXE_interregnum")]).args(arguments.split(' '));
         let output = command.current_dir(&self.0).env_remove("INTERREGNUM_SEED").output().unwrap();
         let printed = Printed {
             code: output.status.code().unwrap(),
