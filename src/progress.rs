@@ -162,7 +162,9 @@ impl RunProgress {
             Some(finished) => (finished.load(Ordering::Relaxed), "planted bugs"),
             None => (finished_runs, "runs"),
         };
-        let (total, runs, events) = (self.total, finished_runs / seconds, events / seconds);
+        let total = self.total;
+        let runs = format_rate(finished_runs, seconds);
+        let events = format_rate(events, seconds);
         let failed = self.failure_count.load(Ordering::Relaxed);
         format!("{counted} of {total} {unit}, {failed} failed, {runs} runs/s, {events} events/s")
     }
@@ -186,6 +188,16 @@ impl Monitor for RunProgress {
             self.line.update(|| Some(self.describe(finished_runs)));
         }
     }
+}
+
+/// Returns a count per second. A low rate has two decimals, because a run of real programs takes seconds.
+pub(crate) fn format_rate(count: u64, seconds: u64) -> String {
+    let whole = count / seconds;
+    if whole >= 10 {
+        return format_number(whole);
+    }
+    let hundredths = count % seconds * 100 / seconds;
+    format!("{whole}.{hundredths:02}")
 }
 
 /// Returns a status line on standard error, for work whose total amount is not known.

@@ -3,7 +3,7 @@
 use crate::Program;
 use crate::args::FuzzArgs;
 use crate::io::Io;
-use crate::progress::StatusLine;
+use crate::progress::{StatusLine, format_rate};
 use crate::signals::is_interrupted;
 use interregnum_reports::failure::Investigation;
 use interregnum_reports::format_number;
@@ -96,7 +96,7 @@ impl CampaignStatus {
 
     fn status_line(&self, state: &CampaignResults) -> String {
         let seconds = self.started.elapsed().as_secs().max(1);
-        let rate = format_number((state.runs - self.earlier_runs) / seconds);
+        let rate = format_rate(state.runs - self.earlier_runs, seconds);
         let runs = match self.total_runs {
             Some(total) => {
                 format!("{} of about {} runs", format_number(state.runs), format_number(total))
