@@ -109,7 +109,7 @@ fn reopen(kernel: &mut Kernel, process: Pid, id: ObjectId, flags: c_int) -> Outc
     if kernel.type_and_inode(id).0 != S_IFIFO {
         return Err(ENXIO.into());
     }
-    kernel.duplicate(process, id, flags & O_CLOEXEC != 0)
+    kernel.reopen_pipe(process, id, flags)
 }
 
 /// Checks that an existing file can be opened, and truncates it if the flags say so.

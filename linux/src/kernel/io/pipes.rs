@@ -3,6 +3,7 @@
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::tasks::Pid;
 use libc::*;
 use std::collections::{BTreeSet, VecDeque};
 use syscalls::Sysno;
@@ -96,6 +97,38 @@ impl Kernel {
         if access == O_WRONLY && flags & O_NONBLOCK != 0 && !has_readers {
             return Err(ENXIO.into());
         }
+        let end = self.add_end_of_pipe(name, flags);
+        let outcome = self.await_other_end(call, end, flags);
+        self.release_object(end);
+        outcome
+    }
+
+    /// Opens a pipe through `/proc`. The new end has its own flags, and does not wait for a partner.
+    pub(in crate::kernel) fn reopen_pipe(
+        &mut self,
+        process: Pid,
+        id: ObjectId,
+        flags: c_int,
+    ) -> Outcome {
+        let closes_on_exec = flags & O_CLOEXEC != 0;
+        // The standard streams look like pipes, but their other ends are in the simulator.
+        let Object::Pipe(name) = *self.object(id) else {
+            return self.duplicate(process, id, closes_on_exec);
+        };
+        if flags & O_ACCMODE == O_ACCMODE {
+            return Err(EINVAL.into());
+        }
+        self.objects.require_room()?;
+        let end = self.add_end_of_pipe(name, flags);
+        self.pipe_mut(name).unmatched.remove(&end);
+        let outcome = self.duplicate(process, end, closes_on_exec);
+        self.release_object(end);
+        outcome
+    }
+
+    /// Returns a reference to a new end, and wakes the ends that have waited for it.
+    fn add_end_of_pipe(&mut self, name: ObjectId, flags: c_int) -> ObjectId {
+        let access = flags & O_ACCMODE;
         let end = self.create_object(Object::Pipe(name), flags);
         let empty = Pipe { capacity: DEFAULT_BYTES, ..Pipe::default() };
         let pipe = self.objects.pipes.entry(name).or_insert(empty);
@@ -111,9 +144,7 @@ impl Kernel {
                 self.wake(Channel::Object(other));
             }
         }
-        let outcome = self.await_other_end(call, end, flags);
-        self.release_object(end);
-        outcome
+        end
     }
 
     /// Completes the `open` of a named pipe.

@@ -25,6 +25,13 @@ fn pipes() {
     show_events("without a writer", reader);
     show_read(reader, 9);
     show_read(reader, 9);
+    // Scripts of bash sleep by reading from such an end.
+    let path = std::ffi::CString::new(format!("/proc/self/fd/{reader}")).unwrap();
+    let both = call!(SYS_open, path.as_c_str(), O_RDWR | O_NONBLOCK);
+    show_events("reopened for both directions", both);
+    show_read(both, 9);
+    show!(SYS_write, both, b"again", 5);
+    show_read(reader, 9);
     let [reader, writer] = pipe(0);
     call!(SYS_close, reader);
     show_events("without a reader", writer);
