@@ -175,7 +175,7 @@ impl RunSession<'_> {
         }
         if let Some((message, replay)) = internal_error {
             self.output.io.print_error_lines(&[message, replay]);
-            return if self.program.runs_real_programs() { Exit::Usage } else { Exit::Internal };
+            return Exit::Internal;
         }
         let exits = self.summaries.iter().map(|summary| Exit::of_verdict(summary.verdict()));
         exits.chain(interrupted.then_some(Exit::INTERRUPTED)).fold(Exit::Passed, Exit::or_worse)

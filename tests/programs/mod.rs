@@ -208,6 +208,23 @@ fn a_client_that_hangs_is_restarted() {
     assert_has(&printed.stdout, "has not answered `init` within 10s");
 }
 
+#[test]
+fn a_client_that_cannot_connect_at_first_is_restarted() {
+    let error = r#"read line; echo '{"src":"","dest":"c1000","body":{"type":"error","code":13,"in_reply_to":1}}'"#;
+    // The server listens on no port.
+    for first_life in [error, "exec bash -c ': < /dev/tcp/db-0/7000'"] {
+        let script = format!(
+            "[ -e started ] && exec sh {{here}}/client.sh sync; touch started; {first_life}"
+        );
+        let folder = Folder::with_client(&["sh", "-c", &script]);
+        folder.edit("power.json", |scenario| {
+            scenario["faults"] = json!([]);
+            scenario["duration"] = json!("2s");
+        });
+        folder.run("run power.json --programs p.json", 0);
+    }
+}
+
 /// To update the file, run `SNAPSHOTS=overwrite cargo test --workspace --test command schema`.
 #[test]
 fn the_committed_schema_of_programs_is_current() {

@@ -293,15 +293,16 @@ fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
 impl Reply {
     /// The code for a request that is impossible at present. For `acquire`, it says that the lock is taken.
     const UNAVAILABLE: u64 = 11;
+    const ABORTED: u64 = 14;
     pub(crate) const MISSING_KEY: u64 = 20;
     pub(crate) const OTHER_VALUE: u64 = 22;
     /// The other codes that promise that a request has no effect.
     const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
 
-    /// Returns the error 11, which promises that the request has no effect.
+    /// Returns the error 14, which promises that the request has no effect. Unlike 11, it does not say that a lock is taken.
     #[must_use]
     pub fn refusal(text: &str) -> Self {
-        Self::Error { code: Self::UNAVAILABLE, text: Text(text.into()) }
+        Self::Error { code: Self::ABORTED, text: Text(text.into()) }
     }
 
     pub(crate) fn is_refusal(&self) -> bool {

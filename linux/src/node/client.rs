@@ -44,6 +44,13 @@ pub(super) enum Admission {
     Stuck,
 }
 
+/// A line of a client that its node must act on.
+pub(super) enum Answer {
+    Reply(CallId, Reply),
+    /// The body of an error in reply to `init`. Faults may keep a client from connecting.
+    FailedInit(Text),
+}
+
 impl Client {
     pub(super) fn has_started(&self) -> bool {
         self.work != Work::Unstarted
@@ -101,8 +108,8 @@ impl Client {
         words
     }
 
-    /// Takes bytes of the standard output, and returns the reply that they complete. An error continues the name of the node.
-    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<(CallId, Reply)>, String> {
+    /// Takes bytes of the standard output, and returns the answer that they complete. An error continues the name of the node.
+    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<Answer>, String> {
         let mut completed = None;
         for line in self.open_line.append(bytes) {
             if line.trim_ascii().is_empty() || line.starts_with(SDK_GREETING) {
@@ -111,8 +118,13 @@ impl Client {
             match (parse_line(&line, 0)?, self.work) {
                 (Printed::Setup { message_id: INIT_ID, kind, .. }, Work::Init)
                     if kind == "init_ok" => {}
+                (Printed::Setup { message_id: INIT_ID, kind, body }, Work::Init)
+                    if kind == "error" =>
+                {
+                    return Ok(Some(Answer::FailedInit(body)));
+                }
                 (Printed::Reply(id, reply), Work::Request(open)) if id == open => {
-                    completed = Some((id, reply))
+                    completed = Some(Answer::Reply(id, reply))
                 }
                 (_, work) => {
                     let expected = match work {

@@ -1,7 +1,7 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
 use super::assertions::Assertions;
-use super::client::{Admission, Client};
+use super::client::{Admission, Answer, Client};
 use super::evidence::CALLS;
 use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
 use super::installation::{Config, Version};
@@ -300,7 +300,10 @@ impl Process {
 
     fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
         match output {
-            Output::Packet(to, packet) => cx.send(ProcessId::main(to), Message::Ip(packet)),
+            Output::Packet(to, packet) => {
+                self.note_work_of_client();
+                cx.send(ProcessId::main(to), Message::Ip(packet));
+            }
             Output::Disk(DiskChange::Write(at, records)) => {
                 cx.write_range(at, records.into_iter().map(FileRecord));
             }
@@ -389,6 +392,10 @@ impl Process {
     }
 
     fn on_end(&mut self, ending: Ending, cx: &mut Context<'_, Self>) {
+        // The last line of a client may have ended this life.
+        if self.phase == Phase::Over {
+            return;
+        }
         let what = match ending {
             Ending::Exited(status) => format!("exits with status {status}"),
             Ending::Killed(signal) => format!("is killed by {}", signal_name(signal)),
@@ -403,7 +410,7 @@ impl Process {
         // Many databases stop on purpose when their disk fails.
         let mut may_stop = program.is_restarted || self.kernel.has_met_disk_fault();
         // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
-        may_stop |= with_history(self.node(), |history| history.has_answered);
+        may_stop |= with_history(self.node(), |history| history.has_worked_as_client);
         if !has_obeyed && !has_finished && !may_stop {
             return self.fail(what, cx);
         }
@@ -468,11 +475,22 @@ impl Process {
         let Some(client) = &mut self.client else { return };
         match client.read(bytes) {
             Ok(None) => {}
-            Ok(Some((id, reply))) => {
-                with_history(node, |history| history.has_answered = true);
+            Ok(Some(Answer::Reply(id, reply))) => {
+                self.note_work_of_client();
                 cx.reply(id, reply);
             }
+            Ok(Some(Answer::FailedInit(body))) => {
+                self.close_line(cx);
+                cx.fact(Fact(Action::Notable(format!("answers `init` with {}", body.quoted()))));
+                self.restart_after(RESTART_DELAY, cx);
+            }
             Err(what) => self.fail(what, cx),
+        }
+    }
+
+    fn note_work_of_client(&self) {
+        if self.client.is_some() {
+            with_history(self.node(), |history| history.has_worked_as_client = true);
         }
     }
 }

@@ -32,8 +32,8 @@ pub(super) struct History {
     pub(super) host: String,
     /// True until the node is ready for the first time.
     pub(super) is_awaited: bool,
-    /// True once its program has answered a request of the workload.
-    pub(super) has_answered: bool,
+    /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
+    pub(super) has_worked_as_client: bool,
     /// The number and the layout of the latest life.
     pub(super) latest_life: (Life, Layout),
     /// The bytes of a line without an end, and the time of the latest ones.
@@ -60,7 +60,7 @@ impl Run {
         let history = self.nodes.entry(node).or_insert_with(|| History {
             host: host.to_owned(),
             is_awaited: true,
-            has_answered: false,
+            has_worked_as_client: false,
             latest_life: (life, Layout::default()),
             unfinished_line: None,
             unseen_lines: VecDeque::new(),

@@ -29,6 +29,8 @@ pub(crate) struct Promise {
     epochs_grow: PropertyCounts,
     /// The highest epoch in which a program has begun, and the node of that program.
     newest: Option<(u64, NodeId)>,
+    /// Until a second program has begun, neither property can fail.
+    has_successor: bool,
     /// The number of judged lines of each life of each node.
     judged_counts: BTreeMap<(NodeId, u32), usize>,
     excused_until: BTreeMap<NodeId, Span>,
@@ -40,6 +42,7 @@ impl Promise {
             one_at_a_time: PropertyCounts::new(&ONE_AT_A_TIME),
             epochs_grow: PropertyCounts::new(&EPOCHS_GROW),
             newest: None,
+            has_successor: false,
             judged_counts: BTreeMap::new(),
             excused_until: BTreeMap::new(),
         }
@@ -68,10 +71,15 @@ impl Check<Process> for Promise {
         let judged_count = self.judged_counts.insert(life, lines.len()).unwrap_or(0);
         for line in &lines[judged_count..] {
             if let Some(epoch) = epoch_after(BEGINS, line) {
-                self.epochs_grow.exercised(view.now());
+                self.has_successor = self.newest.is_some();
+                if self.has_successor {
+                    self.epochs_grow.exercised(view.now());
+                }
                 self.on_beginning(epoch, line, report);
             } else if let Some(epoch) = epoch_after(WORKS, line) {
-                self.one_at_a_time.exercised(view.now());
+                if self.has_successor {
+                    self.one_at_a_time.exercised(view.now());
+                }
                 self.on_work(epoch, line, report);
             }
         }

@@ -44,6 +44,7 @@ pub(super) struct Holders {
 
 struct Attempt {
     id: CallId,
+    request: Request,
     node: NodeId,
     expires_at: TrueTime,
     /// True if another client held the lock at the request.
@@ -91,26 +92,26 @@ impl Holders {
         event: EventName,
         judge: &mut Judge,
     ) {
-        let is_decided = matches!(reply, Reply::AcquireOk { .. }) || reply.is_refusal();
+        let is_decided = reply.is_result_of(attempt.request);
         let is_contended = is_decided && (attempt.is_contended || !self.holds.is_empty());
         self.was_contended |= is_contended;
         judge.exercised_if(&EXCLUSIVE, is_contended);
         let Reply::AcquireOk { token } = *reply else { return };
         let Attempt { node, expires_at, token_to_exceed, .. } = attempt;
-        if expires_at <= judge.now() {
-            return;
-        }
         let name = match self.callers {
             Callers::AnyOf(_) => format!("client {}", client.0),
             Callers::Local(_) => node.to_string(),
         };
         let hold =
             Hold { client, name, node, since: judge.now(), expires_at, acknowledgement: event };
-        if let (Some(earlier), None) = (self.holds.first(), &self.overlap) {
-            self.overlap = Some([earlier.clone(), hold.clone()]);
+        // A reply after the end of the lease gives no hold, but its token counts.
+        if expires_at > judge.now() {
+            if let (Some(earlier), None) = (self.holds.first(), &self.overlap) {
+                self.overlap = Some([earlier.clone(), hold.clone()]);
+            }
+            self.lane.begin_beside(hold.name.clone(), hold.since);
+            self.holds.push(hold.clone());
         }
-        self.lane.begin_beside(hold.name.clone(), hold.since);
-        self.holds.push(hold.clone());
         // Two holders are the worse failure, and often have the same token.
         if let (Some(number), None) = (token, &self.overlap) {
             self.on_token(Token { number, hold }, token_to_exceed, judge);
@@ -186,9 +187,10 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
         let now = view.now();
         self.end_expired_holds(judge);
         match *event {
-            Event::Asked { client, id, to, call: &Request::Acquire { lease_ms } } => {
+            Event::Asked { client, id, to, call: &request @ Request::Acquire { lease_ms } } => {
                 let attempt = Attempt {
                     id,
+                    request,
                     node: to.node,
                     expires_at: now
                         .after(Span::millis(lease_ms).mul_div_floor(USABLE_PERCENT, 100)),

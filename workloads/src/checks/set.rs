@@ -62,10 +62,12 @@ impl Elements {
             self.first_reads.entry(*element).or_insert(exchange.event);
             judge.fail_on(self.read_although_refused(*element));
         }
-        if self.calm_since.is_none_or(|since| exchange.asked_at < since) {
+        let Some(since) = self.calm_since else { return };
+        if exchange.asked_at < since {
             return;
         }
-        judge.exercised_if(&KEPT, !self.acknowledgements.is_empty());
+        // An element from after the faults cannot show that they lose nothing.
+        judge.exercised_if(&KEPT, self.acknowledgements.first().is_some_and(|it| it.at < since));
         let elements: BTreeSet<u64> = elements.iter().copied().collect();
         let held = self.acknowledgements.iter().take_while(|it| elements.contains(&it.element));
         self.kept_count = self.kept_count.max(held.count());
@@ -164,7 +166,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Elements {
         let waited = view.now().since(since);
         // A later element has had too little time to spread, and an earlier read says too little about a loss.
         let halfway = since.after(waited.mul_div_floor(1, 2));
-        if missing.at > halfway {
+        if missing.at > halfway && !read.elements.contains(&missing.element) {
             return;
         }
         if read.at > halfway {

@@ -87,7 +87,7 @@ fn a_run_that_passes_ends_soon_after_the_faults() {
 
 #[test]
 fn lost_elements_are_a_violation_even_if_the_service_has_not_recovered() {
-    for variant in [Variant::Forgets, Variant::ForgetsAndRefusesAdds] {
+    for variant in [Variant::Forgets, Variant::ForgetsAndRefusesAdds, Variant::ForgetsLate] {
         let outcomes = run(variant, &scenario("set", &json!({})), 2);
         assert_failed(&outcomes, "W11", "acknowledged elements are lost");
         for outcome in outcomes {
@@ -96,6 +96,14 @@ fn lost_elements_are_a_violation_even_if_the_service_has_not_recovered() {
             let (_, element) = violation.evidence[0].what.split_once("has acknowledged ").unwrap();
             assert!(violation.what.contains(&format!("lacks {element}, ")), "{violation:?}");
         }
+    }
+}
+
+#[test]
+fn elements_from_after_the_faults_do_not_exercise_the_check_for_losses() {
+    for outcome in run(Variant::StartsLate, &scenario("set", &json!({})), 1) {
+        let kept = outcome.properties.iter().find(|property| property.id == "W11").unwrap();
+        assert_eq!(kept.verdict, Finding::NotExercised);
     }
 }
 

@@ -1,7 +1,9 @@
 //! A system whose first node keeps a set and a lock. The other nodes pass requests on to it.
 
 use interregnum_sim::prelude::*;
-use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, Reply, Request, SERVED, checks};
+use interregnum_workloads::{
+    Callers, Clients, Load, PROPERTIES, Reply, Request, SERVED, Text, checks,
+};
 use std::collections::BTreeMap;
 
 const NODE_COUNT: u8 = 4;
@@ -20,6 +22,10 @@ pub(crate) enum Variant {
     FallsSilent,
     Forgets,
     ForgetsAndRefusesAdds,
+    /// Like a deposed leader, it serves only reads for a long time. Then an empty successor takes over.
+    ForgetsLate,
+    /// Refuses to add until the faults are over.
+    StartsLate,
     Invents,
     AddsWhileRefusing,
     RefusesAll,
@@ -51,13 +57,24 @@ pub(crate) struct Node {
     holder: Option<Holder>,
     token: u64,
     has_turned: bool,
-    is_silent: bool,
+    /// True from 7 s on.
+    is_past_faults: bool,
 }
 
 impl Node {
     fn add(&mut self, variant: Variant, element: u64, now: LocalTime) -> Reply {
         if variant == Variant::ForgetsAndRefusesAdds && self.has_turned {
             return Reply::refusal("the disk is full");
+        }
+        if variant == Variant::StartsLate && !self.is_past_faults {
+            return Reply::refusal("no leader");
+        }
+        if variant == Variant::ForgetsLate && self.has_turned {
+            if now.since(self.elements[0].1) < Span::secs(12) {
+                return Reply::refusal("no leader");
+            }
+            self.elements.clear();
+            self.has_turned = false;
         }
         self.elements.push((element, now));
         if variant == Variant::AddsWhileRefusing && element.is_multiple_of(10) {
@@ -82,7 +99,7 @@ impl Node {
 
     fn acquire(&mut self, variant: Variant, holder: Holder, now: LocalTime) -> Reply {
         if self.holder.as_ref().is_some_and(|holder| !holder.deadline.is_passed(now)) {
-            return Reply::refusal("the lock is taken");
+            return Reply::Error { code: 11, text: Text::of(b"the lock is taken") };
         }
         self.holder = Some(holder);
         if variant != Variant::RepeatsTokens {
@@ -112,7 +129,7 @@ impl Machine for Node {
         let variant = toy.variant;
         let now = cx.now();
         match input {
-            Input::Timer(()) if self.has_turned => self.is_silent = variant == Variant::FallsSilent,
+            Input::Timer(()) if self.has_turned => self.is_past_faults = true,
             Input::Timer(()) => {
                 self.has_turned = true;
                 cx.arm((), Window::exactly(Span::secs(4)));
@@ -132,7 +149,8 @@ impl Machine for Node {
             }
             Input::Message { from, message: Message::Request { id, request, life } } => {
                 let client = Client::of(id);
-                if self.is_silent || self.latest.get(&client) >= Some(&id) {
+                let is_silent = variant == Variant::FallsSilent && self.is_past_faults;
+                if is_silent || self.latest.get(&client) >= Some(&id) {
                     return;
                 }
                 self.latest.insert(client, id);
