@@ -1,11 +1,12 @@
 //! The options with which real programs or a module run without a scenario file.
 
-use crate::input::programs;
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
 pub(crate) const WORKLOADS: [&str; 6] =
     ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+/// The name of the system of `--programs`, and of the folder of its built-in scenarios.
+pub(crate) const PROGRAMS_SYSTEM: &str = "programs";
 const LACKS_MODULES: bool = !cfg!(feature = "wasi");
 const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
 const DEFAULT_NODES: u8 = 3;
@@ -45,7 +46,7 @@ impl WorkloadArgs {
                 "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes\n",
             );
         } else {
-            format!("{}/{workload}", programs::SYSTEM)
+            format!("{PROGRAMS_SYSTEM}/{workload}")
         };
         *paths = vec![name.into()];
         Ok(())

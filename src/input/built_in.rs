@@ -3,6 +3,7 @@
 
 use super::{module, programs};
 use crate::Program;
+use crate::args::PROGRAMS_SYSTEM;
 use interregnum_sim::scenario::nearest_name;
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -84,6 +85,6 @@ fn has_system_of(program: &Program, text: &str) -> bool {
 pub(super) fn needs_programs(program: &Program, file: &[u8]) -> bool {
     let without_comments = json_strip_comments::StripComments::new(file);
     let field: Result<SystemField, _> = serde_json::from_reader(without_comments);
-    field.is_ok_and(|it| it.system == programs::SYSTEM)
-        && program.registry.find(programs::SYSTEM).is_none()
+    field.is_ok_and(|it| it.system == PROGRAMS_SYSTEM)
+        && program.registry.find(PROGRAMS_SYSTEM).is_none()
 }

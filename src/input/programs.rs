@@ -4,15 +4,13 @@
 //! record them, and replays and campaigns notice a change.
 
 use crate::Program;
-use crate::args::WORKLOADS;
+use crate::args::{PROGRAMS_SYSTEM, WORKLOADS};
 use crate::exit::CommandError;
 use crate::io::Io;
 use std::path::Path;
 
 /// The separator between the version of the command and the hashes, which have the form `etcd=1a2b3c4d,client.py=5e6f7a8b`.
 pub(crate) const PROGRAMS_SEPARATOR: &str = "/programs-";
-/// The name of the system, and of the folder of its built-in scenarios.
-pub(crate) const SYSTEM: &str = "programs";
 
 #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod available {
@@ -134,20 +132,20 @@ pub(crate) fn describe_change(old_version: &str, new_version: &str) -> Option<St
 
 /// Returns the scenario for a name that `--workload` gives, such as `programs/lin-kv`.
 pub(super) fn scenario_text(program: &Program, name: &Path) -> Option<String> {
-    let workload = name.strip_prefix(SYSTEM).ok()?.to_str()?;
+    let workload = name.strip_prefix(PROGRAMS_SYSTEM).ok()?.to_str()?;
     if WORKLOADS.contains(&workload) { first_scenario(program, "", workload) } else { None }
 }
 
 /// Returns a scenario with random faults. `schema` is its first line, if it has one.
 pub(crate) fn first_scenario(program: &Program, schema: &str, workload: &str) -> Option<String> {
-    let kinds = program.registry.find(SYSTEM)?.node_kinds();
+    let kinds = program.registry.find(PROGRAMS_SYSTEM)?.node_kinds();
     let nodes: u32 = kinds.iter().map(|kind| kind.nodes.len()).sum();
     Some(format!(
         r#"{{{schema}
   "version": 1,
   "title": "Real programs serve {workload} under random faults",
   "why": "The seed chooses crashes, power failures, pauses, slow disks and faults of the network.",
-  "system": "{SYSTEM}",
+  "system": "{PROGRAMS_SYSTEM}",
   "cluster": {{ "nodes": {nodes} }},
   "workload": {{ "name": "{workload}" }},
   "chaos": {{ "for": "20s" }}
