@@ -1,6 +1,5 @@
 //! The program that runs a command, and the command lines that repeat its runs.
 
-use crate::input::programs::PROGRAMS_SEPARATOR;
 use interregnum_core::Fingerprint;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
 use interregnum_sim::campaign::SimulatorFailure;
@@ -23,6 +22,8 @@ pub struct Program {
 
 /// The separator between the version of another crate and the version of the simulator that it uses.
 pub(crate) const SIMULATOR_SEPARATOR: &str = "/interregnum-";
+/// The separator between the version of the command and the hashes, which have the form `etcd=1a2b3c4d,client.py=5e6f7a8b`.
+pub(crate) const PROGRAMS_SEPARATOR: &str = "/programs-";
 
 /// This version of the simulator.
 const SIMULATOR_VERSION: &str =

@@ -92,7 +92,7 @@ pub(crate) fn find_scenario_files(
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
-        if [module::MODULE_SEPARATOR, programs::PROGRAMS_SEPARATOR]
+        if [module::MODULE_SEPARATOR, crate::program::PROGRAMS_SEPARATOR]
             .iter()
             .any(|it| program.version.contains(it))
         {

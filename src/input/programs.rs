@@ -7,10 +7,8 @@ use crate::Program;
 use crate::args::{PROGRAMS_SYSTEM, WORKLOADS};
 use crate::exit::CommandError;
 use crate::io::Io;
+use crate::program::PROGRAMS_SEPARATOR;
 use std::path::Path;
-
-/// The separator between the version of the command and the hashes, which have the form `etcd=1a2b3c4d,client.py=5e6f7a8b`.
-pub(crate) const PROGRAMS_SEPARATOR: &str = "/programs-";
 
 #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod available {
