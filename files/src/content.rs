@@ -5,8 +5,8 @@ use crate::records::{SECTOR_BYTES, Sector, Source};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Linux writes appended data back in blocks of this size, and then records the length.
-const BLOCK_BYTES: u64 = 4_096;
+/// Linux writes new data back in blocks of this size, and only then records that the file has it.
+pub(crate) const BLOCK_BYTES: u64 = 4_096;
 
 /// The bytes of a file.
 #[derive(Default)]
@@ -60,6 +60,13 @@ impl Content {
         let numbers = sectors_of(&range);
         let new_count = numbers.end - numbers.start - self.sectors.range(numbers).count() as u64;
         new_count > 0 && self.sector_bytes() + new_count * SECTOR_BYTES > self.reserved_bytes
+    }
+
+    /// Returns true if the block with this byte begins within the file, and was never written.
+    pub(crate) fn is_in_hole(&self, offset: u64) -> bool {
+        let start = offset - offset % BLOCK_BYTES;
+        let mut sectors = self.sectors.range(sectors_of(&(start..start + BLOCK_BYTES)));
+        start < self.length && sectors.next().is_none()
     }
 
     /// Returns the stored bytes within a range, each part after its offset. The rest of the range is zeros.

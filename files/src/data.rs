@@ -1,11 +1,19 @@
 //! Changes of the content of a file. Callers keep all offsets within `MAX_FILE_BYTES`.
 
-use crate::content::sectors_of;
+use crate::content::{BLOCK_BYTES, sectors_of};
 use crate::records::{Area, Body, FileId, Layer, RANGE_VOLUME, SECTOR_BYTES, Sector, Size};
-use crate::{Content, Full, Store, index};
+use crate::{Content, Full, Level, Store, index};
 use interregnum_core::DiskPlace;
 use std::ops::Range;
 use std::sync::Arc;
+
+/// The bytes of one write that lie within one sector.
+struct Part<'b> {
+    offset: u64,
+    bytes: &'b [u8],
+    ends_write: bool,
+    fills_hole: bool,
+}
 
 impl Store {
     /// Writes as many of the bytes as fit on the disk, and returns their number.
@@ -20,17 +28,17 @@ impl Store {
             return Err(Full);
         }
         let mut written = 0;
+        let mut fills_hole = false;
         while written < count {
             let at = offset + written as u64;
             let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(count - written);
-            self.write_sector(
-                file,
-                at,
-                &bytes[written..][..size],
-                written + size == count,
-                &subject,
-            );
+            if self.level == Level::Linux && (written == 0 || at.is_multiple_of(BLOCK_BYTES)) {
+                fills_hole = self.inode(file).content.is_in_hole(at);
+            }
+            let bytes = &bytes[written..][..size];
             written += size;
+            let part = Part { offset: at, bytes, ends_write: written == count, fills_hole };
+            self.write_sector(file, &part, &subject);
         }
         if self.inode(file).content.length > old_length {
             if offset > old_length {
@@ -66,19 +74,14 @@ impl Store {
         wanted
     }
 
-    fn write_sector(
-        &mut self,
-        file: FileId,
-        offset: u64,
-        part: &[u8],
-        is_last: bool,
-        subject: &Arc<str>,
-    ) {
-        let sector =
-            self.change_content(file, |content| content.write_sector(offset, part, is_last));
+    fn write_sector(&mut self, file: FileId, part: &Part<'_>, subject: &Arc<str>) {
+        let sector = self.change_content(file, |content| {
+            content.write_sector(part.offset, part.bytes, part.ends_write)
+        });
         if self.inode(file).links > 0 {
-            let changed = offset..offset + part.len() as u64;
-            self.record_sector(file, file.volume(), sector, changed, Arc::clone(subject));
+            let changed = part.offset..part.offset + part.bytes.len() as u64;
+            let subject = Arc::clone(subject);
+            self.record_sector(file, file.volume(), sector, changed, part.fills_hole, subject);
         }
     }
 
@@ -89,6 +92,7 @@ impl Store {
         volume: u8,
         sector: Sector,
         changed: Range<u64>,
+        fills_hole: bool,
         subject: Arc<str>,
     ) {
         let inode = self.inode_mut(file);
@@ -101,6 +105,7 @@ impl Store {
             synced_through: inode.synced_through.unwrap_or(0),
             is_first: !std::mem::replace(&mut inode.is_written, true),
             is_copy: volume == RANGE_VOLUME,
+            fills_hole,
         };
         let record = self.new_record(subject, body);
         self.disk.write(volume, slot, record);
@@ -121,7 +126,8 @@ impl Store {
         });
         let sizes: Vec<_> = parts.map(|(offset, part)| (offset, part.len())).collect();
         for (offset, size) in sizes {
-            self.write_sector(file, offset, &vec![0; size], false, &subject);
+            let part = Part { offset, bytes: &vec![0; size], ends_write: false, fills_hole: false };
+            self.write_sector(file, &part, &subject);
         }
     }
 

@@ -7,8 +7,10 @@
 //! Linux may do, too. Volume 0 is a journal of the changes of names. At the level POSIX, each of these changes is on the volume
 //! of its folder instead, and volume 0 has only checkpoints with all names.
 
+use crate::content::BLOCK_BYTES;
 use crate::index;
 use interregnum_core::{DiskPlace, DiskSlot, FingerprintHasher, StableHash, Volume, WallTime};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -196,6 +198,8 @@ pub(crate) enum Body {
         is_first: bool,
         /// True on [`RANGE_VOLUME`].
         is_copy: bool,
+        /// True at the level Linux if it belongs to the first write to a block in a hole. See [`lose_whole_blocks`].
+        fills_hole: bool,
     },
 }
 
@@ -294,6 +298,25 @@ impl Record {
         match self.body {
             Body::Names { .. } => None,
             Body::Length { file, .. } | Body::Data { file, .. } => Some(file),
+        }
+    }
+}
+
+/// Marks further unsynced changes as lost, so that the first write to a block in a hole survives whole or not at all. Linux maps
+/// such a block into its file only after it is written. Each change has its record, or `None` if it is an erasure.
+pub fn lose_whole_blocks(changes: &[Option<Record>], is_lost: &mut [bool]) {
+    let mut lost_blocks = BTreeSet::new();
+    for (record, is_lost) in changes.iter().zip(&*is_lost) {
+        if let Some(Record { body: Body::Data { file, changed, fills_hole: true, .. }, .. }) =
+            record
+            && *is_lost
+        {
+            lost_blocks.insert((*file, changed.start / BLOCK_BYTES));
+        }
+    }
+    for (record, is_lost) in changes.iter().zip(is_lost) {
+        if let Some(Record { body: Body::Data { file, changed, .. }, .. }) = record {
+            *is_lost |= lost_blocks.contains(&(*file, changed.start / BLOCK_BYTES));
         }
     }
 }

@@ -73,7 +73,7 @@ impl Store {
         let start = number * SECTOR_BYTES;
         let bytes = start..start + sector.bytes.len() as u64;
         self.now = inode.attributes.modified;
-        self.record_sector(file, file.volume(), sector, bytes, self.subject(file));
+        self.record_sector(file, file.volume(), sector, bytes, false, self.subject(file));
         self.inode_mut(file).is_written = false;
     }
 }

@@ -211,7 +211,7 @@ impl Store {
         for (number, sector) in copies {
             let start = number * SECTOR_BYTES;
             let bytes = start..start + sector.bytes.len() as u64;
-            self.record_sector(file, RANGE_VOLUME, sector, bytes, Arc::clone(&path));
+            self.record_sector(file, RANGE_VOLUME, sector, bytes, false, Arc::clone(&path));
         }
         vec![self.disk.begin_sync(RANGE_VOLUME, path, false)]
     }

@@ -19,6 +19,13 @@ impl Change {
         }
     }
 
+    fn record(&self) -> Option<Record> {
+        match self {
+            Self::Write(_, record) => Some(record.clone()),
+            Self::Erase(..) => None,
+        }
+    }
+
     fn apply_to(&self, image: &mut DiskImage<Record>) {
         match self {
             Self::Write(home, record) => {
@@ -112,8 +119,12 @@ impl Computer {
         self.settle();
         let before = self.next_life(&self.store.cache());
         let kept_quarters = self.below(5);
-        for change in std::mem::take(&mut self.unsynced) {
-            if self.below(4) < kept_quarters {
+        let changes = std::mem::take(&mut self.unsynced);
+        let records: Vec<_> = changes.iter().map(Change::record).collect();
+        let mut is_lost: Vec<_> = changes.iter().map(|_| self.below(4) >= kept_quarters).collect();
+        lose_whole_blocks(&records, &mut is_lost);
+        for (change, is_lost) in changes.iter().zip(is_lost) {
+            if !is_lost {
                 change.apply_to(&mut self.durable);
             }
         }

@@ -30,6 +30,25 @@ fn any_subset_of_overwritten_sectors_survives() {
 }
 
 #[test]
+fn the_first_write_to_a_block_in_a_hole_survives_whole_and_later_ones_only_with_it() {
+    let work = |computer: &mut Computer| {
+        computer.resize("log", 4_096);
+        computer.sync("log");
+        computer.write("log", 0, &[1; 1_024]);
+        computer.write("log", 1_024, &[2; 1_024]);
+    };
+    let expected = [
+        "4096x0",
+        "1024x1 3072x0",
+        "1024x1 512x2 2560x0",
+        "1024x1 512x0 512x2 2048x0",
+        "1024x1 1024x2 2048x0",
+    ]
+    .map(|runs| format!("first: 600x9, log: {runs}"));
+    assert_leaves(Level::Linux, work, &expected.each_ref().map(String::as_str));
+}
+
+#[test]
 fn a_prefix_of_appends_survives_which_ends_with_a_write_or_a_block() {
     let work = |computer: &mut Computer| {
         computer.write("first", 600, &[1; 500]);

@@ -6,7 +6,7 @@
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::{Fault, LostChanges, PathPattern, Ratio};
 use interregnum_core::NodeId;
-use interregnum_files::Record;
+use interregnum_files::{Record, lose_whole_blocks};
 use std::collections::BTreeMap;
 
 /// One unsynced change, named so that a scenario can list it.
@@ -36,8 +36,8 @@ pub(super) fn choose_lost_changes(
     let listed = fault.file_target().and_then(|target| target.loses);
     let mut rng = SeededRng::new(seed, RandomSource::Disk(node));
     let treats_all_alike = rng.chance(Ratio::ppm(400_000));
-    let mut lost = vec![None; records.len()];
-    for ((path, kind), indices) in groups {
+    let mut is_lost = vec![false; records.len()];
+    for ((path, kind), indices) in &groups {
         let count = indices.len() as u64;
         let numbers = match &listed {
             Some(listed) => listed_numbers(listed, (node, path, kind), count),
@@ -45,8 +45,16 @@ pub(super) fn choose_lost_changes(
             None => random_numbers(count, &mut rng),
         };
         for number in numbers {
-            let index = indices[usize::try_from(number).expect("it is below a length")];
-            lost[index] = Some(LostChange { node, path: path.to_owned(), kind, number });
+            is_lost[indices[usize::try_from(number).expect("it is below a length")]] = true;
+        }
+    }
+    lose_whole_blocks(records, &mut is_lost);
+    let mut lost = vec![None; records.len()];
+    for ((path, kind), indices) in groups {
+        for (number, index) in (0..).zip(indices) {
+            if is_lost[index] {
+                lost[index] = Some(LostChange { node, path: path.to_owned(), kind, number });
+            }
         }
     }
     lost
