@@ -63,9 +63,13 @@ fn fjall_3_1_6_acknowledges_a_batch_after_a_failed_write() {
     assert_fails_with(test, &[LOST, "full disk on n0"]);
 }
 
+/// It has another defect: if a power failure takes a block from the middle of the last, unacknowledged batch, fjall reports a
+/// wrong checksum instead of dropping that batch, and never opens again.
 #[test]
-fn fjall_3_1_9_is_durable() {
-    with_failed_writes(rust_driver("sound", "fjall")).assert_holds(seeds(SEEDS));
+fn fjall_3_1_9_loses_no_batch_after_a_failed_write() {
+    with_failed_writes(rust_driver("sound", "fjall"))
+        .known_failures(["JournalRecovery(ChecksumMismatch)"])
+        .assert_holds(0..SEEDS);
 }
 
 /// The next life reads the unwritten batch from the cache, and appends to the journal. After a power failure, the journal
