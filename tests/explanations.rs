@@ -110,6 +110,12 @@ fn the_time_of_a_campaign_ends_a_reduction() {
     let args = ["fuzz", &toy_scenario("found"), "--for", "2s", "--out", &folder.arg("out")];
     let (exit, text, error) = support::run(&program, &args);
     assert_eq!(exit, Exit::Failed, "{text}{error}");
-    assert!(text.contains("not reduced: it was interrupted, or its time was over"), "{text}");
-    assert!(started.elapsed() < Duration::from_secs(60), "a reduction's own limit is 120 s");
+    assert!(
+        text.contains("not reduced: an interrupt or the end of the campaign came first"),
+        "{text}"
+    );
+    assert!(
+        started.elapsed() < Duration::from_secs(60),
+        "the reduction went on after the campaign"
+    );
 }

@@ -89,6 +89,7 @@ mod compat;
 mod hex_dump;
 
 // The interface.
+pub mod activity;
 pub mod disk;
 #[cfg(feature = "serde")]
 pub mod encoded;
@@ -128,12 +129,13 @@ pub mod recovery;
 #[cfg(feature = "register")]
 pub mod register;
 
+pub use activity::{Activity, Awaited, FileActivity, Link, LogLevel, WaitingTask};
 pub use disk::{
     DiskError, DiskImage, DiskPlace, DiskSlot, FileOperation, RecordRange, SlotContent, Volume,
 };
 pub use explore::{Explorable, PendingMessage, PossibleEvents};
 pub use fingerprint::{Fingerprint, FingerprintHasher, HashedByDebug, StableHash};
-pub use hex_dump::HexDump;
+pub use hex_dump::{HexDump, ShortBytes};
 pub use id::{CallId, Life, NodeId, NodeMap, NodePart, NodeSet, ProcessId};
 pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};

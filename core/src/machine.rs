@@ -22,10 +22,12 @@ mod context;
 pub use context::Context;
 
 use crate::{
-    CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life, LocalTime, NodeId,
-    NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash, Volume, WallTime,
+    Activity, CallId, DiskError, DiskImage, DiskPlace, DiskSlot, FingerprintHasher, Life,
+    LocalTime, NodeId, NodePart, NodeSet, ProcessId, RecordRange, SlotContent, Span, StableHash,
+    Volume, WaitingTask, WallTime,
 };
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::fmt::{Arguments, Debug};
 use core::num::NonZeroU32;
 use core::ops::Range;
@@ -70,6 +72,12 @@ pub trait Machine: Debug + Sized + 'static {
 
     /// Handles one input.
     fn step(&mut self, config: &Self::Config, input: Input<Self>, cx: &mut Context<'_, Self>);
+
+    /// Returns the tasks or threads that wait, if the machine runs a program that has some. The simulator asks at the end of a
+    /// run in which [`Preview::follows_tasks`] was true, to explain a hang.
+    fn waiting_tasks(&self) -> Vec<WaitingTask> {
+        Vec::new()
+    }
 }
 
 /// A type without values, for machines that do not use one of the associated types.
@@ -322,6 +330,10 @@ pub struct Preview {
     pub elapsed: Span,
     /// True if notes are read. It must not change any effect.
     pub is_traced: bool,
+    /// True if [`Context::tell`] has a reader. It must not change any effect.
+    pub tells_activities: bool,
+    /// True if the simulator will ask for [`Machine::waiting_tasks`]. It must not change any effect.
+    pub follows_tasks: bool,
     /// The number of times that each node has restarted with another address.
     pub address_changes: AddressChanges,
     /// True if partitions separate this node from all others, so that it reaches no name server either.
@@ -387,6 +399,8 @@ pub trait Host<M: Machine> {
     }
     /// Takes words for the explanation of this step.
     fn note(&mut self, _words: Arguments<'_>, _is_whole_step: bool) {}
+    /// Takes an activity of a program, for the explanation of this step.
+    fn tell(&mut self, _activity: Activity) {}
     /// Returns true if a fault of this class hits the request of this process. On real computers none does.
     fn has_fault(&mut self, _class: &'static str, _peer: ProcessId) -> bool {
         false
@@ -454,6 +468,10 @@ macro_rules! forward_all_but_emit {
 
         fn note(&mut self, words: core::fmt::Arguments<'_>, is_whole_step: bool) {
             self.$host.note(words, is_whole_step);
+        }
+
+        fn tell(&mut self, activity: $crate::Activity) {
+            self.$host.tell(activity);
         }
 
         fn has_fault(&mut self, class: &'static str, peer: $crate::ProcessId) -> bool {

@@ -5,10 +5,11 @@
 
 use crate::{
     Contains, Context, DiskImage, Effect, FingerprintHasher, Host, Input, Machine, MachineData,
-    SlotContent, StableHash,
+    SlotContent, StableHash, WaitingTask,
 };
 use alloc::boxed::Box;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::any::{Any, TypeId, type_name};
 use core::fmt::{self, Debug};
 
@@ -79,10 +80,16 @@ impl<M: Machine> Machine for Mixed<M> {
     fn step(&mut self, kind: &Self::Config, input: Input<Self>, cx: &mut Context<'_, Self>) {
         self.0.handle(&*kind.config, input, cx);
     }
+
+    fn waiting_tasks(&self) -> Vec<WaitingTask> {
+        self.0.tasks()
+    }
 }
 
 trait AnyKind<M: Machine>: Any + Debug {
     fn handle(&mut self, config: &dyn Any, input: Input<Mixed<M>>, cx: &mut Context<'_, Mixed<M>>);
+
+    fn tasks(&self) -> Vec<WaitingTask>;
 }
 
 impl<K: Machine, M: Machine<Message: Contains<K::Message>>> AnyKind<M> for K {
@@ -104,6 +111,10 @@ impl<K: Machine, M: Machine<Message: Contains<K::Message>>> AnyKind<M> for K {
         };
         let (me, host) = (cx.me(), &mut KindHost { outer: cx.host() });
         self.step(downcast(config), input, &mut Context::new(me, host));
+    }
+
+    fn tasks(&self) -> Vec<WaitingTask> {
+        self.waiting_tasks()
     }
 }
 

@@ -9,7 +9,9 @@
 
 use crate::content::BLOCK_BYTES;
 use crate::index;
-use interregnum_core::{DiskPlace, DiskSlot, FingerprintHasher, StableHash, Volume, WallTime};
+use interregnum_core::{
+    DiskPlace, DiskSlot, FileActivity, FingerprintHasher, StableHash, Volume, WallTime,
+};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
@@ -278,6 +280,27 @@ impl Record {
         Some((changed.start, &rest[..index(changed.end - changed.start)]))
     }
 
+    /// Returns the operation that has made this record. Returns `None` for a record that only keeps the books.
+    pub fn activity(&self) -> Option<FileActivity> {
+        Some(match &self.body {
+            Body::Names { change, .. } => match change {
+                NameChange::Create => FileActivity::Create,
+                NameChange::Link { target } => FileActivity::Link((**target).to_owned()),
+                NameChange::Remove => FileActivity::Remove,
+                NameChange::Rename { from } => FileActivity::RenameFrom((**from).to_owned()),
+                NameChange::Attributes | NameChange::Checkpoint => return None,
+            },
+            Body::Length { size, .. } if size.resized_at == self.serial => {
+                FileActivity::Resize(size.length)
+            }
+            Body::Data { is_copy: false, .. } => {
+                let (offset, bytes) = self.written_bytes()?;
+                FileActivity::Write { offset, bytes: bytes.to_vec() }
+            }
+            Body::Length { .. } | Body::Data { .. } => return None,
+        })
+    }
+
     /// Returns `None` for an ordinary write.
     pub const fn rare_change(&self) -> Option<RareChange> {
         match &self.body {
@@ -355,6 +378,11 @@ impl Ticket {
     /// Returns the path of the file or folder. It is empty for a sync of all files.
     pub fn path(&self) -> &str {
         &self.path
+    }
+
+    /// Returns true if it is the second sync for a file, which covers the name.
+    pub const fn is_for_name(&self) -> bool {
+        self.is_for_name
     }
 }
 

@@ -5,11 +5,13 @@
 //! | `node` | `Program` for tests, and the machine that stands for one life of a program |
 //! | `kernel` | the answers to system calls: threads, signals, clocks, descriptors and files |
 //! | `tracer` | the control of real processes, and all unsafe code |
+//! | `frames` | what the stack of a waiting thread or tokio task tells |
 //! | `net`, `computers`, `message` | TCP, UDP and host names, which tokio nodes use, too, and what outlasts a crash |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
 mod computers;
+pub mod frames;
 #[cfg(target_arch = "x86_64")]
 mod kernel;
 mod limits;

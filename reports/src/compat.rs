@@ -20,9 +20,9 @@ pub(crate) mod root {
             shrunk: Option<&ShrunkRun>,
             monitor: &dyn Monitor,
         ) -> Self {
-            let limit =
-                SearchLimit::new(monitor, run.outcome.seed, SearchLimit::DEFAULT_TIME, None);
-            Self::within(of, run, shrunk.filter(|_| of.1.chaos.is_some()), &limit)
+            let limit = SearchLimit::new(monitor, run.outcome.seed, None);
+            let records = run.recording.is_some();
+            Self::within(of, run, shrunk.filter(|_| of.1.chaos.is_some()), records, &limit)
         }
     }
 

@@ -1,8 +1,9 @@
 //! Formats numbers, times and results for people.
 
 use interregnum_core::Span;
+use interregnum_sim::check::common::is_common_property;
 use interregnum_sim::check::{Finding, HighlightKind, RoleLane};
-use interregnum_sim::run::outcome::Observed;
+use interregnum_sim::run::outcome::{Observed, Violation};
 use std::path::Path;
 
 /// Formats a number with thousands separators: `12,345`.
@@ -54,6 +55,19 @@ pub fn format_time(nanos: u64) -> String {
 /// Formats the time of a step with a fixed number of decimals, so that times line up: `1.5000s`.
 pub(crate) fn format_instant(nanos: u64) -> String {
     format!("{}.{:04}s", nanos / 1_000_000_000, nanos % 1_000_000_000 / 100_000)
+}
+
+/// Returns the id of the violated property. In a Rust test it may have several words, and is then set apart.
+pub(crate) fn property_id(Violation { invariant, .. }: &Violation) -> String {
+    if invariant.contains(' ') { format!("`{invariant}`") } else { invariant.clone() }
+}
+
+pub(crate) fn property_title(violation: &Violation) -> String {
+    let Violation { invariant, name, .. } = violation;
+    match invariant == name || is_common_property(invariant) {
+        true => format!("`{name}` does not hold"),
+        false => format!("{} {name}", property_id(violation)),
+    }
 }
 
 /// Replaces a character that could control a terminal or change the direction of text.

@@ -2,7 +2,7 @@
 
 use super::shard::{ShardChoice, parse_shard};
 use super::workload::WorkloadArgs;
-use super::{OutputArgs, parse_jobs};
+use super::{OutputArgs, ReductionArgs, parse_jobs};
 use clap::{ArgGroup, Args as ClapArgs};
 use interregnum_sim::campaign::parse_seed;
 use interregnum_sim::scenario::Duration;
@@ -43,6 +43,8 @@ pub(crate) struct FuzzArgs {
     /// The number of runs at the same time. Default: one for each processor.
     #[arg(long, short, value_name = "N", value_parser = parse_jobs)]
     pub(crate) jobs: Option<u16>,
+    #[command(flatten)]
+    pub(crate) reduction: ReductionArgs,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
     /// Also print each property, kind of fault, unreached probe and scenario. In a log, print the progress every 10

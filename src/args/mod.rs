@@ -25,6 +25,7 @@ use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
 use interregnum_reports::terminal::Verbosity;
+use interregnum_sim::campaign::shrink::Effort;
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
 use seeds::parse_range;
@@ -311,6 +312,14 @@ pub(crate) struct AuditArgs {
     pub(crate) output: OutputArgs,
 }
 
+#[derive(Clone, Copy, Debug, ClapArgs)]
+pub(crate) struct ReductionArgs {
+    /// The work for the reduction of each failure, as a share of the default. It is counted in runs and events, so the result
+    /// is the same on every computer. 0% explains failures as they are.
+    #[arg(long = "reduction", env = Effort::VARIABLE, default_value = "100%", value_name = "N%")]
+    pub(crate) effort: Effort,
+}
+
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ReplayArgs {
     /// The scenario file, or the id of a planted bug.
@@ -341,6 +350,8 @@ pub(crate) struct ReplayArgs {
     /// random faults is reduced first, as by `run`.
     #[arg(long, conflicts_with_all = ["format", "quiet", "from", "until", "nodes", "grep", "state"])]
     pub(crate) steps: bool,
+    #[command(flatten)]
+    pub(crate) reduction: ReductionArgs,
     /// Print the trace from this virtual time on: 2s, 350ms.
     #[arg(long, value_name = "TIME")]
     pub(crate) from: Option<Duration>,

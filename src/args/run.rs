@@ -2,7 +2,7 @@
 
 use super::seeds::parse_range;
 use super::workload::WorkloadArgs;
-use super::{OutputArgs, parse_jobs};
+use super::{OutputArgs, ReductionArgs, parse_jobs};
 use clap::Args as ClapArgs;
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use std::path::PathBuf;
@@ -31,6 +31,8 @@ pub(crate) struct RunArgs {
     /// failed runs into its subfolders.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) reduction: ReductionArgs,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
     /// List every scenario, and print the tables of properties and faults also for a failure. By default, several

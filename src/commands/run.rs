@@ -346,6 +346,8 @@ impl RunSession<'_> {
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         let (io, progress, mut explanations) = (&mut *self.output.io, &self.progress, Vec::new());
         let mut investigation = Investigation::new(system, scenario, progress);
+        investigation.effort = self.args.reduction.effort;
+        investigation.pool = Some(&self.pool);
         investigation.records = self.regressions.is_some();
         let is_reducible = scenario.chaos.is_some() || investigation.records;
         for run in summary.runs_to_record() {

@@ -1,12 +1,14 @@
 //! Explains a failed run like the command: with its evidence, a reduced scenario and a page.
 
 use crate::failures::known_as;
+use crate::interrupts::is_interrupted;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::{InvestigatedFailure, Investigation};
 use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::terminal::{self, TerminalStyle};
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, shell_quoted};
 use interregnum_sim::campaign::recording::save_program_evidence;
+use interregnum_sim::campaign::shrink::Effort;
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::run::monitor::Monitor;
@@ -14,6 +16,7 @@ use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::with_silent_panics;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::to_formatted_json;
+use rayon::ThreadPool;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io, thread};
@@ -26,7 +29,7 @@ struct Notes(String);
 
 impl Monitor for Notes {
     fn is_cancelled(&self) -> bool {
-        false
+        is_interrupted()
     }
 
     fn finished(&self, _: &Outcome) {}
@@ -42,6 +45,7 @@ pub(crate) fn explain(
     loaded: &LoadedScenario,
     failed: &Outcome,
     known: &[&'static str],
+    (effort, pool): (Effort, &ThreadPool),
 ) -> String {
     let (scenario, test) = (&loaded.scenario, test_name());
     let folder = folder_of(&test, loaded, failed.seed);
@@ -49,10 +53,12 @@ pub(crate) fn explain(
     let (judgement, replay) = (&judge(scenario, failed), &replay_command(&test, failed.seed));
     let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
     summary.add_run(&RunRecord { case, outcome: failed, judgement, replay });
-    let property = failed.violation.as_ref().map_or("expect", |it| &it.invariant);
-    let notes = Notes(format!("test `{test}` has failed at `{property}`"));
+    let notes = Notes(format!("test `{test}`"));
     let mut investigation = Investigation::new(system, scenario, &notes);
-    (investigation.reduces, investigation.records) = (true, true);
+    investigation.reduces = true;
+    investigation.records = true;
+    investigation.effort = effort;
+    investigation.pool = Some(pool);
     // Its runs repeat a panic of the machine hundreds of times.
     let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
     // A reduction keeps the signature, which a known failure may share.
@@ -61,12 +67,6 @@ pub(crate) fn explain(
         failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
     }
     failure.set_reduced_file(&folder.join(REDUCED_FILE));
-    // The line would name both files, and the shell takes the last.
-    if let Some((reduced, original)) =
-        failure.explanation.reduced.as_mut().zip(assignment("INTERREGNUM_SCENARIO"))
-    {
-        reduced.run.replay = reduced.run.replay.replacen(&original, "", 1);
-    }
     let mut evidence = String::new();
     if system.has_real_programs() {
         let nodes = folder.join(NODES_FOLDER);
@@ -74,7 +74,11 @@ pub(crate) fn explain(
             describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
     }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
-    let message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
+    let mut message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
+    if reduced.as_ref().is_some_and(|it| it.gave_up) && !is_interrupted() {
+        message +=
+            &format!("  To reduce it further, set {}={}.\n", Effort::VARIABLE, effort.raised());
+    }
     summary.add_explanations([explanation]);
     let reduced = reduced.map(|reduced| to_formatted_json(&reduced.scenario));
     let reduced = reduced.map(|text| ReportFile { path: REDUCED_FILE.to_owned(), text });

@@ -3,6 +3,7 @@
 use interregnum_reports::format_count;
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::check::common::REPEATABLE;
+use interregnum_sim::check::without_expected_results;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::Scenario;
@@ -23,7 +24,9 @@ pub(crate) fn known_as(known: &[&'static str], outcome: &Outcome) -> Vec<&'stati
         let names = |id: &str| id == *text || id.strip_prefix("always: ") == Some(text);
         let is_text =
             !text.is_empty() && !outcome.properties.iter().any(|property| names(&property.id));
-        violation.is_some_and(|it| names(&it.invariant) || is_text && it.what.contains(text))
+        violation.is_some_and(|it| {
+            names(&it.invariant) || is_text && without_expected_results(&it.what).contains(text)
+        })
     };
     known.iter().copied().filter(is_named).collect()
 }

@@ -24,6 +24,7 @@ mod date;
 mod explanation;
 mod failures;
 mod faults;
+mod interrupts;
 mod kinds;
 mod programs;
 mod reply_checks;

@@ -4,8 +4,10 @@ use crate::Simulation;
 use crate::coverage::{Closure, Coverage};
 use crate::explanation::{explain, explain_refusal};
 use crate::failures::{Failures, known_as};
+use crate::interrupts::keeping_message;
 use crate::requests::Requests;
 use interregnum_core::Machine;
+use interregnum_sim::campaign::shrink::Effort;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, parse_seed};
 use interregnum_sim::check::common::{PROGRAMS_RUN, REPEATABLE};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
@@ -69,6 +71,7 @@ impl<M: Machine> Simulation<M> {
     /// | `INTERREGNUM_BUG` | plants only this bug, so that its failure is explained; a test with only other bugs fails |
     /// | `INTERREGNUM_BUG=none` | runs only the sound version |
     /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
+    /// | `INTERREGNUM_REDUCTION=400%` | gives the reduction of a failure four times the work; `0%` explains the run as it is |
     /// | `INTERREGNUM_LOG` | prints the logs of programs in the first run |
     /// | `INTERREGNUM_CALLS=1` | saves the system calls of real programs beside their logs, after a failure |
     ///
@@ -113,6 +116,7 @@ impl<M: Machine> Simulation<M> {
             registry: &registry,
             system,
             pool,
+            effort: requested_effort()?,
             requests,
             file,
             known,
@@ -179,6 +183,7 @@ struct Test<'t> {
     registry: &'t Registry,
     system: &'t dyn AnySystem,
     pool: ThreadPool,
+    effort: Effort,
     requests: Requests,
     file: Option<PathBuf>,
     /// `None` if the first failure ends the test.
@@ -206,6 +211,13 @@ impl Test<'_> {
             BugChoice::Only(bug) => scenario.mutant = Some(bug.to_owned()),
         }
         let loaded = self.load(&scenario)?;
+        // Such a file is the result of a reduction, and another one would take as long again.
+        let is_reduced =
+            requested_file.is_some() && scenario.seed.is_some() && scenario.chaos.is_none();
+        if is_reduced && self.system.has_operating_system() && variable(Effort::VARIABLE).is_none()
+        {
+            self.effort = Effort::NONE;
+        }
         // A user who asks for one run wants to see its failure.
         if requested_file.is_some() || requested_seed.is_some() {
             self.known = None;
@@ -391,14 +403,22 @@ impl Test<'_> {
         if failures.new.is_empty() {
             return Ok((coverage, failures));
         }
-        let explained = failures.new.iter().take(MAX_EXPLAINED);
-        let mut parts = Vec::from_iter(
-            explained.map(|(_, first, _)| explain(self.system, loaded, first, failures.known)),
-        );
-        parts.extend(
-            self.known.as_ref().map(|_| format!("In {}:\n{}", coverage.seeds, failures.lines())),
-        );
-        Err(parts.join("\n"))
+        Err(keeping_message(|| {
+            let mut parts = Vec::new();
+            for (_, first, _) in failures.new.iter().take(MAX_EXPLAINED) {
+                parts.push(explain(
+                    self.system,
+                    loaded,
+                    first,
+                    failures.known,
+                    (self.effort, &self.pool),
+                ));
+            }
+            if self.known.is_some() {
+                parts.push(format!("In {}:\n{}", coverage.seeds, failures.lines()));
+            }
+            parts.join("\n")
+        }))
     }
 
     /// Returns the first seed that catches a planted bug.
@@ -440,6 +460,11 @@ impl Test<'_> {
             None => Err(describe_miss(bug, seeds, has_acted)),
         }
     }
+}
+
+fn requested_effort() -> Result<Effort, String> {
+    let Some(text) = variable(Effort::VARIABLE) else { return Ok(Effort::default()) };
+    text.parse().map_err(|expected| format!("{}={text}: {expected}", Effort::VARIABLE))
 }
 
 fn requested_seed() -> Result<Option<u64>, String> {

@@ -5,7 +5,7 @@ use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
-use crate::{cleanup, log_records, logs, panics, world};
+use crate::{cleanup, log_records, panics, spans, world};
 use interregnum_core::Life;
 use interregnum_linux::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
@@ -43,7 +43,7 @@ impl Linux {
         let work = move || {
             run::replace(Some(own_run));
             world::RUN_SEED.set(Some(seed));
-            logs::subscribe_thread();
+            spans::subscribe_thread();
             PrintedRun::mark_thread(prints_logs);
             work();
         };
@@ -97,6 +97,10 @@ fn watch_steps(run: &Run) -> impl FnMut() {
 impl OperatingSystem<Packet> for Linux {
     fn exit_notice(&self, _: Life) -> Packet {
         Packet(Content::Linux(Message::Exited))
+    }
+
+    fn is_packet(&self, packet: &Packet) -> bool {
+        matches!(packet.0, Content::Linux(_))
     }
 
     fn kernels(&self) -> Option<&dyn Kernels<Packet>> {

@@ -10,6 +10,7 @@
 //! | `machine` | the steps of a runtime |
 //! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
 //! | `threads`, `panics`, `logs`, `log_records` | the threads of programs, their panics, their `tracing` events, and the records of `log` |
+//! | `spans`, `tasks` | what tokio reports of its tasks, and where they wait in a hang |
 //! | `c_library` | the replaced functions, and all unsafe code |
 //! | `world`, `packet` | what those functions reach; the sockets are those of `interregnum-linux` |
 
@@ -28,8 +29,10 @@ mod packet;
 mod panics;
 mod run;
 mod simulation;
+mod spans;
 #[cfg(feature = "object_store")]
 mod store;
+mod tasks;
 mod threads;
 mod world;
 

@@ -3,7 +3,7 @@
 use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{c_library, cleanup, log_records, panics, run, threads};
+use crate::{c_library, cleanup, log_records, panics, run, spans, tasks, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
@@ -204,8 +204,12 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
 
     fn boot(program: &Program, disk: &DiskImage<Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         let preview = cx.preview();
-        if preview.is_traced {
+        if preview.tells_activities {
             log_records::install_logger();
+            cx.tell(Activity::Wakes);
+        }
+        if preview.follows_tasks {
+            spans::begin_to_follow_tasks();
         }
         let hosts = Hosts::new(cx.me().node, preview.nodes, program.kinds.clone());
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
@@ -225,6 +229,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             queues: BTreeMap::new(),
             requests: BTreeMap::new(),
             threads: threads::Threads::default(),
+            tasks: tasks::Tasks::default(),
             outputs: Vec::new(),
             panic: None,
             failure: None,
@@ -265,6 +270,9 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
                 self.process.enqueue(None, Origin::Client(id), Erased::new(call))
             }
             Input::Timer(()) => {
+                if world.preview.tells_activities {
+                    cx.tell(Activity::Wakes);
+                }
                 self.armed = None;
                 world.net.on_timer();
             }
@@ -272,6 +280,10 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
         }
         self.process.run_if_needed();
         self.end_step(cx);
+    }
+
+    fn waiting_tasks(&self) -> Vec<WaitingTask> {
+        self.process.world.as_ref().map(|world| world.tasks.waiting()).unwrap_or_default()
     }
 }
 
@@ -314,6 +326,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
             Output::Bug(name) => _ = cx.has_bug(name),
             Output::WallClock => _ = cx.wall(),
             Output::Note(text) => cx.note(format_args!("{text}")),
+            Output::Activity(activity) => cx.tell(activity),
             Output::Disk(DiskRequest::Open(opening)) => self.opening = Some(opening),
             Output::Disk(DiskRequest::Set(value)) => self.storage.set(Some(value), cx),
             Output::Disk(DiskRequest::Append(entry)) => self.storage.append(entry, cx),

@@ -33,7 +33,7 @@ fn erased<S, C, R>(main: impl AsyncMain<S, C, R>) -> Main {
              write into .cargo/config.toml:\n[build]\nrustflags = [\"--cfg\", \"tokio_unstable\"]"
         );
     }
-    crate::logs::dispatch();
+    crate::spans::dispatch();
     Arc::new(move || {
         let running = main(Node(PhantomData));
         Box::pin(async {

@@ -7,7 +7,7 @@ use crate::lasting::Lasting;
 use crate::node::NodeAssertions;
 use crate::run::{self, Cleanup, Run};
 use crate::world::{self, Failure, World};
-use crate::{logs, panics};
+use crate::{panics, spans};
 use interregnum_assertions::Connection;
 use interregnum_core::{LocalTime, Span};
 use std::collections::VecDeque;
@@ -100,7 +100,7 @@ pub(crate) fn begin(baton: Arc<Baton>) {
     });
     baton.there.take_world();
     std::mem::forget(Connection::to(&NodeAssertions));
-    logs::subscribe_thread();
+    spans::subscribe_thread();
 }
 
 pub(crate) fn is_helper() -> bool {

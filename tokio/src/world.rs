@@ -7,9 +7,10 @@ use crate::lasting::Lasting;
 use crate::packet::Content;
 use crate::panics::Panic;
 use crate::run::Run;
+use crate::tasks::Tasks;
 use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
-use interregnum_core::{Assertion, CallId, LocalTime, NodeId, Preview, Span};
+use interregnum_core::{Activity, Assertion, CallId, LocalTime, NodeId, Preview, Span};
 use interregnum_linux::{Error, Id, Message, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
@@ -19,6 +20,9 @@ use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
+
+/// The file in which the semaphores of queues are created.
+pub(crate) const FILE: &str = file!();
 
 /// The most turns of the runtime, and the most readings of clocks, in one step. Time stands still in a step, so a loop that
 /// waits for it never ends.
@@ -53,6 +57,7 @@ pub(crate) enum Output {
     Bug(&'static str),
     WallClock,
     Note(String),
+    Activity(Activity),
     Disk(DiskRequest),
 }
 
@@ -118,6 +123,7 @@ pub(crate) struct World {
     pub(crate) queues: BTreeMap<Option<&'static str>, Queue>,
     pub(crate) requests: BTreeMap<Id, oneshot::Sender<Erased>>,
     pub(crate) threads: Threads,
+    pub(crate) tasks: Tasks,
     pub(crate) outputs: Vec<Output>,
     pub(crate) panic: Option<Panic>,
     pub(crate) failure: Option<Failure>,
@@ -197,6 +203,7 @@ impl World {
             return;
         }
         self.outputs.extend(self.net.take_notes().map(Output::Note));
+        self.outputs.extend(self.net.take_activities().map(Output::Activity));
         for (to, packet) in self.net.take_packets() {
             self.outputs.push(Output::Send(to, Content::Linux(Message::Ip(packet))));
         }

@@ -181,6 +181,12 @@ impl<'h, M: Machine> Context<'h, M> {
         self.host.note(words, true);
     }
 
+    /// Tells what the program in this machine has seen or done, just before the effects that carry it out. Once a machine has told
+    /// anything, explanations show its activities in place of its packets, sectors and timers.
+    pub fn tell(&mut self, activity: crate::Activity) {
+        self.host.tell(activity);
+    }
+
     /// Ends this process. Later effects of the step are not carried out.
     pub fn halt(&mut self, reason: HaltReason) {
         self.host.emit(Effect::Halt(reason));

@@ -11,11 +11,12 @@ mod scheduler;
 mod shared_memory;
 mod tasks;
 mod time;
+mod waits;
 
 use crate::tracer::{Pinning, Vdso};
 use crate::{Network, Packet};
 use files::{DiskChange, Files};
-use interregnum_core::{DiskError, FingerprintHasher, LocalTime, NodeId, WallTime};
+use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId, WallTime};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
@@ -50,6 +51,8 @@ pub(crate) struct Launch {
     pub(crate) is_client: bool,
     /// True if each call becomes an [`Output::Call`]. It changes nothing else.
     pub(crate) lists_calls: bool,
+    /// True if the outputs must say which thread has made them. It changes nothing else.
+    pub(crate) follows_threads: bool,
 }
 
 /// The effects of the programs, in their order. A crash may fall between any two.
@@ -67,6 +70,8 @@ pub(crate) enum Output {
     },
     /// Words for the steps of a failure.
     Note(String),
+    /// What the program has done with a socket, or has read from a file.
+    Activity(Activity),
     /// One line for the list of system calls.
     Call(String),
     /// A fault fails a call on the file with this path.

@@ -7,7 +7,7 @@ use super::time::Alarm;
 use super::{Kernel, Output, dispatch};
 use crate::earlier;
 use crate::tracer::{Event, Lost, TICKS_PER_SECOND};
-use interregnum_core::{DiskError, LocalTime, Span};
+use interregnum_core::{Activity, DiskError, LocalTime, Span};
 use interregnum_sim::cluster::rng::SeededRng;
 use libc::{EINTR, ENOSYS};
 use std::collections::BTreeSet;
@@ -84,7 +84,12 @@ impl Kernel {
             if self.is_over || self.time.is_used_up() {
                 return;
             }
+            let previous = self.scheduler.previous;
             let Some(thread) = self.scheduler.choose(&mut self.rng) else { return };
+            if self.launch.follows_threads && previous != Some(thread) {
+                let number = thread.0.unsigned_abs().into();
+                self.outputs.push(Output::Activity(Activity::Switches(number)));
+            }
             let process = self.thread(thread).process;
             self.thread_mut(thread).is_runnable = false;
             if let Err(Lost(what)) = self.take_turn(thread, ask_disk) {
@@ -108,6 +113,7 @@ impl Kernel {
     fn follow_network(&mut self) {
         self.take_network_events();
         if self.net.has_output() {
+            self.outputs.extend(self.net.take_activities().map(Output::Activity));
             self.outputs
                 .extend(self.net.take_packets().map(|(to, packet)| Output::Packet(to, packet)));
             self.outputs.extend(self.net.take_notes().map(Output::Note));

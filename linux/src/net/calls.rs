@@ -5,6 +5,7 @@ use crate::net::packet::Id;
 use crate::net::socket::{Datagrams, Listener, Protocol, Role, Socket, unspecified};
 use crate::net::tcp::{Connection, Phase};
 use crate::net::{Error, Network, SIMULATED};
+use interregnum_core::{Activity, Link};
 use libc::*;
 use std::net::SocketAddr;
 
@@ -102,6 +103,7 @@ impl Network {
         };
         let tracked = self.connections.get_mut(&id).ok_or(ECONNABORTED)?;
         tracked.descriptor = descriptor;
+        self.wire.tell(|| Activity::Accepts(tracked.connection.link()));
         let route = tracked.connection.route;
         let mut socket = Socket::new(Role::Stream(id), options, is_blocking);
         socket.local = route.from;
@@ -231,6 +233,13 @@ impl Network {
             _ => return Err(ENOTCONN.into()),
         };
         Ok(socket.in_family(peer))
+    }
+
+    /// Returns the connection of a socket, if it has one.
+    #[must_use]
+    pub fn link(&self, descriptor: c_int) -> Option<Link> {
+        let Role::Stream(id) = self.sockets.get(&descriptor)?.role else { return None };
+        Some(self.connections.get(&id)?.connection.link())
     }
 
     /// Does the work of `shutdown`.

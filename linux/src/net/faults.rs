@@ -49,6 +49,7 @@ impl Network {
         if address != known_address {
             self.wire.notes.push(format!("its address is {address}"));
         }
+        self.wire.tells_activities = preview.tells_activities;
         self.faults.is_cut_off = preview.is_cut_off;
         self.faults.lacks_descriptors = preview.lacks_descriptors;
         self.faults.failed_listeners.clear();
@@ -82,7 +83,7 @@ impl Network {
         if !cx.has_fault(SocketFault::TcpReset.class(), ProcessId::main(from)) {
             return false;
         }
-        self.wire.notes.push("that is lost, because the network resets the connection".to_owned());
+        self.wire.notes.push(format!("the network resets its connection {:?}", packet.route));
         self.with_connection(id, |connection, _| connection.take_reset());
         if let Some(reset) = packet.refusal() {
             self.wire.outbox.push((from, reset));
@@ -164,7 +165,7 @@ impl Network {
         let to = packet.route.to.ip();
         let is_missed = self.hosts.is_old_address(to);
         if is_missed {
-            self.wire.notes.push(format!("that is lost, because it goes to the old address {to}"));
+            self.wire.notes.push(format!("it misses a packet for its old address {to}"));
         }
         is_missed
     }

@@ -6,7 +6,7 @@ use crate::net::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment
 use crate::net::ports::first_port;
 use crate::net::socket::{Protocol, Role, Socket};
 use crate::net::tcp::{Connection, Phase};
-use interregnum_core::{Life, LocalTime, NodeId, Span};
+use interregnum_core::{Activity, Life, LocalTime, NodeId, Span};
 use libc::c_int;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -63,6 +63,16 @@ pub(crate) struct Wire {
     pub(crate) now: LocalTime,
     pub(crate) notes: Vec<String>,
     pub(crate) outbox: Vec<(NodeId, Packet)>,
+    pub(crate) tells_activities: bool,
+    activities: Vec<Activity>,
+}
+
+impl Wire {
+    pub(crate) fn tell(&mut self, activity: impl FnOnce() -> Activity) {
+        if self.tells_activities {
+            self.activities.push(activity());
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -147,10 +157,12 @@ impl Network {
         }
     }
 
-    /// Returns true if there are packets or notes to take.
+    /// Returns true if there are packets, notes or activities to take.
     #[must_use]
     pub const fn has_output(&self) -> bool {
-        !self.wire.outbox.is_empty() || !self.wire.notes.is_empty()
+        !self.wire.outbox.is_empty()
+            || !self.wire.notes.is_empty()
+            || !self.wire.activities.is_empty()
     }
 
     /// Takes the packets for other nodes, each with its receiver. Those for the own node begin their way.
@@ -167,6 +179,12 @@ impl Network {
     /// Takes the sentences that explain what no packet shows, for the steps of a failure.
     pub fn take_notes(&mut self) -> impl Iterator<Item = String> {
         self.wire.notes.drain(..)
+    }
+
+    /// Takes what the program has done with its sockets, if the latest preview has asked for that. These activities come before
+    /// the packets of the same call.
+    pub fn take_activities(&mut self) -> impl Iterator<Item = Activity> {
+        self.wire.activities.drain(..)
     }
 
     /// Handles a packet from a node.
@@ -204,6 +222,8 @@ impl Network {
 
     /// Closes all sockets, as the kernel does when a process ends. Their connections go on until they have ended, too.
     pub fn end_process(&mut self) {
+        self.wire.tells_activities = false;
+        self.wire.activities.clear();
         while let Some((&descriptor, _)) = self.sockets.first_key_value() {
             self.close(descriptor);
         }
@@ -302,9 +322,10 @@ impl Network {
         if let Some(error) = connection.error
             && !connection.is_orphan
         {
-            let Connection { route, node, .. } = connection;
-            let error = std::io::Error::from_raw_os_error(error).kind();
-            self.wire.notes.push(format!("its connection {route:?} with {node} fails: {error}"));
+            self.wire.tell(|| {
+                let error = std::io::Error::from_raw_os_error(error).kind().to_string();
+                Activity::Loses { link: connection.link(), error }
+            });
         }
     }
 

@@ -1,16 +1,9 @@
 //! The packets between nodes. They print as a program would see them, and those that it cannot see print as nothing.
 
-use interregnum_core::{Fingerprint, FingerprintHasher, HexDump, Life, StableHash};
+use interregnum_core::{FingerprintHasher, HexDump, Life, ShortBytes, StableHash};
 use std::fmt::{self, Debug};
 use std::net::SocketAddr;
 use std::sync::Arc;
-
-/// The most characters that are shown of bytes.
-const MAX_SHOWN: usize = 120;
-/// The most bytes that are shown in hexadecimal.
-const MAX_HEXADECIMAL: usize = 16;
-/// The fewest letters and digits of a word that is shown. Compressed bytes often look like a few letters.
-const MIN_WORD: usize = 8;
 
 /// A segment of TCP, a datagram of UDP, or the answer that no socket took a datagram.
 #[derive(Clone, StableHash)]
@@ -143,36 +136,14 @@ impl StableHash for Bytes {
     }
 }
 
-fn is_text(character: char) -> bool {
-    let is_printed = !character.is_control() || "\r\n\t".contains(character);
-    is_printed && character != char::REPLACEMENT_CHARACTER
-}
-
-/// Shows text as it is. Of other bytes, shows a few in hexadecimal, or else the words among them and a hash.
 impl Debug for Bytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let length = self.0.len();
-        let text = String::from_utf8_lossy(&self.0[..length.min(8 * MAX_SHOWN)]);
-        if length <= MAX_SHOWN && text.chars().all(is_text) {
-            return text.fmt(f);
+        let short = ShortBytes(&self.0);
+        if f.alternate() && short.is_cut() {
+            write!(f, "{}", HexDump(&self.0))
+        } else {
+            write!(f, "{short}")
         }
-        if length <= MAX_HEXADECIMAL {
-            f.write_str("0x")?;
-            for byte in self.0.iter() {
-                write!(f, "{byte:02x}")?;
-            }
-            return Ok(());
-        }
-        if f.alternate() {
-            return write!(f, "{}", HexDump(&self.0));
-        }
-        write!(f, "{length} bytes #{:.4}", Fingerprint::of(self).to_string())?;
-        let mut words = Vec::from_iter(text.split(|character| !is_text(character)));
-        words.retain(|word| word.matches(char::is_alphanumeric).count() >= MIN_WORD);
-        if !words.is_empty() {
-            write!(f, " with {:?}", format!("{:.MAX_SHOWN$}", words.join("…")))?;
-        }
-        Ok(())
     }
 }
 

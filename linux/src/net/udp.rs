@@ -4,6 +4,7 @@ use crate::net::control::{self, Sending};
 use crate::net::packet::{Bytes, Content, Datagram, Packet, Route};
 use crate::net::socket::{Datagrams, Protocol, Role};
 use crate::net::{Error, Inbound, Network, Outbound};
+use interregnum_core::{Activity, Link};
 use libc::*;
 use std::net::SocketAddr;
 
@@ -77,6 +78,10 @@ impl Network {
         if segments.len() > MAX_SEGMENTS {
             return Err(EINVAL.into());
         }
+        self.wire.tell(|| {
+            let link = Link::udp(route.from.port(), node, route.to.port());
+            Activity::Writes { link, position: 0, bytes: bytes.clone(), offered: length }
+        });
         for segment in segments {
             let datagram = Datagram { bytes: Bytes(segment.into()), class: sending.class };
             self.wire.outbox.push((node, Packet { route, content: Content::Udp(datagram) }));
@@ -128,6 +133,15 @@ impl Network {
         if flags & MSG_PEEK == 0 {
             udp.queue.pop_front();
             udp.used_bytes -= OVERHEAD_BYTES + length;
+            self.wire.tell(|| {
+                let peer = self.hosts.node_at(route.from.ip()).unwrap_or(self.hosts.own);
+                let link = Link::udp(route.to.port(), peer, route.from.port());
+                Activity::Reads {
+                    link,
+                    position: 0,
+                    bytes: datagram.bytes.0[..room.min(length)].to_vec(),
+                }
+            });
         }
         let socket = self.socket(descriptor)?;
         let fitting = room.min(length);

@@ -3,7 +3,7 @@
 //! An SDK reports each assertion when it is first true and when it is first false. Most also list all assertions of a program at its
 //! start, in lines whose `hit` is false.
 
-use super::facts::{Action, Fact, MAX_SHOWN_CHARS};
+use super::facts::{Action, MAX_SHOWN_CHARS, report};
 use super::lines::{OpenLine, escaped};
 use super::machine::Process;
 use crate::kernel::files::ASSERTIONS_PATH;
@@ -145,7 +145,7 @@ impl SdkAssertion {
         if details != "null" && details != "{}" {
             what += &format!(", with the details {}", escaped(&details, MAX_DETAILS_CHARS));
         }
-        cx.fact(Fact(Action::Violated { name, what }));
+        report(Action::Violated { name, what }, cx);
     }
 }
 

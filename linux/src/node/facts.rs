@@ -3,8 +3,11 @@
 //! Each printed line is a fact. So it has its place among the packets and writes of a step, and a crash before it drops it.
 
 use super::lines::{Line, escaped};
-use crate::kernel::files::{Record, Ticket};
-use interregnum_core::{DiskImage, Fingerprint, FingerprintHasher, SlotContent, StableHash};
+use super::machine::Process;
+use crate::kernel::files::{Record, Ticket, within_home};
+use interregnum_core::{
+    Activity, Context, DiskImage, Fingerprint, FingerprintHasher, SlotContent, StableHash,
+};
 use std::fmt::{self, Debug};
 
 /// The most characters of a line in traces and messages. Logs and properties get all of it.
@@ -30,6 +33,28 @@ pub(super) enum Action {
         name: &'static str,
         what: String,
     },
+}
+
+impl Action {
+    /// Returns what the steps and the log of a failure show of it.
+    pub(super) fn activity(&self) -> Option<Activity> {
+        match self {
+            Self::Printed(line) => Some(Activity::Prints(line.text().to_owned())),
+            Self::Notable(what) | Self::Failed(what) => Some(Activity::Undergoes(what.clone())),
+            Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
+            Self::Unfinished(_) | Self::Called(_) => None,
+        }
+    }
+}
+
+/// Passes an action to the checks, and to the reader of a failure.
+pub(super) fn report(action: Action, cx: &mut Context<'_, Process>) {
+    if cx.preview().tells_activities
+        && let Some(activity) = action.activity()
+    {
+        cx.tell(activity);
+    }
+    cx.fact(Fact(action));
 }
 
 #[derive(Clone)]
@@ -81,7 +106,11 @@ pub struct FileTicket(pub(super) Ticket);
 
 impl Debug for FileTicket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        match within_home(self.0.path()) {
+            "" => f.write_str("all files"),
+            path if self.0.is_for_name() => write!(f, "the name of `{path}`"),
+            path => write!(f, "`{path}`"),
+        }
     }
 }
 

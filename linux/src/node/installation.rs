@@ -161,6 +161,7 @@ impl Version {
             seed,
             is_client: self.program.is_client,
             lists_calls: false,
+            follows_threads: false,
         })
     }
 

@@ -3,12 +3,13 @@
 use super::assertions::Assertions;
 use super::client::{Admission, Answer, Client};
 use super::evidence::CALLS;
-use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, unwrap_disk};
+use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, report, unwrap_disk};
+use super::file_activities::activities_of;
 use super::installation::{Config, Version};
 use super::lines::{Line, OpenLine};
 use super::run::{with_history, with_run};
 use super::supervisor::log;
-use crate::kernel::files::{DiskChange, Files};
+use crate::kernel::files::{DiskChange, Files, within_home};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::{Computers, Hosts, Message, earlier};
 use interregnum_core::*;
@@ -111,6 +112,9 @@ impl Machine for Process {
         let preview = cx.preview();
         let node = cx.me().node;
         let life = cx.life();
+        if preview.tells_activities {
+            cx.tell(Activity::Wakes);
+        }
         let version = config.installation.version_in(life, preview.planted_bug);
         if let Some(bug) = version.occasion.planted_bug {
             cx.has_bug(bug);
@@ -145,7 +149,7 @@ impl Machine for Process {
             }
         }
         for line in with_history(node, |history| history.unseen_lines.clone()) {
-            cx.fact(Fact(Action::Printed(line)));
+            report(Action::Printed(line), cx);
         }
         process.run(cx);
         process
@@ -177,6 +181,10 @@ impl Machine for Process {
         }
         self.run(cx);
     }
+
+    fn waiting_tasks(&self) -> Vec<WaitingTask> {
+        self.kernel.waiting_threads(self.elapsed)
+    }
 }
 
 /// Returns the host name and the kernel of a life. An error continues the name of the node.
@@ -197,6 +205,7 @@ fn start_kernel(
     let mut launch = version.launch(&net.hosts, seed).expect("the configuration was checked");
     let mut layout = version.layout(&net.hosts).expect("the configuration was checked");
     let host = launch.host_name.clone();
+    launch.follows_threads = preview.follows_tasks;
     with_run(|run| {
         run.begin_life(node, &host, life, &mut layout);
         launch.lists_calls = run.evidence.as_ref().is_some_and(|evidence| evidence.lists_calls);
@@ -229,7 +238,7 @@ impl Process {
     }
 
     fn on_sigterm(&mut self, cx: &mut Context<'_, Self>) {
-        cx.fact(Fact(Action::Notable("gets SIGTERM".to_owned())));
+        report(Action::Notable("gets SIGTERM".to_owned()), cx);
         match self.phase {
             Phase::Running => {
                 self.phase = Phase::Stopping(cx.now().after(GRACE));
@@ -273,7 +282,7 @@ impl Process {
             && cx.now() >= kill_at
         {
             self.close_line(cx);
-            cx.fact(Fact(Action::Notable(format!("gets SIGKILL, {GRACE} after SIGTERM"))));
+            report(Action::Notable(format!("gets SIGKILL, {GRACE} after SIGTERM")), cx);
             self.restart_after(MIN_DOWN_TIME, cx);
         }
         let program = &self.version.program;
@@ -299,7 +308,15 @@ impl Process {
     }
 
     fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
+        if let Output::Disk(change) = &output
+            && self.kernel.net.wire.tells_activities
+        {
+            for activity in activities_of(change) {
+                cx.tell(activity);
+            }
+        }
         match output {
+            Output::Activity(activity) => cx.tell(activity),
             Output::Packet(to, packet) => {
                 self.note_work_of_client();
                 cx.send(ProcessId::main(to), Message::Ip(packet));
@@ -335,13 +352,14 @@ impl Process {
                     program.escape_debug(),
                     signal_name(signal)
                 );
-                cx.fact(Fact(Action::Notable(what)));
+                report(Action::Notable(what), cx);
             }
             Output::DiskFailed { path, error, is_sync } => {
                 let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };
                 let call = if is_sync { "the sync of" } else { "a call on" };
-                let what = format!("gets {code} from {call} `{}`", path.escape_debug());
-                cx.fact(Fact(Action::Notable(what)));
+                let what =
+                    format!("gets {code} from {call} `{}`", within_home(&path).escape_debug());
+                report(Action::Notable(what), cx);
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
             Output::Call(text) => with_run(|run| {
@@ -383,7 +401,7 @@ impl Process {
         }
         self.lines.push(line.clone());
         with_history(self.node(), |history| history.unseen_lines.push_back(line.clone()));
-        cx.fact(Fact(Action::Printed(line)));
+        report(Action::Printed(line), cx);
     }
 
     fn become_ready(&mut self) {
@@ -414,7 +432,7 @@ impl Process {
         if !has_obeyed && !has_finished && !may_stop {
             return self.fail(what, cx);
         }
-        cx.fact(Fact(Action::Notable(what)));
+        report(Action::Notable(what), cx);
         self.roles.clear();
         if has_obeyed {
             self.restart_after(MIN_DOWN_TIME, cx);
@@ -428,7 +446,7 @@ impl Process {
     fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {
         self.close_line(cx);
         self.phase = Phase::Over;
-        cx.fact(Fact(Action::Failed(what)));
+        report(Action::Failed(what), cx);
     }
 
     /// Ends this life. The next one begins after this time, unless a fault keeps the node down for longer.
@@ -461,7 +479,7 @@ impl Process {
                 let what = client.describe_delay();
                 cx.reply(id, Reply::refusal("the client is restarted"));
                 self.close_line(cx);
-                cx.fact(Fact(Action::Notable(what)));
+                report(Action::Notable(what), cx);
                 self.restart_after(MIN_DOWN_TIME, cx);
             }
         }
@@ -481,7 +499,7 @@ impl Process {
             }
             Ok(Some(Answer::FailedInit(body))) => {
                 self.close_line(cx);
-                cx.fact(Fact(Action::Notable(format!("answers `init` with {}", body.quoted()))));
+                report(Action::Notable(format!("answers `init` with {}", body.quoted())), cx);
                 self.restart_after(RESTART_DELAY, cx);
             }
             Err(what) => self.fail(what, cx),

@@ -17,6 +17,7 @@ mod assertions;
 mod client;
 mod evidence;
 mod facts;
+mod file_activities;
 mod installation;
 mod lines;
 mod location;

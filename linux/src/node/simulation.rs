@@ -344,6 +344,10 @@ impl<M: Contains<Message>> OperatingSystem<M> for Linux {
         message.as_lower()?.refusal().map(M::lower)
     }
 
+    fn is_packet(&self, message: &M) -> bool {
+        message.as_lower().is_some()
+    }
+
     fn kernels(&self) -> Option<&dyn Kernels<M>> {
         Some(&Computers)
     }

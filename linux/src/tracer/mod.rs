@@ -11,6 +11,7 @@ mod process;
 mod raw;
 mod signal;
 mod spin;
+mod stacks;
 mod thread;
 mod vdso;
 
@@ -19,6 +20,7 @@ pub(crate) use memory::Memory;
 pub(crate) use pinning::Pinning;
 pub(crate) use process::{Mapping, Start, TICKS_PER_SECOND, TracedProcess};
 pub(crate) use signal::{Action, SignalInfo};
+pub(crate) use stacks::Binaries;
 pub(crate) use thread::{Event, Lost, Tracee};
 pub(crate) use vdso::Vdso;
 

@@ -21,6 +21,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[&[
     ("node_prints_after_writes", print_after_writes),
     ("node_serves_register", serve_register),
     ("node_elects", elect),
+    ("node_deadlocks", deadlock),
 ]];
 
 fn arguments() -> Vec<String> {
@@ -217,4 +218,22 @@ fn elect() {
         }
         due = Instant::now() + Duration::from_millis(100);
     }
+}
+
+static JOURNAL: Mutex<()> = Mutex::new(());
+static mut INDEX: libc::pthread_mutex_t = libc::PTHREAD_MUTEX_INITIALIZER;
+
+/// Two threads take a mutex of Rust and one of C in different orders.
+fn deadlock() {
+    unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
+    thread::Builder::new().name("flusher".to_owned()).spawn(flush).unwrap();
+    sleep(10);
+    drop(JOURNAL.lock());
+}
+
+#[inline(never)]
+fn flush() {
+    let _journal = JOURNAL.lock();
+    println!("flushing");
+    unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
 }

@@ -233,7 +233,12 @@ impl<'t> Change<'t> {
             };
             [old, new] = [self.old, self.new].map(|side| cut(&rest(side), MAX_SIDE_CHARS, names));
         }
-        let label = old.split_once(' ').map_or("", |it| it.0).to_owned() + " ";
+        let first_word = old.split_once(' ').map_or("", |it| it.0);
+        let label = if first_word.contains(['"', '(', '[', '{']) {
+            " ".to_owned()
+        } else {
+            format!("{first_word} ")
+        };
         let parent = &self.path[..self.parent_length];
         let is_sibling =
             parent.len() > 16 && previous.is_some_and(|it| it.path[..it.parent_length] == *parent);

@@ -6,6 +6,7 @@ use super::values::{names_in, round_times, sentence};
 use crate::formatting::{format_count, format_time};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::run::outcome::Violation;
+use interregnum_sim::run::traced::TracedEvent;
 use std::collections::BTreeSet;
 
 /// A longer piece of evidence is listed after the steps, and not beside its step.
@@ -18,7 +19,7 @@ struct Piece {
     /// The time and the node.
     place: String,
     text: String,
-    /// True if the text says no more than the step: a client's call or its reply.
+    /// True if the text says no more than the step: a client's call, its reply, or a printed line.
     is_told_by_step: bool,
     /// The number of names that it shares with the description of the failure.
     weight: usize,
@@ -41,12 +42,16 @@ impl PlacedEvidence {
             pieces.enumerate().filter(|(_, (evidence, _))| !states.contains(&evidence.what));
         let pieces = pieces.map(|(number, (evidence, step))| {
             let node = evidence.node.map_or(String::new(), |node| format!(" n{node}"));
-            let is_named = trace.evidence_lines.get(number).is_some_and(Option::is_some);
+            let named = trace.evidence_lines.get(number).copied().flatten();
+            let is_printed = |line: &TracedEvent| Some(line.line) == named && line.is_silent();
+            // A short line says which of the lines of a step is meant.
+            let is_long_line =
+                evidence.what.len() > MAX_NOTE_CHARS && trace.events.iter().any(is_printed);
             Piece {
                 step,
                 place: format!("at {}{node}", round_times(&format_time(evidence.at_ns))),
                 text: sentence(&evidence.what, &names),
-                is_told_by_step: is_named && evidence.node.is_none(),
+                is_told_by_step: named.is_some() && (evidence.node.is_none() || is_long_line),
                 weight: names_in(&evidence.what)
                     .collect::<BTreeSet<_>>()
                     .intersection(&names)

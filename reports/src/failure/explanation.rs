@@ -3,23 +3,29 @@
 //! It is stored beside its run, not in it: programs write `KeptRun` and `Evidence` as literals, so these cannot gain
 //! fields. Older results are explained from their recordings.
 
+use super::activities::whole_values;
 use super::debug_tree::outline;
 use super::evidence::{PlacedEvidence, last_lines};
 use super::faults;
 use super::kept_run::KeptRun;
 use super::losses;
+pub use super::node_names::NodeNames;
 use super::selection::{Origin, select};
 use super::standstill::Repetitions;
 use super::steps::Steps;
-use super::values::{names_in, round_times, sentence};
+use super::values::{names_in, quoted_words_in, round_times, sentence};
 use super::wording::Narrator;
 use crate::failure::limit::SearchLimit;
 use crate::formatting::{format_count, format_number};
-use interregnum_sim::campaign::recording::{FailureTrace, record_failure_within, trace_failure};
-use interregnum_sim::campaign::shrink::{FailingSeeds, ShrunkRun, count_failing_seeds};
+use interregnum_sim::campaign::recording::{
+    FailureTrace, LogLine, RunLog, record_failure_within, trace_failure, usual_log_patterns,
+};
+use interregnum_sim::campaign::shrink::{
+    FailingSeeds, ShrunkRun, count_failing_seeds, faults_and_events,
+};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
-use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, as_hex};
+use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
 use interregnum_sim::run::stored_text::{STOPPED_AT_BUDGET, node_number};
 use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::scenario::Scenario;
@@ -29,6 +35,8 @@ use std::collections::BTreeSet;
 
 /// The most lines of evidence after the steps.
 const MAX_LEADS: usize = 7;
+/// The keys of longer evidence are not followed.
+const MAX_KEYED_CHARS: usize = 120;
 
 /// The explanation of a failed run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +54,15 @@ pub struct Explanation {
     pub steps: Vec<Step>,
     /// Evidence that belongs to no step. For a failure of liveness, also the oldest open call and each state.
     pub leads: Vec<String>,
+    /// For a hang of programs: their tasks and threads that wait, and what is left open on their connections.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<String>,
+    /// The names that the texts give to nodes, such as `bank-0` for `n2`.
+    #[serde(default, skip_serializing_if = "NodeNames::is_empty")]
+    pub node_names: NodeNames,
+    /// The logs of the programs, if the run has some and was recorded for a page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log: Option<RunLog>,
     /// If power failures have taken changes of files: the level that this needs, and the rules that allow it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub file_rules: Vec<String>,
@@ -81,6 +98,17 @@ pub struct Step {
     /// True if `has_bug` was true in the step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_bug: bool,
+    /// The data and lines of a program that `what` shortens, each up to 64 KiB.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub whole_values: Vec<String>,
+}
+
+/// What an explanation needs beside the trace of its run.
+#[derive(Default)]
+pub(super) struct Background {
+    node_names: NodeNames,
+    /// The patterns of the lines that programs print in runs that pass.
+    usual_lines: Option<BTreeSet<String>>,
 }
 
 /// A smaller run with the same failure.
@@ -100,34 +128,27 @@ pub struct ReducedRun {
 }
 
 impl Explanation {
-    /// Explains `run`, a failed run of `scenario`, or instead `shrunk`. If `run` has a
-    /// recording, which a page needs, the explained run gets one with the lines of the steps.
+    /// Explains `run`, a failed run of `scenario`, or instead `shrunk`. If `records` is true, which a page needs, the explained
+    /// run gets a recording with the lines of the steps.
     pub(crate) fn within(
         (system, scenario): (&dyn AnySystem, &Scenario),
         run: &mut KeptRun,
         shrunk: Option<&ShrunkRun>,
+        records: bool,
         limit: &SearchLimit<'_>,
     ) -> Self {
         let Some(shrunk) = shrunk else {
-            let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
-            let parts = system.parts().iter().enumerate().skip(1);
-            let processes: Vec<_> =
-                parts.map(|(number, name)| format!("p{number} is {name}")).collect();
-            let explanation = Self::of_prepared((&*prepared, scenario), run, limit.outer);
-            return Self { processes: processes.join(", "), ..explanation };
+            return Self::of_system((system, scenario), run, (limit.essential, limit));
         };
         let command =
             run.reduction.as_ref().map(|file| run.shrunk_command(file)).unwrap_or_default();
         let mut small = KeptRun::new(shrunk.outcome.clone(), run.judgement.clone(), command);
-        if run.recording.is_some() {
-            small.recording = record_failure_within(
-                system,
-                &shrunk.scenario,
-                &shrunk.outcome,
-                (limit.outer, limit),
-            );
+        let monitors: (&dyn Monitor, &dyn Monitor) = (limit.essential, limit);
+        if records {
+            small.recording =
+                record_failure_within(system, &shrunk.scenario, &shrunk.outcome, monitors);
         }
-        let explanation = Self::within((system, &shrunk.scenario), &mut small, None, limit);
+        let explanation = Self::of_system((system, &shrunk.scenario), &mut small, monitors);
         let reduced = ReducedRun {
             run: small,
             nodes: shrunk.scenario.cluster.nodes,
@@ -138,6 +159,19 @@ impl Explanation {
         Self { seed: run.outcome.seed, reduced: Some(Box::new(reduced)), ..explanation }
     }
 
+    fn of_system(
+        (system, scenario): (&dyn AnySystem, &Scenario),
+        run: &mut KeptRun,
+        monitors: (&dyn Monitor, &dyn Monitor),
+    ) -> Self {
+        let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
+        let parts = system.parts().iter().enumerate().skip(1);
+        let processes = Vec::from_iter(parts.map(|(number, name)| format!("p{number} is {name}")));
+        let node_names = NodeNames::of(&system.node_kinds());
+        let explanation = Self::of_repeated_run((&*prepared, scenario), run, node_names, monitors);
+        Self { processes: processes.join(", "), ..explanation }
+    }
+
     /// Explains a run as it is.
     #[must_use]
     pub fn of_prepared(
@@ -145,16 +179,39 @@ impl Explanation {
         run: &mut KeptRun,
         monitor: &dyn Monitor,
     ) -> Self {
+        Self::of_repeated_run((prepared, scenario), run, NodeNames::default(), (monitor, monitor))
+    }
+
+    /// `limit` cancels only the runs with which the logs are compared.
+    fn of_repeated_run(
+        (prepared, scenario): (&dyn PreparedScenario, &Scenario),
+        run: &mut KeptRun,
+        node_names: NodeNames,
+        (monitor, limit): (&dyn Monitor, &dyn Monitor),
+    ) -> Self {
         let trace = trace_failure(prepared, &run.outcome, monitor).unwrap_or_default();
-        let (mut explanation, lines) = Self::of_trace(&run.outcome, &trace);
+        let mut background = Background { node_names, usual_lines: None };
+        let mut activities = trace.events.iter().flat_map(|event| &event.activities);
+        if activities.any(|told| LogLine::of(&told.activity).is_some())
+            && !run.outcome.was_never_ready()
+        {
+            background.usual_lines = usual_log_patterns(prepared, run.outcome.seed, limit);
+        }
+        let (mut explanation, lines) = Self::of_trace(&run.outcome, &trace, &background);
         if let Some(recording) = &mut run.recording {
             recording.lines.extend(lines.into_iter().cloned());
             recording.lines.sort_by_key(|line| line.line);
             recording.lines.dedup_by_key(|line| line.line);
         }
-        if scenario.chaos.is_none() && !trace.events.is_empty() {
-            let faults = faults::of_file(scenario, &run.outcome, &trace.faults);
-            explanation.faults = faults.iter().map(|fault| round_times(fault)).collect();
+        // The stored faults are those near the failure, but an old power failure may be the cause of a program's.
+        if (scenario.chaos.is_none() || !trace.programs.is_empty()) && !trace.events.is_empty() {
+            let faults = faults::of_run(scenario, &run.outcome, &trace.faults);
+            let named =
+                faults.iter().map(|fault| background.node_names.put_into(&round_times(fault)));
+            explanation.faults = named.collect();
+        }
+        if run.recording.is_some() && !trace.programs.is_empty() {
+            explanation.log = Some(trace.log);
         }
         explanation
     }
@@ -162,26 +219,36 @@ impl Explanation {
     /// Explains a run from its stored data alone.
     pub(crate) fn of_recording(run: &KeptRun) -> Self {
         let lines = run.recording.as_ref().map_or(&[][..], |recording| &recording.lines);
-        Self::of_trace(&run.outcome, &FailureTrace::of_stored(lines)).0
+        Self::of_trace(&run.outcome, &FailureTrace::of_stored(lines), &Background::default()).0
     }
 
     /// Also returns the lines of the chosen steps.
     pub(super) fn of_trace<'t>(
         outcome: &Outcome,
         trace: &'t FailureTrace,
+        background: &Background,
     ) -> (Self, Vec<&'t TraceLine>) {
-        let mut explanation = Self { seed: outcome.seed, ..Self::default() };
+        let nodes = &background.node_names;
+        let mut explanation =
+            Self { seed: outcome.seed, node_names: nodes.clone(), ..Self::default() };
         let Some(violation) = &outcome.violation else { return (explanation, Vec::new()) };
         let (what, printed) =
             violation.what.split_once(LAST_LINES).unwrap_or((&violation.what, ""));
-        let steps = Steps::of(trace);
+        let steps = Steps::of(trace, violation.at_ns);
         let latest_evidence =
             violation.evidence.iter().rev().take(2).map(|evidence| &*evidence.what);
         let texts: Vec<_> = std::iter::once(what).chain(latest_evidence).collect();
-        let names = texts.iter().flat_map(|text| names_in(text)).collect();
-        let narrator = Narrator { steps: &steps, names };
         let is_stall = outcome.observed == Observed::Stalled;
+        let mut names = BTreeSet::from_iter(texts.iter().flat_map(|text| names_in(text)));
+        if !trace.programs.is_empty() && !is_stall {
+            names = keys_of(what, violation);
+        }
+        let narrator = Narrator { steps: &steps, names, nodes };
         let stall = is_stall.then(|| Repetitions::of(&steps, outcome, violation.at_ns));
+        let waits = stall
+            .as_ref()
+            .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns))
+            .unwrap_or_default();
         let evidence = PlacedEvidence::of(violation, !is_stall, &steps, trace);
         let is_involved = |step: &usize| {
             let node = node_number(steps.all[*step].actor());
@@ -190,11 +257,16 @@ impl Explanation {
         let failing = steps
             .at(&trace.lines, violation.at_ns, None)
             .filter(|step| !is_stall && is_involved(step));
+        let outage = outcome.latency.unserved();
         let mut origin = Origin {
             steps: evidence.steps(),
             texts,
             nodes: &violation.nodes,
             stall: stall.as_ref(),
+            keys: &narrator.names,
+            usual_lines: background.usual_lines.as_ref(),
+            last_actions: waits.iter().filter_map(|wait| wait.step).collect(),
+            unserved_since_ns: (is_stall && outage.lasted_ns > 0).then_some(outage.at_ns),
         };
         let open_call = narrator.oldest_open_call().filter(|_| is_stall && origin.steps.is_empty());
         origin.steps.retain(|step| Some(*step) != failing);
@@ -203,19 +275,34 @@ impl Explanation {
         chosen.extend(losses::latest_steps_with_losses(&steps, &trace.power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
-        explanation.sentence = sentence(what, &narrator.names);
-        let faults = violation.faults.iter().map(|fault| sentence(fault, &narrator.names));
-        explanation.faults = last_lines(faults.collect(), faults::MAX_FAULTS, "earlier fault");
+        explanation.sentence = match what.split_once(": ") {
+            // The message of a panic is the user's text.
+            Some((process, message)) if matches!(outcome.observed, Observed::Panicked(_)) => {
+                format!("{}: {}", nodes.of_process(process), sentence(message, &narrator.names))
+            }
+            _ => nodes.put_into(&sentence(what, &narrator.names)),
+        };
+        let faults =
+            violation.faults.iter().map(|fault| nodes.put_into(&sentence(fault, &narrator.names)));
+        explanation.faults =
+            last_lines(faults.collect(), faults::MAX_RANDOM_FAULTS, "earlier fault");
         explanation.file_rules = losses::rules(&trace.power_failures);
-        explanation.leads = evidence.rest(&chosen, MAX_LEADS);
-        explanation.leads.extend(printed.lines().skip(1).map(str::to_owned));
-        let states = stall.iter().flat_map(|stall| narrator.standstill(outcome, violation, stall));
-        explanation.leads.extend(states.map(|state| round_times(&state)));
+        explanation.waits = waits.into_iter().map(|wait| wait.words).collect();
+        explanation.leads =
+            evidence.rest(&chosen, MAX_LEADS).iter().map(|lead| nodes.put_into(lead)).collect();
+        explanation.leads.extend(last_printed_lines(printed, nodes));
+        if let Some(stall) = &stall {
+            explanation.leads.extend(narrator.standstill(outcome, violation, stall));
+        }
         let panicked = failing.filter(|_| matches!(outcome.observed, Observed::Panicked(_)));
-        let before = panicked.and_then(|step| steps.all[step].before);
-        explanation.leads.extend(
-            before.map(|it| format!("{} before it panicked: {}", it.process, outline(&it.state))),
-        );
+        if let Some(before) =
+            panicked.and_then(|step| steps.all[step].before).filter(|it| it.state != "()")
+        {
+            let process = nodes.of_process(&before.process);
+            explanation
+                .leads
+                .push(format!("{process} before it panicked: {}", outline(&before.state)));
+        }
         let is_chosen = |line: &&TraceLine| {
             steps.step_of_line.get(&line.line).is_some_and(|step| chosen.contains(step))
         };
@@ -232,27 +319,50 @@ impl Explanation {
         if let Some(reason) = &self.not_reduced {
             return Some(format!("The run was not reduced: {reason}."));
         }
-        let ReducedRun { run, nodes, faults, seeds, gave_up } = &**self.reduced.as_ref()?;
-        let [begun, still_begun] = [original, run].map(|run| {
-            run.outcome.faults.iter().fold(0, |sum, kind| kind.fired.saturating_add(sum))
+        let ReducedRun { run, nodes, seeds, gave_up, .. } = &**self.reduced.as_ref()?;
+        let [before, after] = [original, run].map(|run| {
+            let (faults, events) = faults_and_events(&run.outcome);
+            format!("{} and {}", format_count(faults, "fault"), format_count(events, "event"))
         });
-        // A reduction that stopped early still lists faults that never begin.
-        let faults = if *gave_up { still_begun.min(*faults) } else { *faults };
         let share = (seeds.tried > 0).then(|| {
             let tried = format_count(seeds.tried.into(), "other seed");
             format!("; {} of {tried} fail in the same way", format_number(seeds.failing.into()))
         });
         Some(format!(
-            "Reduced from {} and {} to {} and {} on {}{}.{}",
-            format_count(begun, "fault"),
-            format_count(original.outcome.events, "event"),
-            format_count(faults, "fault"),
-            format_count(run.outcome.events, "event"),
+            "Reduced from {before} to {after} on {}{}.{}",
             format_count(u64::from(*nodes), "node"),
             share.unwrap_or_default(),
             if *gave_up { STOPPED_AT_BUDGET } else { "" },
         ))
     }
+}
+
+/// Returns the keys and values in the description of a failure, and in the calls and replies of its latest evidence.
+fn keys_of(what: &str, violation: &Violation) -> BTreeSet<String> {
+    // The memory of a property, and a line with all the data of an engine, name nearly every key.
+    let evidence = violation.evidence.iter().rev().take(2).map(|evidence| &*evidence.what);
+    let mut keys = BTreeSet::new();
+    for text in [what].into_iter().chain(evidence.filter(|text| text.len() <= MAX_KEYED_CHARS)) {
+        keys.extend(names_in(text));
+        keys.extend(quoted_words_in(text));
+    }
+    // A small number comes with the word before it, which the data of a program lacks.
+    let numbers =
+        Vec::from_iter(keys.iter().filter_map(|key| Some(key.split_once(' ')?.1.to_owned())));
+    keys.extend(numbers);
+    keys
+}
+
+/// Returns the last of the lines that the failure of a program quotes. Each begins with its time and its node.
+fn last_printed_lines(printed: &str, nodes: &NodeNames) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in printed.lines().skip(1) {
+        lines.push(match line.split_once('|') {
+            Some((place, text)) => format!("{}|{text}", nodes.put_into(place)),
+            None => line.to_owned(),
+        });
+    }
+    lines
 }
 
 /// Puts the chosen steps into words. A timer is named if it matters: it fires in another step, or the step is evidence.
@@ -284,7 +394,7 @@ fn tell(
             |timer: &str| is_stall || fires(timer) || evidence.is_some() && timer != "()";
         let what = match losses::power_failure_in(step, &trace.power_failures) {
             Some(failure) => losses::describe(failure),
-            None => round_times(&narrator.describe(step, &followed, &tells_timer)),
+            None => narrator.describe(index, &followed, &tells_timer),
         };
         Step {
             at_ns: line.at_ns,
@@ -293,9 +403,10 @@ fn tell(
             peer: line.peer.clone(),
             cause: chosen.iter().position(|other| Some(*other) == step.cause),
             what,
-            change: round_times(&narrator.change(step)),
-            evidence,
+            change: narrator.change(step),
+            evidence: evidence.map(|note| narrator.nodes.put_into(&note)),
             has_bug: step.has_bug(),
+            whole_values: whole_values(step),
         }
     });
     told.collect()

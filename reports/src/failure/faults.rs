@@ -1,29 +1,43 @@
 //! Describes the faults that came before a failure.
 
 use super::evidence::last_lines;
+use crate::formatting::format_count;
 use interregnum_core::{NodeId, NodeSet, Span, store};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
-use interregnum_sim::scenario::{Clocks, Fault, FileTarget, Ratio, Scenario, SocketFault};
+use interregnum_sim::scenario::{
+    ChaosKind, Clocks, Fault, FileTarget, Ratio, Scenario, SeamSide, SocketFault,
+};
 use serde_json::Value;
 
-/// The most faults. The latest ones are listed.
-pub(super) const MAX_FAULTS: usize = 6;
+/// The most random faults of a run that was not reduced, and the most faults of a file. The latest ones are listed.
+pub(super) const MAX_RANDOM_FAULTS: usize = 10;
+const MAX_LISTED_FAULTS: usize = 500;
 
-/// Describes the faults and changes of members of the file that began before the failure, and their end.
-pub(super) fn of_file(
-    scenario: &Scenario,
-    outcome: &Outcome,
-    begun: &[TracedFault],
-) -> Vec<String> {
+/// Describes the faults and changes of members that began before the failure, and their end.
+pub(super) fn of_run(scenario: &Scenario, outcome: &Outcome, begun: &[TracedFault]) -> Vec<String> {
     let failed_at = outcome.violation.as_ref().map_or(0, |violation| violation.at_ns);
     let end = outcome
         .highlights
         .iter()
         .find(|it| it.kind == HighlightKind::Calm && it.at_ns <= failed_at);
-    let described = begun.iter().filter(|fault| fault.at_ns <= failed_at).map(describe);
-    let mut lines = last_lines(described.collect(), MAX_FAULTS, "earlier fault");
+    let described = begun.iter().filter(|fault| fault.at_ns <= failed_at).map(|fault| {
+        let is_instant = fault.fault.lasts.is_none() || fault.change.is_some();
+        let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
+        let stays_stopped = fault.fault.chaos_kind().is_some_and(ChaosKind::stops_processes)
+            && healed
+                .is_some_and(|healed| fault.nodes.iter().all(|node| !healed.contains(&node.0)));
+        let length = match fault.ended_at_ns.filter(|at_ns| *at_ns <= failed_at) {
+            _ if is_instant => String::new(),
+            Some(at_ns) => format!(", for {}", Span::nanos(at_ns - fault.at_ns)),
+            None if end.is_some() && !stays_stopped => ", until the faults end".to_owned(),
+            None => ", until the failure".to_owned(),
+        };
+        describe(fault, &length)
+    });
+    let max_lines = if scenario.chaos.is_some() { MAX_RANDOM_FAULTS } else { MAX_LISTED_FAULTS };
+    let mut lines = last_lines(described.collect(), max_lines, "earlier fault");
     let ready_at = outcome.start_of_faults();
     if !lines.is_empty() && ready_at > Span::ZERO {
         let text = "all programs are ready; the times in a scenario count from here";
@@ -52,35 +66,40 @@ pub(super) fn of_file(
     lines
 }
 
-fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault) -> String {
+/// `length` says how long the fault has really lasted, which the calm phase may have cut short.
+fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault, length: &str) -> String {
     let class = fault
         .loss
         .as_ref()
         .and_then(|loss| Some((loss.only.as_ref()?.class.as_deref()?, loss.ratio)));
     let what = match change {
-        None if let Some(words) = describe_socket_fault(fault, whom) => words,
+        None if let Some(words) = describe_socket_fault(fault, whom, length) => words,
         None if fault.is_sigterm() => {
-            let length = fault.lasts.map(|time| format!(", for {time}")).unwrap_or_default();
             format!("SIGTERM on {whom}{length}")
         }
         None if let Some((class, ratio)) =
             class.filter(|it| store::faults::ALL.contains(&it.0)) =>
         {
-            let length = fault.lasts.map(|time| format!(", for {time}")).unwrap_or_default();
-            format!("{} on {whom}{length}, ratio {ratio}", class.replace('-', " "))
+            format!("{} on {whom}{length}, in {ratio} of the cases", class.replace('-', " "))
         }
         Some(change) if change.switch_off => {
             format!("change of members to {whom}, then the removed nodes are switched off")
         }
         Some(_) => format!("change of members to {whom}"),
         None if fault.partition.is_some() => {
-            format!("partition: nothing gets through {whom}{}", details(fault))
+            format!("partition: nothing gets through {whom}{length}{}", details(fault))
         }
         None if let Some(files) = fault.file_target() => {
             let kind = fault.kind_name().replace('_', " ");
-            format!("{kind} on {whom}{}{}", limits(&files), details(&fault.without_file_target()))
+            format!(
+                "{kind} on {whom}{}{length}{}",
+                limits(&files),
+                details(&fault.without_file_target())
+            )
         }
-        None => format!("{} on {whom}{}", fault.kind_name().replace('_', " "), details(fault)),
+        None => {
+            format!("{} on {whom}{length}{}", fault.kind_name().replace('_', " "), details(fault))
+        }
     };
     format!("at {}: {what}", Span::nanos(*at_ns))
 }
@@ -93,7 +112,7 @@ fn limits(files: &FileTarget) -> String {
 }
 
 /// Says in words what a fault of sockets does to the nodes `whom`. Returns `None` for other faults.
-fn describe_socket_fault(fault: &Fault, whom: &str) -> Option<String> {
+fn describe_socket_fault(fault: &Fault, whom: &str, length: &str) -> Option<String> {
     let mut text = match fault.socket_fault()? {
         SocketFault::TcpReset => format!("TCP connections are reset on {whom}"),
         SocketFault::NewAddress => format!("a restart brings a new address on {whom}"),
@@ -105,11 +124,9 @@ fn describe_socket_fault(fault: &Fault, whom: &str) -> Option<String> {
         let peer = serde_json::to_string(peer).ok()?;
         text += &format!(", only with {}", peer.replace('"', "").replace(':', ": "));
     }
-    if let Some(time) = fault.lasts {
-        text += &format!(", for {time}");
-    }
+    text += length;
     if loss.ratio != Ratio::ONE {
-        text += &format!(", ratio {}", loss.ratio);
+        text += &format!(", in {} of the cases", loss.ratio);
     }
     Some(text)
 }
@@ -119,7 +136,8 @@ fn details(fault: &Fault) -> String {
     let Ok(Value::Object(mut fields)) = serde_json::to_value(fault) else { return String::new() };
     let own = fields.remove(fault.kind_name()).and_then(|own| own.as_object().cloned());
     let is_told = |(name, value): &(String, Value)| match name.as_str() {
-        "at" | "dice" | "why" | "limits" | "groups" => false,
+        "at" | "for" | "when" | "dice" | "why" | "limits" | "groups" => false,
+        "reached_by" => value != "all",
         "isolate" | "from" | "to" if fault.partition.is_some() => false,
         "target" => value
             .to_string()
@@ -128,6 +146,27 @@ fn details(fault: &Fault) -> String {
         _ => true,
     };
     let fields = fields.into_iter().chain(own.into_iter().flatten()).filter(is_told);
-    let text: String = fields.map(|(name, value)| format!(",{name} {value}")).collect();
-    text.replace('"', "").replace(':', ": ").replace(',', ", ")
+    let mut words = String::new();
+    for (name, value) in fields {
+        words += &format!(", {}", describe_field(&name, &value));
+    }
+    if let Some(when) = &fault.when {
+        let side = if when.side == SeamSide::Before { "before" } else { "after" };
+        words += &format!(", just {side} a `{}`", when.seam);
+    }
+    words
+}
+
+fn describe_field(name: &str, value: &Value) -> String {
+    let plain =
+        |value: &Value| value.to_string().replace('"', "").replace(':', ": ").replace(',', ", ");
+    match (name, value.as_u64()) {
+        ("extra", _) => format!("{} longer on average", plain(&value["mean"])),
+        ("ratio", _) => format!("in {} of the cases", plain(value)),
+        ("times", _) => format!("{} times as long", plain(value)),
+        ("after_effects", Some(count)) => {
+            format!("after {} of a step", format_count(count, "effect"))
+        }
+        _ => format!("{name} {}", plain(value)),
+    }
 }

@@ -110,7 +110,15 @@ impl KeptRun {
         };
         let file = parts.map(quote).collect::<Vec<_>>().join("*");
         match Replayer::of(&self.replay) {
-            Some(Replayer::Test(test)) => format!("INTERREGNUM_SCENARIO={file} {test}"),
+            Some(Replayer::Test(test)) => {
+                // The line of a run from a file names that file last, and a shell would take it.
+                let old_file = test.find("INTERREGNUM_SCENARIO=").zip(test.rfind("cargo test"));
+                let test = match old_file {
+                    Some((start, end)) if start < end => [&test[..start], &test[end..]].concat(),
+                    _ => test.to_owned(),
+                };
+                format!("INTERREGNUM_SCENARIO={file} {test}")
+            }
             Some(Replayer::Program(program)) => format!("{program} run {file}"),
             _ => format!("interregnum run {file}"),
         }

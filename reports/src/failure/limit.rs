@@ -1,71 +1,93 @@
-//! Limits the time of the searches around one failure, and reports their progress.
+//! Reports the progress of the searches around one failure, and ends them at a deadline.
 
 use crate::formatting::format_count;
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
+
+/// The seconds until the first line of progress. Each further wait is twice as long, up to the second number.
+const FIRST_REPORT_SECONDS: u64 = 10;
+const MAX_REPORT_SECONDS: u64 = 120;
 
 pub(crate) struct SearchLimit<'m> {
-    /// The monitor for the few runs that are needed even when the time is over.
-    pub(crate) outer: &'m dyn Monitor,
+    outer: &'m dyn Monitor,
+    /// The monitor for the few runs that an explanation needs even after the deadline.
+    pub(crate) essential: &'m dyn Monitor,
     seed: u64,
+    /// Precedes the first line of progress, so that a process that is killed later has named its failure.
+    pub(crate) announcement: Option<String>,
     started: Instant,
-    end: Instant,
-    report_count: AtomicU64,
-    /// The faults and events of the smallest run so far.
-    smallest: Mutex<Option<(u64, u64)>>,
+    deadline: Option<Instant>,
+    progress: Mutex<Progress>,
+}
+
+struct Progress {
+    next_report_seconds: u64,
+    /// The faults of the smallest run so far.
+    faults: Option<u64>,
+    spent_percent: u64,
 }
 
 impl<'m> SearchLimit<'m> {
-    /// Budgets of events end a search much sooner, unless the steps of a machine are slow.
-    pub(crate) const DEFAULT_TIME: Duration = Duration::from_secs(120);
-    const SECONDS_PER_REPORT: u64 = 5;
-
     /// Starts the clock for the failure of this seed.
-    pub(crate) fn new(
-        outer: &'m dyn Monitor,
-        seed: u64,
-        max_time: Duration,
-        deadline: Option<Instant>,
-    ) -> Self {
-        let started = Instant::now();
-        let end = deadline.into_iter().fold(started + max_time, Instant::min);
+    pub(crate) fn new(outer: &'m dyn Monitor, seed: u64, deadline: Option<Instant>) -> Self {
+        let progress =
+            Progress { next_report_seconds: FIRST_REPORT_SECONDS, faults: None, spent_percent: 0 };
         Self {
             outer,
+            essential: outer,
             seed,
-            started,
-            end,
-            report_count: AtomicU64::new(0),
-            smallest: Mutex::new(None),
+            announcement: None,
+            started: Instant::now(),
+            deadline,
+            progress: Mutex::new(progress),
         }
+    }
+
+    fn with_progress<T>(&self, work: impl FnOnce(&mut Progress) -> T) -> T {
+        work(&mut self.progress.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn due_report(&self, progress: &mut Progress) -> Option<String> {
+        let seconds = self.started.elapsed().as_secs();
+        if seconds < progress.next_report_seconds {
+            return None;
+        }
+        let is_first = progress.next_report_seconds == FIRST_REPORT_SECONDS;
+        progress.next_report_seconds =
+            seconds + (seconds + FIRST_REPORT_SECONDS).min(MAX_REPORT_SECONDS);
+        let mut line = format!("investigating the failure of seed {:#x} for {seconds}s", self.seed);
+        if let Some(faults) = progress.faults {
+            let faults = format_count(faults, "fault");
+            line += &format!(
+                "; the smallest run has {faults} after {}% of the reduction's work",
+                progress.spent_percent
+            );
+        }
+        if is_first && let Some(announcement) = &self.announcement {
+            line = format!("{announcement}\n  {line}");
+        }
+        Some(line)
     }
 }
 
 impl Monitor for SearchLimit<'_> {
     fn is_cancelled(&self) -> bool {
-        let (seed, seconds) = (self.seed, self.started.elapsed().as_secs());
-        let due_count = seconds / Self::SECONDS_PER_REPORT;
-        if self.report_count.fetch_max(due_count, Ordering::Relaxed) < due_count {
-            let smallest = *self.smallest.lock().unwrap_or_else(PoisonError::into_inner);
-            let size = smallest.map(|(faults, events)| {
-                format!(
-                    "; reduced to {} and {}",
-                    format_count(faults, "fault"),
-                    format_count(events, "event")
-                )
-            });
-            let line = format!("investigating the failure of seed {seed:#x} for {seconds}s");
-            self.outer.show_progress(&(line + &size.unwrap_or_default()));
+        if let Some(line) = self.with_progress(|progress| self.due_report(progress)) {
+            self.outer.show_progress(&line);
         }
-        self.outer.is_cancelled() || Instant::now() >= self.end
+        self.outer.is_cancelled()
+            || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
     fn finished(&self, _: &Outcome) {}
 
-    fn reduced_to(&self, faults: u64, events: u64) {
-        let mut smallest = self.smallest.lock().unwrap_or_else(PoisonError::into_inner);
-        *smallest = smallest.iter().copied().chain([(faults, events)]).min();
+    fn reduced_to(&self, faults: u64, _: u64) {
+        self.with_progress(|progress| progress.faults = Some(faults));
+    }
+
+    fn spent_on_reduction(&self, percent: u64) {
+        self.with_progress(|progress| progress.spent_percent = percent);
     }
 }

@@ -1,9 +1,11 @@
 //! The one way from a failed run to its explanation.
 //!
 //! ```text
-//! reduction -> FailureTrace -> steps -> selection -> wording, standstill -> Explanation
+//! reduction -> FailureTrace -> steps -> connections -> selection -> wording, activities, standstill, waits -> Explanation
 //! ```
 
+mod activities;
+mod connections;
 mod debug_tree;
 mod evidence;
 pub mod explanation;
@@ -11,32 +13,37 @@ mod faults;
 pub(crate) mod kept_run;
 pub(crate) mod limit;
 mod losses;
+mod node_names;
 mod selection;
 mod standstill;
 mod steps;
 pub(crate) mod values;
+mod waits;
 mod wording;
 
 pub use debug_tree::outline;
 
-use explanation::Explanation;
+use crate::formatting::{abridged, printable_text, property_title};
+use explanation::{Explanation, NodeNames};
 use interregnum_sim::campaign::odds::failure_odds;
 use interregnum_sim::campaign::recording::{
     record_failure_within, record_without_neighbour, save_program_evidence,
 };
-use interregnum_sim::campaign::shrink::{ShrunkRun, shrink_run, shrink_to_smallest};
+use interregnum_sim::campaign::shrink::{Effort, Reduction, ShrunkRun};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
-use interregnum_sim::run::monitor::Monitor;
+use interregnum_sim::run::monitor::{Monitor, NoMonitor};
+use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::scenario::Scenario;
 use kept_run::{KeptRun, ShrunkScenario};
 use limit::SearchLimit;
 use rayon::ThreadPool;
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-/// This is enough for the runs of a reduction of real programs, so that a busy computer reduces as far as an idle one.
-const PROGRAMS_TIME: Duration = Duration::from_secs(15 * 60);
+/// The most characters of a failure that are shown before its reduction.
+const MAX_ANNOUNCED_CHARS: usize = 300;
 
 /// What to find out about a failed run. By default, it is only explained.
 #[non_exhaustive]
@@ -54,9 +61,11 @@ pub struct Investigation<'i> {
     pub campaign: Option<(&'i [(&'i Scenario, u64)], &'i ThreadPool)>,
     /// A recording of real processes, which takes the place of the scenario's run.
     pub real_run: Option<&'i dyn PreparedScenario>,
-    /// The real time for all searches, which is two minutes by default, and 15 minutes for real programs.
-    pub max_time: Duration,
-    /// The searches end at this time, if it comes before their own limit. The result so far is still explained.
+    /// The work that the reduction may do.
+    pub effort: Effort,
+    /// The threads on which the reduction makes slow runs side by side. They do not change its result.
+    pub pool: Option<&'i ThreadPool>,
+    /// The searches end at this time, whatever work is left. The result so far is still explained.
     pub deadline: Option<Instant>,
 }
 
@@ -80,38 +89,73 @@ impl<'i> Investigation<'i> {
         scenario: &'i Scenario,
         monitor: &'i dyn Monitor,
     ) -> Self {
-        let (reduces, explains_original, records) = (false, scenario.chaos.is_none(), false);
-        let (campaign, real_run, deadline) = (None, None, None);
         Self {
             system,
             scenario,
             monitor,
-            reduces,
-            explains_original,
-            records,
-            campaign,
-            real_run,
-            max_time: if system.has_real_programs() {
-                PROGRAMS_TIME
-            } else {
-                SearchLimit::DEFAULT_TIME
-            },
-            deadline,
+            reduces: false,
+            explains_original: scenario.chaos.is_none(),
+            records: false,
+            campaign: None,
+            real_run: None,
+            effort: Effort::default(),
+            pool: None,
+            deadline: None,
         }
+    }
+
+    /// Says what has failed, because the reduction of programs may take minutes.
+    fn announcement(&self, run: &KeptRun) -> Option<String> {
+        let violation = run.outcome.violation.as_ref()?;
+        let what =
+            violation.what.split_once(LAST_LINES).map_or(&*violation.what, |(start, _)| start);
+        let what = abridged(&values::sentence(what, &BTreeSet::new()), MAX_ANNOUNCED_CHARS);
+        let what = NodeNames::of(&self.system.node_kinds()).put_into(&what);
+        let failure = printable_text(&format!("{}: {what}", property_title(violation)));
+        Some(format!(
+            "seed {:#x} fails: {failure}\n  Reducing the run; Ctrl-C keeps the best result so far. To repeat the run: {}",
+            run.outcome.seed, run.replay
+        ))
     }
 
     /// Reduces, records and explains a run.
     pub fn investigate<'r>(&self, run: &'r mut KeptRun) -> InvestigatedFailure<'r> {
-        let (&Self { system, scenario, monitor, .. }, failed) = (self, &run.outcome);
-        let limit = SearchLimit::new(monitor, failed.seed, self.max_time, self.deadline);
-        let reduced = (self.reduces && failed.violation.is_some()).then(|| match self.campaign {
-            Some((runs, pool)) => shrink_to_smallest(system, runs, pool, &limit),
-            None => shrink_run(system, scenario, failed, &limit),
-        });
+        let &Self { system, scenario, monitor, .. } = self;
+        let failed = &run.outcome;
+        let mut limit = SearchLimit::new(monitor, failed.seed, self.deadline);
+        let mut reduced = None;
+        if self.reduces && failed.violation.is_some() && self.effort != Effort::NONE {
+            // An interrupt from now on keeps the best result so far. A campaign reduces again when it is resumed.
+            if self.campaign.is_none() && !monitor.is_cancelled() {
+                limit.essential = &NoMonitor;
+                match self.announcement(run) {
+                    Some(text) if system.has_operating_system() => monitor.show_progress(&text),
+                    // Most reductions of state machines take less than a second.
+                    announcement => limit.announcement = announcement,
+                }
+            }
+            let mut reduction = Reduction::new(system, &limit);
+            reduction.effort = self.effort;
+            reduction.pool = self.pool;
+            reduced = Some(match self.campaign {
+                Some((runs, pool)) => reduction.shrink_to_smallest(runs, pool),
+                None => reduction.shrink(scenario, failed),
+            });
+        }
         if self.records {
+            // A page shows only the neighbour of the explained run, and that of real programs costs a dozen slow runs.
+            let needs_neighbour = !system.has_real_programs()
+                || self.explains_original
+                || !matches!(reduced, Some(Ok(_)));
             run.recording = match self.real_run {
                 Some(real) => record_without_neighbour(real, failed, monitor),
-                None => record_failure_within(system, scenario, failed, (limit.outer, &limit)),
+                None if needs_neighbour => {
+                    record_failure_within(system, scenario, failed, (limit.essential, &limit))
+                }
+                None => system
+                    .prepare(scenario)
+                    .ok()
+                    .and_then(|it| record_without_neighbour(&*it, failed, monitor)),
             };
         }
         let not_reduced =
@@ -120,7 +164,10 @@ impl<'i> Investigation<'i> {
         let explained = reduced.as_ref().filter(|_| !self.explains_original);
         let explanation = match self.real_run {
             Some(real) => Explanation::of_prepared((real, scenario), run, monitor),
-            None => Explanation::within((system, scenario), run, explained, &limit),
+            None => {
+                let records = self.records || run.recording.is_some();
+                Explanation::within((system, scenario), run, explained, records, &limit)
+            }
         };
         // The odds take hundreds of runs.
         if let Some((_, pool)) = self.campaign

@@ -1,7 +1,8 @@
 //! Says where a run without progress stands: what each process waits for, and what it repeats.
 
 use super::debug_tree::outline;
-use super::steps::{Process, Steps};
+use super::steps::{Process, Steps, TraceStep};
+use super::values::round_times;
 use super::wording::{MAX_TIMERS, Narrator, client};
 use crate::formatting::format_count;
 use interregnum_core::Span;
@@ -14,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The most processes whose state is given, and the most repeated steps of each.
 const MAX_PROCESSES: usize = 7;
 const MAX_REPEATED: usize = 4;
+/// The most repeated steps of all programs together. Their waits say more.
+const MAX_REPEATED_OF_PROGRAMS: usize = 4;
 
 /// The steps that a process makes again and again, in the second half of the time without faults.
 pub(super) struct Repetitions<'t> {
@@ -21,6 +24,8 @@ pub(super) struct Repetitions<'t> {
     by_process: BTreeMap<&'t str, Vec<(usize, usize)>>,
     /// Those steps, and all like them after the faults but the first.
     pub(super) told: BTreeSet<usize>,
+    /// The middle of the time without faults.
+    pub(super) late_ns: u64,
 }
 
 impl<'t> Repetitions<'t> {
@@ -35,10 +40,11 @@ impl<'t> Repetitions<'t> {
         {
             similar.entry((step.actor(), step.shape)).or_default().push(index);
         }
-        let mut found = Self { by_process: BTreeMap::new(), told: BTreeSet::new() };
+        let late_ns = calm_ns.midpoint(end_ns);
+        let mut found = Self { by_process: BTreeMap::new(), told: BTreeSet::new(), late_ns };
         for ((process, _), indices) in similar {
             if let [_, .., late, last] = indices[..]
-                && steps.all[late].first().at_ns >= calm_ns.midpoint(end_ns)
+                && steps.all[late].first().at_ns >= late_ns
             {
                 found.by_process.entry(process).or_default().push((indices.len(), last));
                 found.told.extend(&indices[1..]);
@@ -50,15 +56,17 @@ impl<'t> Repetitions<'t> {
 }
 
 impl Narrator<'_, '_> {
-    /// Returns the step of the oldest call that a running process has not answered. The operator's calls need no reply.
+    /// Returns the step of the oldest call that a running process has not answered, unless its client has got a later answer. The
+    /// operator's calls need no reply.
     pub(super) fn oldest_open_call(&self) -> Option<usize> {
         let Steps { all, calls, replies, .. } = self.steps;
         let stops =
             (0..).zip(all).filter(|(_, step)| step.has(Kind::Crashed) || step.has(Kind::Halted));
         let last_stops: BTreeMap<_, _> = stops.map(|(index, step)| (step.actor(), index)).collect();
-        let open = calls
-            .iter()
-            .filter(|(id, _)| !replies.contains_key(id) && Client::of(**id) != Client::OPERATOR);
+        let last_answered = BTreeMap::from_iter(replies.keys().map(|id| (Client::of(*id), *id)));
+        let open = calls.iter().filter(|(id, _)| {
+            last_answered.get(&Client::of(**id)) < Some(id) && Client::of(**id) != Client::OPERATOR
+        });
         let received = open.map(|(_, call)| *call).filter(|call| all[*call].kind == Kind::Called);
         received.filter(|call| last_stops.get(all[*call].actor()) < Some(call)).min()
     }
@@ -71,14 +79,6 @@ impl Narrator<'_, '_> {
         repetitions: &Repetitions<'_>,
     ) -> Vec<String> {
         let open = self.oldest_open_call().map(|call| &self.steps.all[call]);
-        let known =
-            if self.steps.complete_from > 0 { " from the last part of the run" } else { "" };
-        let call = open.map_or(format!("No call{known} is open at a running process."), |step| {
-            let (line, process) = (step.first(), step.actor());
-            let (client, call, since) =
-                (client(line), self.value(line.value()), Span::nanos(line.at_ns));
-            format!("The oldest open call{known} is {client}'s {call}, at {process} since {since}.")
-        });
         let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
         let is_among = |nodes: &[u8], name| node_number(name).is_some_and(|it| nodes.contains(&it));
         let is_healed = |name| healed.is_none_or(|healed| is_among(healed, name));
@@ -88,22 +88,76 @@ impl Narrator<'_, '_> {
             (!is_healed(name), !is_called && !is_among(&violation.nodes, name))
         });
         let more = processes.drain(processes.len().min(MAX_PROCESSES)..).count();
-        let mut lines = Vec::from_iter((!self.steps.calls.is_empty()).then_some(call));
+        let mut lines = Vec::from_iter(self.describe_open_call(open));
+        let mut shapes_of_programs = BTreeSet::new();
         for (name, process) in processes {
             let repeated = repetitions.by_process.get(name).map_or(&[][..], |all| all);
             let label = if is_healed(name) { "" } else { " (not healed)" };
-            let condition = self.condition(process, repeated.is_empty(), violation.at_ns);
-            lines.extend(condition.map(|condition| format!("{name}{label} {condition}")));
+            let is_program = self.steps.programs.contains(name);
+            let condition = if is_program {
+                condition_of_program(process)
+            } else {
+                self.condition(process, repeated.is_empty(), violation.at_ns)
+            };
+            let shown_name = self.nodes.of_process(name);
+            if let Some(condition) = condition {
+                lines.push(round_times(&format!(
+                    "{shown_name}{label} {}",
+                    self.nodes.put_into(&condition)
+                )));
+            }
             for (count, last) in repeated.iter().take(MAX_REPEATED).filter(|_| is_healed(name)) {
-                let (step, count) = (&self.steps.all[*last], format_count(*count as u64, "time"));
-                let (what, change) =
-                    (self.describe(step, &BTreeSet::new(), &|_| true), self.change(step));
+                let step = &self.steps.all[*last];
+                if is_program
+                    && (step.is_formality() && repeated.len() > 1
+                        || shapes_of_programs.len() == MAX_REPEATED_OF_PROGRAMS
+                        || !shapes_of_programs.insert(step.shape))
+                {
+                    continue;
+                }
+                let count = format_count(*count as u64, "time");
+                let what = self.describe(*last, &BTreeSet::new(), &|_| true);
+                let change = self.change(step);
                 let change = if change.is_empty() { change } else { format!("  [{change}]") };
-                lines.push(format!("  {name} repeats {count} a step like: {what}{change}"));
+                let indent = if is_program { "" } else { "  " };
+                lines.push(format!(
+                    "{indent}{shown_name} repeats {count} a step like: {what}{change}"
+                ));
             }
         }
         lines.extend((more > 0).then(|| format!("… {more} more")));
         lines
+    }
+
+    fn describe_open_call(&self, open: Option<&TraceStep<'_>>) -> Option<String> {
+        let known =
+            if self.steps.complete_from > 0 { " from the last part of the run" } else { "" };
+        let Some(step) = open else {
+            // The client of a program often answers with its own timeout, so that no call stays open.
+            let is_telling = !self.steps.calls.is_empty() && self.steps.programs.is_empty();
+            return is_telling.then(|| format!("No call{known} is open at a running process."));
+        };
+        let line = step.first();
+        let mut text = format!(
+            "The oldest open call{known} is {}'s {}, at {} since {}.",
+            client(line),
+            self.value(line.value()),
+            self.nodes.of_process(step.actor()),
+            Span::nanos(line.at_ns)
+        );
+        let id = line.call()?;
+        let later =
+            self.steps.calls.keys().filter(|it| **it > id && Client::of(**it) == Client::of(id));
+        match later.count() as u64 {
+            0 => {}
+            count => {
+                text += &format!(
+                    " The client has given it up, and has no answer to {} either.",
+                    format_count(count, "later call")
+                )
+            }
+        }
+        Some(round_times(&text))
     }
 
     /// Returns `None` if the trace lacks the state.
@@ -120,5 +174,17 @@ impl Narrator<'_, '_> {
             Vec::from_iter(timers.map(|(name, due)| self.timer(name, due.saturating_sub(now_ns))));
         let timers = if timers.is_empty() { "no timer".to_owned() } else { timers.join(", ") };
         Some(format!("{activity}has armed {timers}: {}", outline(&process.end?.state)))
+    }
+}
+
+/// Returns `None` for a program that runs and shows no state.
+fn condition_of_program(process: &Process<'_>) -> Option<String> {
+    match process.condition {
+        Some(Kind::Crashed | Kind::Halted) => Some("is down".to_owned()),
+        Some(Kind::Paused) => Some("is paused".to_owned()),
+        _ => Some(format!(
+            "has the state {}",
+            outline(&process.end.filter(|end| !["()", "[]", "{}"].contains(&&*end.state))?.state)
+        )),
     }
 }

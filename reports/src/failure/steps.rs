@@ -1,20 +1,25 @@
 //! Groups the lines of a trace into steps: one input of a process with its effects, or one disturbance of a node.
 
+use super::activities::{is_formality, shape_of};
+use super::connections::Connections;
 use super::debug_tree::{Change, changes};
 use super::values::variants;
-use interregnum_core::CallId;
+use interregnum_core::{Activity, CallId, FileActivity};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::outcome::{TraceLine, Violation};
 use interregnum_sim::run::stored_text::node_number;
 use interregnum_sim::run::trace::StepEnd;
-use interregnum_sim::run::traced::{Detail, TracedEvent};
+use interregnum_sim::run::traced::{Detail, PowerFailure, TracedEvent};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The states of the last steps are compared for the selection, up to this number of bytes.
 const MAX_COMPARED_BYTES: usize = 4 << 20;
 /// A message that takes longer than this, and five times the median, is late.
 const MIN_LATE_NS: u64 = 10_000_000;
+
+/// The most syncs for which one step of a program waits. An engine may write and sync without any other input.
+const MAX_SYNCS_PER_STEP: usize = 4;
 
 /// What the network did to a message.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -34,6 +39,10 @@ pub(super) struct TraceStep<'t> {
     pub(super) cause: Option<usize>,
     /// The latest earlier step of the process that changed its state or its disk.
     pub(super) previous_change: Option<usize>,
+    /// The latest earlier step of the process on the same connection.
+    pub(super) previous_on_connection: Option<usize>,
+    /// True if the process runs a program, whose activities tell the step.
+    pub(super) is_of_program: bool,
     /// The process before and after the step, as far as the trace knows.
     pub(super) before: Option<&'t StepEnd>,
     pub(super) after: Option<&'t StepEnd>,
@@ -66,14 +75,43 @@ impl<'t> TraceStep<'t> {
         self.lines.iter().find_map(|line| line.retold.as_deref())
     }
 
-    /// Returns true if only messages that print as nothing came and went.
+    pub(super) fn last_ns(&self) -> u64 {
+        self.lines[self.lines.len() - 1].at_ns
+    }
+
+    pub(super) fn activities(&self) -> impl DoubleEndedIterator<Item = &'t Activity> {
+        self.lines.iter().flat_map(|line| &line.activities).map(|told| &told.activity)
+    }
+
+    /// Returns true if only messages that print as nothing came and went, or if a program has done nothing that it tells.
     pub(super) fn is_silent(&self) -> bool {
+        let is_dull = |kind| kind == Kind::Fired || (self.is_of_program && kind == Kind::DiskDone);
         self.lines
             .iter()
-            .all(|line| (line.is_silent() || line.kind == Kind::Fired) && line.notes.is_empty())
-            && self.lines.iter().any(|line| line.is_silent())
+            .all(|line| (line.is_silent() || is_dull(line.kind)) && line.notes.is_empty())
+            && (self.is_of_program || self.lines.iter().any(|line| line.is_silent()))
             && !self.changes_state()
             && !self.has_bug()
+    }
+
+    /// Returns true if a program only opens or closes connections.
+    pub(super) fn is_formality(&self) -> bool {
+        self.is_of_program
+            && self.lines.iter().all(|line| line.is_silent() && line.notes.is_empty())
+            && self.activities().all(is_formality)
+            && self.fields.is_empty()
+    }
+
+    fn has_files(&self) -> bool {
+        self.activities().any(|activity| matches!(activity, Activity::File { .. }))
+    }
+
+    /// Returns true if a program has begun a sync, and has done nothing since.
+    fn awaits_sync(&self) -> bool {
+        let sync_count = self.lines.iter().filter(|line| line.kind == Kind::DiskDone).count();
+        let last = self.activities().next_back();
+        matches!(last, Some(Activity::File { operation: FileActivity::Sync, .. }))
+            && sync_count < MAX_SYNCS_PER_STEP
     }
 
     pub(super) fn has_bug(&self) -> bool {
@@ -88,7 +126,8 @@ impl<'t> TraceStep<'t> {
     pub(super) fn changes_state(&self) -> bool {
         let is_new = |after: &StepEnd| self.before.is_none_or(|before| before.state != after.state);
         self.after.is_some_and(is_new)
-            || self.has(Kind::Written)
+            || self.lines.iter().any(|line| line.kind == Kind::Written && !line.is_silent())
+            || self.activities().next().is_some()
             || self.notes().next().is_some()
             || self.lines.iter().any(|line| line.program_action().is_some())
     }
@@ -136,6 +175,14 @@ pub(super) struct Steps<'t> {
     pub(super) shape_counts: Vec<usize>,
     pub(super) damaged_places: BTreeSet<&'t str>,
     pub(super) processes: BTreeMap<&'t str, Process<'t>>,
+    pub(super) connections: Connections<'t>,
+    pub(super) power_failures: &'t [PowerFailure],
+    /// The processes that run programs.
+    pub(super) programs: BTreeSet<&'t str>,
+    /// The number of steps that are not silent.
+    pub(super) visible_count: usize,
+    /// The time of the failure. If everything hangs, it is long after the last step.
+    pub(super) failed_at_ns: u64,
 }
 
 /// A process after its latest step.
@@ -143,6 +190,7 @@ pub(super) struct Steps<'t> {
 pub(super) struct Process<'t> {
     pub(super) latest: usize,
     pub(super) latest_change: Option<usize>,
+    pub(super) started_in: Option<usize>,
     /// The kind of its latest start, stop, pause or end of a pause.
     pub(super) condition: Option<Kind>,
     /// Its latest state, even if it has stopped since. `None` after a gap.
@@ -152,8 +200,11 @@ pub(super) struct Process<'t> {
 }
 
 impl<'t> Steps<'t> {
-    pub(super) fn of(trace: &'t FailureTrace) -> Self {
+    pub(super) fn of(trace: &'t FailureTrace, failed_at_ns: u64) -> Self {
         let (mut steps, mut ends) = (Self::default(), trace.step_ends.iter().peekable());
+        steps.failed_at_ns = failed_at_ns;
+        steps.power_failures = &trace.power_failures;
+        steps.programs = trace.programs.iter().map(String::as_str).collect();
         let mut next_line = 0;
         for line in &trace.events {
             if std::mem::replace(&mut next_line, line.line.saturating_add(1)) != line.line {
@@ -168,6 +219,8 @@ impl<'t> Steps<'t> {
         }
         steps.find_shapes();
         steps.find_odd_arrivals();
+        steps.connections = Connections::follow(&mut steps.all, steps.complete_from);
+        steps.visible_count = steps.all.iter().filter(|step| !step.is_silent()).count();
         steps
     }
 
@@ -181,12 +234,12 @@ impl<'t> Steps<'t> {
                     step.changes().iter().map(|it| (it.field.clone(), it.is_loss())).collect();
             }
             // The variant that matters is often inside an envelope or two.
-            let kinds = step
-                .lines
-                .iter()
-                .map(|line| (line.kind, Vec::from_iter(variants(line.value()).take(3))));
-            let shape =
-                (BTreeSet::from_iter(kinds), step.fields.clone(), step.armed_timers().count());
+            let lines = step.lines.iter().filter(|line| !step.is_of_program || !line.is_silent());
+            let kinds =
+                lines.map(|line| (line.kind, Vec::from_iter(variants(line.value()).take(3))));
+            let timer_count = if step.is_of_program { 0 } else { step.armed_timers().count() };
+            let activities = BTreeSet::from_iter(step.activities().map(shape_of));
+            let shape = (BTreeSet::from_iter(kinds), step.fields.clone(), timer_count, activities);
             step.shape = *numbers.entry(shape).or_insert(self.shape_counts.len());
             self.shape_counts.resize(numbers.len(), 0);
             self.shape_counts[step.shape] += 1;
@@ -222,6 +275,7 @@ impl<'t> Steps<'t> {
         }
         let process = line.process.as_deref().and_then(|name| self.processes.get(name));
         let latest = process.map(|process| process.latest);
+        let latest_change = process.and_then(|process| process.latest_change);
         let owner = match kind {
             Kind::FaultBegan | Kind::FaultEnded | Kind::Calm => return,
             Kind::ClockChanged if line.detail == Some(Detail::ClockRestart) => return,
@@ -229,7 +283,15 @@ impl<'t> Steps<'t> {
             Kind::Dropped | Kind::Durable | Kind::Erased | Kind::Answered if cause.is_some() => {
                 return self.step_of_line.extend(cause.map(|step| (line.line, step)));
             }
-            Kind::DiskDone => latest.filter(|_| cause == latest),
+            // The timers of a program's runtime may have fired during its sync.
+            Kind::DiskDone
+                if let Some(waiting) = latest_change.filter(|it| self.all[*it].awaits_sync()) =>
+            {
+                Some(waiting)
+            }
+            Kind::DiskDone => {
+                latest.filter(|latest| cause == Some(*latest) && !self.all[*latest].has_files())
+            }
             Kind::Forgotten | Kind::Damaged | Kind::Misread => latest.filter(|latest| {
                 self.all[*latest].lines.last().is_some_and(|last| last.at_ns == line.at_ns)
             }),
@@ -279,6 +341,8 @@ impl<'t> Steps<'t> {
             lines: Vec::new(),
             cause,
             previous_change: process.and_then(|process| process.latest_change),
+            previous_on_connection: None,
+            is_of_program: line.ends()[0].is_some_and(|actor| self.programs.contains(actor)),
             before: process.and_then(|process| process.end),
             after: None,
             arrival: None,
@@ -296,6 +360,9 @@ impl<'t> Steps<'t> {
         }
         let process = self.processes.entry(step.actor()).or_default();
         process.latest = index;
+        if kind == Kind::Booted {
+            process.started_in = Some(index);
+        }
         if matches!(kind, Kind::Written | Kind::Crashed | Kind::Booted) {
             process.latest_change = Some(index);
         }

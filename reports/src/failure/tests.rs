@@ -55,8 +55,12 @@ fn failed(trace: &FailureTrace, what: &str, evidence: Vec<Evidence>) -> Outcome 
     outcome
 }
 
+fn explained(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
+    Explanation::of_trace(outcome, trace, &explanation::Background::default()).0
+}
+
 fn told(outcome: &Outcome, trace: &FailureTrace) -> Vec<String> {
-    let steps = Explanation::of_trace(outcome, trace).0.steps;
+    let steps = explained(outcome, trace).steps;
     steps.iter().map(|step| format!("{} {}", step.process, step.what)).collect()
 }
 
@@ -109,7 +113,7 @@ fn a_lost_write_is_shown_with_its_content() {
         "n1 gets Ask(4) from n3",
     ];
     assert_eq!(told(&outcome, &trace), expected);
-    assert_eq!(Explanation::of_trace(&outcome, &trace).0.steps[3].change, "term: 0 → 4");
+    assert_eq!(explained(&outcome, &trace).steps[3].change, "term: 0 → 4");
 }
 
 #[test]
@@ -151,7 +155,7 @@ fn evidence_is_at_the_event_that_the_check_names_whatever_its_words() {
     let marked = |trace: &FailureTrace, what: &str| {
         let evidence =
             Evidence { at_ns: trace.lines[0].at_ns, node: Some(1), what: what.to_owned() };
-        let steps = Explanation::of_trace(&failed(trace, "wrong", vec![evidence]), trace).0.steps;
+        let steps = explained(&failed(trace, "wrong", vec![evidence]), trace).steps;
         steps.into_iter().find(|step| step.evidence.as_deref() == Some(what)).unwrap().process
     };
     assert_eq!(
@@ -179,7 +183,7 @@ fn a_stall_names_the_oldest_open_call_and_each_state() {
         "n1 made its last step at 4ms, and has armed Retry for 250ms: waiting",
         "n0 is down",
     ];
-    assert_eq!(Explanation::of_trace(&outcome, &trace).0.leads, expected);
+    assert_eq!(explained(&outcome, &trace).leads, expected);
 }
 
 #[test]
@@ -191,8 +195,7 @@ fn evidence_without_a_shown_step_is_listed() {
         node: Some(0),
         what: format!("saw s{}", line.line),
     });
-    let explanation =
-        Explanation::of_trace(&failed(&trace, "s1 is wrong", evidence.collect()), &trace).0;
+    let explanation = explained(&failed(&trace, "s1 is wrong", evidence.collect()), &trace);
     let notes: Vec<_> =
         explanation.steps.iter().filter_map(|step| step.evidence.as_deref()).collect();
     assert_eq!(notes[0], "saw s1", "it has the name of the failure");

@@ -8,6 +8,7 @@ const MAX_SEARCHED_CHARS: usize = 1_000;
 const MAX_SENTENCE_CHARS: usize = 800;
 /// The number of characters of a text that are read.
 const MAX_READ_CHARS: usize = 20_000;
+const MAX_WORDS: usize = 400;
 
 /// Splits a text into words and the single characters between them.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
@@ -46,6 +47,28 @@ pub(crate) fn names_in(text: &str) -> impl Iterator<Item = String> {
     })
 }
 
+/// Returns the first words of a program's data or line. Unlike names, they need no digit.
+pub(super) fn words_in(bytes: &[u8]) -> Vec<String> {
+    let read = &bytes[..bytes.len().min(MAX_READ_CHARS)];
+    let words = read.split(|byte| !byte.is_ascii_alphanumeric() && !b"_-".contains(byte));
+    let is_telling =
+        |word: &&[u8]| word.len() > 1 || word.first().is_some_and(u8::is_ascii_alphanumeric);
+    words
+        .filter(is_telling)
+        .take(MAX_WORDS)
+        .map(|word| short_number(&String::from_utf8_lossy(word)))
+        .collect()
+}
+
+/// Returns the words between quotes, which are keys and values rather than the words of a check.
+pub(super) fn quoted_words_in(text: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    for quoted in text.split(['"', '`']).skip(1).step_by(2) {
+        words.extend(words_in(quoted.replace("\\n", " ").as_bytes()));
+    }
+    words
+}
+
 /// Shortens a value for people. Clients keep their values apart by putting their number into the upper 32 bits, so
 /// 4294967354 becomes `v1.58`. A hash keeps its first and last digits.
 pub(crate) fn readable(text: &str) -> String {
@@ -56,7 +79,10 @@ fn short_number(token: &str) -> String {
     let number = token.trim_start_matches('v').parse::<u64>().ok();
     match number.map(|number| (number >> 32, number & 0xffff_ffff)) {
         Some((client @ 1..=1_000, count @ ..100_000)) => format!("v{client}.{count}"),
-        _ if token.len() >= 16 && token.bytes().all(|byte| byte.is_ascii_hexdigit()) => {
+        _ if number.is_none()
+            && token.len() >= 16
+            && token.bytes().all(|byte| byte.is_ascii_hexdigit()) =>
+        {
             format!("{}…{}", &token[..4], &token[token.len() - 4..])
         }
         _ => token.to_owned(),

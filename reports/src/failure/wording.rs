@@ -1,8 +1,9 @@
 //! Says in words what a step did.
 
 use super::debug_tree::{self, abridged};
+use super::node_names::NodeNames;
 use super::steps::{Arrival, Steps, TraceStep, is_restart};
-use super::values::{names_in, variants};
+use super::values::{names_in, round_times, variants};
 use crate::formatting::{format_count, printable};
 use interregnum_core::Span;
 use interregnum_sim::cluster::event::{
@@ -29,6 +30,7 @@ pub(super) struct Narrator<'s, 't> {
     pub(super) steps: &'s Steps<'t>,
     /// The names of the failure. They are kept where a value is cut.
     pub(super) names: BTreeSet<String>,
+    pub(super) nodes: &'s NodeNames,
 }
 
 /// The words for one or more effects that differ only in their ends, such as the receivers of a message.
@@ -48,16 +50,8 @@ impl Phrase {
     }
 }
 
-fn is_sync(line: &&TracedEvent) -> bool {
+pub(super) fn is_sync(line: &&TracedEvent) -> bool {
     line.detail == Some(Detail::Disk(DiskResult::Synced))
-}
-
-/// Returns the numbers of the lines in which a real program prints, except for the last few of the step and the followed ones.
-fn earlier_output(step: &TraceStep<'_>, followed: &BTreeSet<u64>) -> BTreeSet<u64> {
-    let is_output = |action: &str| action.starts_with("prints ");
-    let output = step.lines[1..].iter().filter(|line| line.program_action().is_some_and(is_output));
-    let earlier = output.rev().skip(MAX_NOTES).map(|line| line.line);
-    earlier.filter(|line| !followed.contains(line)).collect()
 }
 
 /// Cuts the middle out of a long action of a real program. A printed line often begins with a time, and ends with its message.
@@ -78,6 +72,25 @@ impl Narrator<'_, '_> {
     /// Describes the input of a step and its effects. `followed` has the lines that are evidence or lead to chosen steps, which
     /// are never left out. `tells_timer` selects the timers to name.
     pub(super) fn describe(
+        &self,
+        index: usize,
+        followed: &BTreeSet<u64>,
+        tells_timer: &dyn Fn(&str) -> bool,
+    ) -> String {
+        let step = &self.steps.all[index];
+        if step.is_of_program {
+            return self.describe_program(index, followed);
+        }
+        self.nodes.put_into(&round_times(&self.describe_machine(step, followed, tells_timer)))
+    }
+
+    /// Describes one line without the others of its step.
+    pub(super) fn describe_line(&self, line: &TracedEvent) -> String {
+        let (words, end) = self.phrase(line, MAX_VALUE_CHARS, true);
+        format!("{words} {end}").trim_end().to_owned()
+    }
+
+    fn describe_machine(
         &self,
         step: &TraceStep<'_>,
         followed: &BTreeSet<u64>,
@@ -140,19 +153,15 @@ impl Narrator<'_, '_> {
     ) -> Vec<String> {
         let (mut phrases, mut prefix, mut written, mut omitted) =
             (Vec::<Phrase>::new(), "", None, 0);
-        let earlier_output = earlier_output(step, followed);
         for (index, line) in
             step.lines.iter().enumerate().filter(|it| it.0 == 0 || !it.1.is_silent())
         {
-            if earlier_output.contains(&line.line) {
-                continue;
-            }
             if index > 0 && is_sync(line) {
                 prefix = "after the sync, ";
                 continue;
             }
             let is_needed = index == 0 || followed.contains(&line.line);
-            if !is_needed && line.program_action().is_none() && phrases.len() > MAX_PHRASES {
+            if !is_needed && phrases.len() > MAX_PHRASES {
                 omitted += 1;
                 continue;
             }
@@ -187,10 +196,6 @@ impl Narrator<'_, '_> {
             }
         }
         let mut texts = Vec::from_iter(phrases.iter().map(Phrase::text));
-        if !earlier_output.is_empty() {
-            let count = format_count(earlier_output.len() as u64, "earlier line");
-            texts.insert(1, format!("prints {count}"));
-        }
         if omitted > 0 {
             texts.push(format_count(omitted, "other effect"));
         }
@@ -200,7 +205,11 @@ impl Narrator<'_, '_> {
     pub(super) fn timer(&self, name: &str, left_ns: u64) -> String {
         let name =
             if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) };
-        format!("{name} for {}", Span::nanos(left_ns))
+        if left_ns == 0 {
+            format!("{name}, which is due now")
+        } else {
+            format!("{name} for {}", Span::nanos(left_ns))
+        }
     }
 
     /// Returns the words for a line, and separately their end. `is_synced` is true if the step goes on after a sync.
@@ -217,7 +226,7 @@ impl Narrator<'_, '_> {
             }
             (Kind::Notified, _) => return (format!("tells {value} to"), peer.to_owned()),
             (Kind::Forgotten, _) => {
-                return ("loses the unsynced write".into(), short(self.lost_write(line)));
+                return ("loses the unsynced write".into(), short(self.lost_write(line).value()));
             }
             (Kind::Damaged, _) => return ("its disk is damaged at".into(), short(&line.what)),
             (Kind::Delivered | Kind::Noticed, _) => format!("gets {value} from {peer}"),
@@ -255,7 +264,7 @@ impl Narrator<'_, '_> {
         (phrase, String::new())
     }
 
-    fn loss(&self, sent: &TracedEvent) -> &'static str {
+    pub(super) fn loss(&self, sent: &TracedEvent) -> &'static str {
         match self.steps.fates.get(&sent.line).map(|fate| (fate.kind, &fate.detail)) {
             Some((_, Some(Detail::Drop(DropCause::Down)))) => " (down by then)",
             Some((Kind::Dropped, _)) => " (lost)",
@@ -295,14 +304,14 @@ impl Narrator<'_, '_> {
         )
     }
 
-    fn lost_write<'l>(&'l self, forgotten: &'l TracedEvent) -> &'l str {
+    pub(super) fn lost_write<'l>(&'l self, forgotten: &'l TracedEvent) -> &'l TracedEvent {
         let step = forgotten.cause.and_then(|write| self.steps.step_of_line.get(&write));
         let mut lines = step.into_iter().flat_map(|step| &self.steps.all[*step].lines);
-        lines.find(|line| Some(line.line) == forgotten.cause).unwrap_or(&forgotten).value()
+        lines.find(|line| Some(line.line) == forgotten.cause).unwrap_or(&forgotten)
     }
 
     pub(super) fn change(&self, step: &TraceStep<'_>) -> String {
-        debug_tree::describe(&step.changes(), &self.names)
+        self.nodes.put_into(&round_times(&debug_tree::describe(&step.changes(), &self.names)))
     }
 }
 

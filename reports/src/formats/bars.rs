@@ -70,6 +70,12 @@ impl BarChart {
             match kind {
                 K::FaultBegan => faults.push((event, None)),
                 K::FaultEnded => end_fault(&mut faults, event),
+                // The bar of a node that is not healed goes on.
+                K::Calm => {
+                    for (_, to) in &mut faults {
+                        to.get_or_insert(at_ns);
+                    }
+                }
                 K::Rose | K::Down | K::Paused if node.is_some() && is_new => {
                     let label = event.what.clone();
                     ongoing.push(Bar { kind, node, from: at_ns, to: end, label });

@@ -19,6 +19,10 @@ use std::collections::BTreeSet;
 const MAX_LINES: usize = 700;
 /// The highest number of lines kept of each run in a comparison of two runs.
 const MAX_COMPARED_LINES: usize = 60;
+/// The highest numbers of entries of a log, of whole values of a step, and of characters of such a value.
+const MAX_LOG_ENTRIES: usize = 5_000;
+const MAX_WHOLE_VALUES: usize = 4;
+const MAX_WHOLE_VALUE_CHARS: usize = 400_000;
 /// The highest number of facts kept as evidence.
 const MAX_FACTS: usize = 300;
 /// The highest number of runs kept of a scenario.
@@ -82,17 +86,50 @@ fn shorten_scenario(scenario: &mut ScenarioInfo) {
 }
 
 fn shorten_explanation(explanation: &mut Explanation) {
-    let Explanation { sentence, faults, steps, leads, processes, reduced, not_reduced, .. } =
-        explanation;
+    explanation.node_names.limit(MAX_NAME_CHARS);
+    let Explanation {
+        sentence,
+        faults,
+        steps,
+        leads,
+        waits,
+        log,
+        processes,
+        reduced,
+        not_reduced,
+        ..
+    } = explanation;
+    if let Some(log) = log {
+        let removed = log.entries.len().saturating_sub(MAX_LOG_ENTRIES);
+        log.entries.drain(..removed);
+        log.omitted = log.omitted.saturating_add(removed as u64);
+        for entry in &mut log.entries {
+            shorten_name(&mut entry.process);
+            cut_text(&mut entry.text, MAX_SENTENCE_CHARS);
+        }
+    }
     reduced.iter_mut().for_each(|reduced| shorten_run(&mut reduced.run));
-    [&mut *faults, &mut *leads].into_iter().for_each(|lines| lines.truncate(MAX_COMPARED_LINES));
+    faults.truncate(MAX_LINES);
+    leads.truncate(MAX_COMPARED_LINES);
+    waits.truncate(MAX_COMPARED_LINES);
     steps.truncate(MAX_COMPARED_LINES);
+    for step in steps.iter_mut() {
+        step.whole_values.truncate(MAX_WHOLE_VALUES);
+        for value in &mut step.whole_values {
+            cut_text(value, MAX_WHOLE_VALUE_CHARS);
+        }
+    }
     steps.iter_mut().flat_map(|step| &mut step.peer).for_each(shorten_name);
     let steps = steps.iter_mut().flat_map(|step| {
         [&mut step.process, &mut step.what, &mut step.change].into_iter().chain(&mut step.evidence)
     });
-    let texts =
-        faults.iter_mut().chain(leads).chain([sentence, processes]).chain(not_reduced).chain(steps);
+    let texts = faults
+        .iter_mut()
+        .chain(leads)
+        .chain(waits)
+        .chain([sentence, processes])
+        .chain(not_reduced)
+        .chain(steps);
     texts.for_each(|text| cut_text(text, MAX_TEXT_CHARS));
 }
 

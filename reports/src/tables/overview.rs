@@ -39,8 +39,9 @@ impl Overview {
         let (all, systems) = (results.summaries, System::all(results.summaries));
         let sum =
             |count: fn(&ScenarioSummary) -> u64| all.iter().map(count).fold(0, u64::saturating_add);
-        let interrupted =
-            results.interrupted.then(|| "Interrupted: not every seed was run".to_owned());
+        let interrupted = results
+            .interrupted
+            .then(|| "Interrupted: runs or reductions were cut short".to_owned());
         let doubts = interrupted
             .iter()
             .chain(results.doubts)

@@ -4,22 +4,7 @@ use crate::audit::{AuditedBug, SoundTwin};
 use crate::formatting::{format_count, format_number};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::campaign::audit::CatchResult;
-use interregnum_sim::check::common::is_common_property;
-use interregnum_sim::run::outcome::Violation;
 use interregnum_sim::run::verdict::Verdict;
-
-/// Returns the id of the violated property. In a Rust test it may have several words, and is then set apart.
-pub(crate) fn property_id(Violation { invariant, .. }: &Violation) -> String {
-    if invariant.contains(' ') { format!("`{invariant}`") } else { invariant.clone() }
-}
-
-pub(crate) fn property_title(violation: &Violation) -> String {
-    let Violation { invariant, name, .. } = violation;
-    match invariant == name || is_common_property(invariant) {
-        true => format!("`{name}` does not hold"),
-        false => format!("{} {name}", property_id(violation)),
-    }
-}
 
 /// Returns the reasons of a run's verdict that do not merely repeat its violation.
 pub(crate) fn beside_violation(run: &KeptRun) -> impl Iterator<Item = &String> {

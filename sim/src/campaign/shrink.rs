@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `search` | runs candidates, keeps the smallest, and decides when to stop |
 //! | `losses` | shrinks the lists of what the power failures of real programs lose |
+//! | `runs_ahead` | makes slow runs side by side |
 //! | `steps` | changes a scenario into a candidate |
 //!
 //! The result is a scenario with listed faults, so it keeps its meaning when the choice of random faults changes. The
@@ -11,6 +12,7 @@
 //! every machine.
 
 mod losses;
+mod runs_ahead;
 mod search;
 mod steps;
 
@@ -27,6 +29,7 @@ use schemars::JsonSchema;
 use search::Search;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::str::FromStr;
 
 /// The largest number of faults that the scenario's `why` lists.
 const MAX_LISTED_FAULTS: usize = 8;
@@ -121,14 +124,154 @@ impl fmt::Display for ShrinkError {
             Self::Unrepeatable => "its seed does not always give the same run",
             Self::NoPlan => "its faults cannot be listed",
             Self::Differs => "with its faults listed, it does not fail in the same way",
-            Self::Cancelled => "it was interrupted, or its time was over",
+            Self::Cancelled => "an interrupt or the end of the campaign came first",
         })
     }
 }
 
 impl std::error::Error for ShrinkError {}
 
-/// Shrinks several runs with the same failure and returns the smallest result. Each run is a scenario and a seed.
+/// Returns the number of faults that have begun in a run, and the number of its events until the failure. A reduction makes
+/// neither of them larger.
+#[must_use]
+pub fn faults_and_events(outcome: &Outcome) -> (u64, u64) {
+    let faults = outcome.faults.iter().fold(0, |sum: u64, kind| sum.saturating_add(kind.fired));
+    (faults, outcome.violation.as_ref().map_or(outcome.events, |violation| violation.event))
+}
+
+/// The work that a reduction may do, in per cent of the default. Work is counted in runs and events, never in real time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Effort(u32);
+
+impl Effort {
+    /// With this effort, failures are explained as they are.
+    pub const NONE: Self = Self(0);
+    /// The environment variable that sets the effort of tests and of the command.
+    pub const VARIABLE: &str = "INTERREGNUM_REDUCTION";
+
+    /// Returns four times this effort.
+    #[must_use]
+    pub const fn raised(self) -> Self {
+        Self(self.0.saturating_mul(4))
+    }
+
+    fn of(self, amount: u64) -> u64 {
+        amount.saturating_mul(self.0.into()) / 100
+    }
+
+    fn of_runs(self, count: u32) -> u32 {
+        u32::try_from(self.of(count.into())).unwrap_or(u32::MAX / 4).min(u32::MAX / 4)
+    }
+}
+
+impl Default for Effort {
+    fn default() -> Self {
+        Self(100)
+    }
+}
+
+impl fmt::Display for Effort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}%", self.0)
+    }
+}
+
+impl FromStr for Effort {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let percent = text.strip_suffix('%').and_then(|number| number.parse().ok());
+        percent
+            .map(Self)
+            .ok_or("expected a share of the default work, such as 400%, or 0% for no reduction")
+    }
+}
+
+/// The search for a smaller failing run.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Reduction<'r> {
+    system: &'r dyn AnySystem,
+    monitor: &'r dyn Monitor,
+    /// The work that it may do.
+    pub effort: Effort,
+    /// The threads on which slow runs are made side by side. They do not change the result.
+    pub pool: Option<&'r ThreadPool>,
+}
+
+impl<'r> Reduction<'r> {
+    /// Prepares a reduction. If `monitor` cancels it, it returns its best result so far.
+    #[must_use]
+    pub fn new(system: &'r dyn AnySystem, monitor: &'r dyn Monitor) -> Self {
+        Self { system, monitor, effort: Effort::default(), pool: None }
+    }
+
+    /// Shrinks several runs with the same failure and returns the smallest result. Each run is a scenario and a seed.
+    ///
+    /// # Errors
+    /// If no run can be shrunk, returns the reason for the first one.
+    pub fn shrink_to_smallest(
+        &self,
+        runs: &[(&Scenario, u64)],
+        pool: &ThreadPool,
+    ) -> Result<ShrunkRun, ShrinkError> {
+        // Several reductions already keep the threads busy.
+        let each = Reduction { pool: (runs.len() == 1).then_some(pool), ..*self };
+        let shrink_one = |(scenario, seed): &(&Scenario, u64)| {
+            let prepared = self.system.prepare(scenario).map_err(|_| ShrinkError::NoPlan)?;
+            let outcome =
+                run_once(&*prepared, *seed, self.monitor).map_err(|_| ShrinkError::Differs)?;
+            let outcome = outcome.ok_or(ShrinkError::Cancelled)?;
+            Ok((each.shrink(scenario, &outcome)?, outcome))
+        };
+        // Results keep the order of the runs, so that the first of several equally small ones is returned.
+        let mut shrunk: Vec<Result<_, ShrinkError>> =
+            pool.install(|| runs.par_iter().map(shrink_one).collect());
+        let first_error = shrunk.iter().find_map(|result| result.as_ref().err().copied());
+        // Reports compare the result with the first run.
+        if let Some(Ok((_, first))) = shrunk.first().cloned() {
+            shrunk.retain(|result| {
+                result.as_ref().is_ok_and(|(run, _)| !search::is_larger(&run.outcome, &first))
+                    || result.is_err()
+            });
+        }
+        let size = |run: &ShrunkRun| Size::of(&run.scenario, &run.outcome).cost();
+        let smallest = shrunk.into_iter().flatten().map(|(run, _)| run).min_by_key(size);
+        smallest.ok_or(first_error.unwrap_or(ShrinkError::NothingFailed))
+    }
+
+    /// Shrinks the run of `scenario` that ended in `failed`.
+    ///
+    /// # Errors
+    /// Returns the reason if the run cannot be shrunk.
+    pub fn shrink(&self, scenario: &Scenario, failed: &Outcome) -> Result<ShrunkRun, ShrinkError> {
+        match &failed.violation {
+            None => return Err(ShrinkError::NothingFailed),
+            Some(violation) if violation.invariant == REPEATABLE.id => {
+                return Err(ShrinkError::Unrepeatable);
+            }
+            Some(_) => {}
+        }
+        let listed = steps::with_listed_faults(self.system, scenario, failed.seed)
+            .ok_or(ShrinkError::NoPlan)?;
+        let planned = listed.fault_count();
+        let mut search = Search::new(self, scenario, failed);
+        let Some(FailingRun { scenario: mut smallest, outcome }) = search.shrink(listed) else {
+            let cancelled = self.monitor.is_cancelled();
+            return Err(if cancelled { ShrinkError::Cancelled } else { ShrinkError::Differs });
+        };
+        self.monitor.reduced_to(faults_and_events(&outcome).0, faults_and_events(&outcome).1);
+        let gave_up = search.is_cut_short || self.monitor.is_cancelled();
+        smallest.why = describe_shrunk_run(&smallest, &outcome, scenario, failed.seed);
+        if gave_up {
+            smallest.why += " The reduction stopped early, so a smaller scenario may fail too.";
+        }
+        smallest.expect = expectation(&smallest, failed);
+        Ok(ShrunkRun { scenario: smallest, outcome, planned, runs: search.run_count, gave_up })
+    }
+}
+
+/// Calls [`Reduction::shrink_to_smallest`] with the default effort.
 ///
 /// # Errors
 /// If no run can be shrunk, returns the reason for the first one.
@@ -138,20 +281,10 @@ pub fn shrink_to_smallest(
     pool: &ThreadPool,
     monitor: &dyn Monitor,
 ) -> Result<ShrunkRun, ShrinkError> {
-    let shrink_one = |(scenario, seed): &(&Scenario, u64)| {
-        let prepared = system.prepare(scenario).map_err(|_| ShrinkError::NoPlan)?;
-        let outcome = run_once(&*prepared, *seed, monitor).map_err(|_| ShrinkError::Differs)?;
-        shrink_run(system, scenario, &outcome.ok_or(ShrinkError::Cancelled)?, monitor)
-    };
-    // Results keep the order of the runs, so that the first of several equally small ones is returned.
-    let shrunk: Vec<_> = pool.install(|| runs.par_iter().map(shrink_one).collect());
-    let first_error = shrunk.iter().find_map(|result| result.as_ref().err().copied());
-    let size = |run: &ShrunkRun| Size::of(&run.scenario, &run.outcome).cost();
-    let smallest = shrunk.into_iter().flatten().min_by_key(size);
-    smallest.ok_or(first_error.unwrap_or(ShrinkError::NothingFailed))
+    Reduction::new(system, monitor).shrink_to_smallest(runs, pool)
 }
 
-/// Shrinks the run of `scenario` that ended in `failed`, until `monitor` cancels it.
+/// Calls [`Reduction::shrink`] with the default effort.
 ///
 /// # Errors
 /// Returns the reason if the run cannot be shrunk.
@@ -162,28 +295,7 @@ pub fn shrink_run(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Result<ShrunkRun, ShrinkError> {
-    match &failed.violation {
-        None => return Err(ShrinkError::NothingFailed),
-        Some(violation) if violation.invariant == REPEATABLE.id => {
-            return Err(ShrinkError::Unrepeatable);
-        }
-        Some(_) => {}
-    }
-    let listed =
-        steps::with_listed_faults(system, scenario, failed.seed).ok_or(ShrinkError::NoPlan)?;
-    let planned = listed.fault_count();
-    let mut search = Search::new(system, scenario, failed, monitor);
-    let Some(FailingRun { scenario: mut smallest, outcome }) = search.shrink(listed) else {
-        let cancelled = monitor.is_cancelled();
-        return Err(if cancelled { ShrinkError::Cancelled } else { ShrinkError::Differs });
-    };
-    let gave_up = search.is_cut_short || monitor.is_cancelled();
-    smallest.why = describe_shrunk_run(&smallest, &outcome, scenario, failed.seed);
-    if gave_up {
-        smallest.why += " The reduction stopped early, so a smaller scenario may fail too.";
-    }
-    smallest.expect = expectation(&smallest, failed);
-    Ok(ShrunkRun { scenario: smallest, outcome, planned, runs: search.run_count, gave_up })
+    Reduction::new(system, monitor).shrink(scenario, failed)
 }
 
 /// The share of other seeds with which a shrunk scenario fails.

@@ -220,8 +220,23 @@ impl<S: Sequential> Linearizability<S> {
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
-        Some(failure_of(&mut self.counts, *violation, [EventKind::Asked, EventKind::Answered]))
+        Some(failure_of(
+            &mut self.counts,
+            *violation,
+            self.checker.spec(),
+            [EventKind::Asked, EventKind::Answered],
+        ))
     }
+}
+
+const BEFORE_EXPECTED: &str = ", so ";
+const AFTER_EXPECTED: &str = " was expected";
+
+/// Returns the part of a violation's description that says what has happened, without the results that were expected.
+#[must_use]
+pub fn without_expected_results(description: &str) -> &str {
+    let start = description.strip_suffix(AFTER_EXPECTED);
+    start.and_then(|start| start.rsplit_once(BEFORE_EXPECTED)).map_or(description, |(what, _)| what)
 }
 
 /// Counts a violation, and converts it into a failure. The clients' calls and answers are its evidence. `kinds` are
@@ -229,10 +244,27 @@ impl<S: Sequential> Linearizability<S> {
 pub(super) fn failure_of<S: Sequential>(
     counts: &mut PropertyCounts,
     violation: HistoryViolation<S>,
+    spec: &S,
     kinds: [EventKind; 2],
 ) -> Failure {
     let states: Vec<_> = violation.states.iter().map(|state| format!("{state:?}")).collect();
-    let description = format!("{violation}; before it, the key held {}", states.join(" or "));
+    // An object without keys has the key `()`.
+    let holder = if size_of::<S::Key>() == 0 { "the state was" } else { "the key held" };
+    let mut description = format!("{violation}; before it, {holder} {}", states.join(" or "));
+    let mut results = Vec::new();
+    for state in &violation.states {
+        let result = spec.apply(state, &violation.operation.op).1;
+        if !results.contains(&result) {
+            results.push(result);
+        }
+    }
+    // A violation can also come from the operations that this one forces.
+    if violation.operation.returned.as_ref().is_some_and(|(_, actual)| !results.contains(actual))
+        && !results.is_empty()
+    {
+        let results = Vec::from_iter(results.iter().map(|result| format!("{result:?}")));
+        description += &format!("{BEFORE_EXPECTED}{}{AFTER_EXPECTED}", results.join(" or "));
+    }
     let HistoryViolation { operation, before, concurrent, .. } = violation;
     let operations = before.into_iter().chain(concurrent).chain([operation]);
     let mut events: Vec<_> =

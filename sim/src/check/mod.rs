@@ -41,7 +41,9 @@ pub use judge::Judge;
 pub(crate) use lane::MAX_TERMS;
 pub use lane::{HolderTerm, LanePeriod, ReportTable, RoleLane};
 pub use layer_check::{LayerCheck, layer_event};
-pub use linearizability::{CallOutcome, Linearizability, OperationDecoder, RequestedOperation};
+pub use linearizability::{
+    CallOutcome, Linearizability, OperationDecoder, RequestedOperation, without_expected_results,
+};
 pub use planted_bugs::{BugExemption, PlantedBug};
 pub use property_counts::PropertyCounts;
 pub use recent_calls::RecentCalls;

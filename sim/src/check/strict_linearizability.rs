@@ -71,7 +71,12 @@ impl<S: Sequential> StrictLinearizability<S> {
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
         self.counts.undecided = self.checker.overload();
         let violation = judged.err()?;
-        Some(failure_of(&mut self.counts, *violation, [EventKind::Called, EventKind::Replied]))
+        Some(failure_of(
+            &mut self.counts,
+            *violation,
+            self.checker.spec(),
+            [EventKind::Called, EventKind::Replied],
+        ))
     }
 }
 

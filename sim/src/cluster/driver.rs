@@ -53,6 +53,9 @@ pub(crate) trait Driver<M: Machine> {
         false
     }
     fn note(&mut self, _: std::fmt::Arguments<'_>, _is_whole_step: bool) {}
+    /// Sets the fields of a preview that say what the reader of the trace wants of programs.
+    fn preview_reader(&self, _: &mut interregnum_core::Preview) {}
+    fn tell(&mut self, _: ProcessId, _: interregnum_core::Activity) {}
     /// Returns the fault of this class that hits the link between these nodes now.
     fn fault_of_class(&mut self, _class: &str, _ends: [NodeId; 2]) -> Option<u32> {
         None

@@ -179,6 +179,7 @@ impl<M: Machine> Cluster<M> {
             self.discard(process_index, effect);
         }
         let process = &mut self.processes[process_index];
+        process.remaining_activities.clear();
         process.is_up = false;
         process.is_asked_to_stop = false;
         process.machine = None;

@@ -14,6 +14,11 @@ pub trait OperatingSystem<Message>: Debug + Send + Sync {
     /// Returns the answer to a message that finds no process and no kernel.
     fn refusal(&self, message: &Message) -> Option<Message>;
 
+    /// Returns true for a packet of TCP or UDP. Explanations show what programs read and write instead.
+    fn is_packet(&self, _message: &Message) -> bool {
+        false
+    }
+
     /// Returns the kernels of the present run, if they keep a state of their own.
     fn kernels(&self) -> Option<&dyn Kernels<Message>> {
         None

@@ -2,7 +2,7 @@
 
 use super::Delivery;
 use crate::cluster::clock::TrueTime;
-use interregnum_core::{Effect, Machine, ProcessId};
+use interregnum_core::{Activity, Effect, Machine, ProcessId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -30,6 +30,8 @@ pub(crate) struct Process<M: Machine> {
     pub(super) is_asked_to_stop: bool,
     /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
     pub(super) remaining_effects: VecDeque<Effect<M>>,
+    /// The activities among those effects, each after the number of the effects before it.
+    pub(super) remaining_activities: VecDeque<(usize, Activity)>,
     /// The inputs that arrived during the pause.
     pub(super) backlog: VecDeque<QueuedInput<M>>,
     pub(super) timers: Vec<KnownTimer<M::Timer>>,
@@ -57,6 +59,7 @@ impl<M: Machine> Process<M> {
             faults_keeping_paused: VecDeque::new(),
             is_asked_to_stop: false,
             remaining_effects: VecDeque::new(),
+            remaining_activities: VecDeque::new(),
             backlog: VecDeque::new(),
             timers: Vec::new(),
             planned_interruptions: VecDeque::new(),

@@ -13,8 +13,8 @@ use super::{
 };
 use crate::cluster::event::{Client, Event};
 use interregnum_core::{
-    CallId, Context, DiskPlace, Effect, Input, Machine, NodePart, ProcessId, RecordRange, Volume,
-    Window,
+    Activity, CallId, Context, DiskPlace, Effect, Input, Machine, NodePart, ProcessId, RecordRange,
+    Volume, Window,
 };
 use std::sync::Arc;
 
@@ -65,9 +65,39 @@ impl<M: Machine> Cluster<M> {
     /// Continues with the effects of an interrupted step. Faults can interrupt the step once more.
     pub(super) fn resume_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
         let rest = std::mem::take(&mut self.processes[process_index].remaining_effects);
+        let mut activities =
+            std::mem::take(&mut self.processes[process_index].remaining_activities);
         self.begin_step(process_index);
-        rest.into_iter().for_each(|effect| self.emit_interruptible(process_index, effect, driver));
+        for (index, effect) in rest.into_iter().enumerate() {
+            while let Some((_, activity)) = activities.pop_front_if(|(count, _)| *count <= index) {
+                self.tell_activity(process_index, activity, driver);
+            }
+            self.emit_interruptible(process_index, effect, driver);
+        }
+        for (_, activity) in activities {
+            self.tell_activity(process_index, activity, driver);
+        }
         self.step_progress = StepProgress::default();
+    }
+
+    /// Passes an activity of a program to the trace. It shares the fate of the effects around it.
+    pub(super) fn tell_activity(
+        &mut self,
+        process_index: usize,
+        activity: Activity,
+        driver: &mut impl Driver<M>,
+    ) {
+        let process = &mut self.processes[process_index];
+        match process.effect_handling {
+            _ if !process.is_up => {}
+            EffectHandling::Perform | EffectHandling::Interruptible(_) => {
+                driver.tell(process.id, activity)
+            }
+            EffectHandling::Defer => {
+                process.remaining_activities.push_back((process.remaining_effects.len(), activity));
+            }
+            EffectHandling::Discard => {}
+        }
     }
 
     /// Carries out an effect.

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::scenario::SocketFault;
 use interregnum_core::{
-    Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life, LocalTime,
-    Machine, NodeId, Preview, ProcessId, RecordRange, Span, Volume, WallTime,
+    Activity, Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life,
+    LocalTime, Machine, NodeId, Preview, ProcessId, RecordRange, Span, Volume, WallTime,
 };
 use std::num::NonZeroU32;
 
@@ -90,6 +90,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         preview.is_traced = self.driver.is_traced();
         if self.cluster.operating_system.is_some() {
             let node = self.process.node;
+            self.driver.preview_reader(&mut preview);
             preview.address_changes = self.cluster.network.address_changes;
             preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
             preview.has_disk_faults = self.driver.has_disk_faults();
@@ -103,6 +104,10 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         if self.cluster.processes[self.process_index].is_up {
             self.driver.note(words, is_whole_step);
         }
+    }
+
+    fn tell(&mut self, activity: Activity) {
+        self.cluster.tell_activity(self.process_index, activity, self.driver);
     }
 
     fn has_fault(&mut self, class: &'static str, peer: ProcessId) -> bool {

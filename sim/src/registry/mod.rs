@@ -106,6 +106,11 @@ pub trait AnySystem: Send + Sync {
         false
     }
 
+    /// Returns true if some nodes run tokio programs or real ones. Their events take much longer than those of machines.
+    fn has_operating_system(&self) -> bool {
+        false
+    }
+
     /// Returns the kinds of records that faults can select.
     fn record_kinds(&self) -> &'static [&'static str] {
         &[]

@@ -200,6 +200,10 @@ impl<S: System> AnySystem for Registration<S> {
         self.counters
     }
 
+    fn has_operating_system(&self) -> bool {
+        self.system.operating_system().is_some()
+    }
+
     fn max_repeated_runs(&self, failed: &Outcome) -> u32 {
         let has_faults = failed.faults.iter().any(|kind| kind.fired > 0);
         if self.system.real_programs().is_some() && !has_faults {

@@ -37,7 +37,7 @@ impl<S: System> Run<'_, S> {
         let begun = self.timeline.observers.tracer.is_some().then(|| report.begun());
         let observers = &mut self.timeline.observers;
         if let (Some(tracer), Some(begun)) = (&mut observers.tracer, begun) {
-            tracer.end(&self.cluster, begun);
+            tracer.end(&self.cluster, now, begun);
         }
         let leader_lane = observers.highlights.leader_lane();
         let summary = observers.highlights.take_summary(now);

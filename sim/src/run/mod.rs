@@ -7,7 +7,7 @@
 //! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
-//! | `observers`, `service`, `latency`, `highlights`, `trace` | observe the events |
+//! | `observers`, `service`, `latency`, `highlights`, `trace`, `activities` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
@@ -15,6 +15,7 @@
 //! | `staging` | deploys nodes with settings of their own |
 //! | `rerun` | executes a recording of real processes instead of a plan |
 
+mod activities;
 mod calm_phase;
 pub(crate) mod conclude;
 pub(crate) mod faults;

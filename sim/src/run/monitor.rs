@@ -10,8 +10,11 @@ pub trait Monitor: Sync {
     /// Handles the outcome of a run. Runs finish in any order of their seeds.
     fn finished(&self, outcome: &Outcome);
 
-    /// Learns that a reduction has found a failing run with so many faults and events.
+    /// Learns that the smallest run of a reduction now has so many faults and events.
     fn reduced_to(&self, _faults: u64, _events: u64) {}
+
+    /// Learns that a reduction has done this share of the work that it may do.
+    fn spent_on_reduction(&self, _percent: u64) {}
 
     /// Shows a line about the progress of long work.
     fn show_progress(&self, _line: &str) {}

@@ -304,6 +304,8 @@ impl TracedEvent {
             has_bug: false,
             notes: Vec::new(),
             retold: None,
+            activities: Vec::new(),
+            is_hidden: false,
         })
     }
 

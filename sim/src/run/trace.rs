@@ -8,11 +8,14 @@ use crate::check::{EventName, View};
 use crate::cluster::clock::{ClockChange, TrueTime};
 use crate::cluster::event::{Client, Event, MessageId};
 use crate::cluster::{Cluster, TraceMark};
+use crate::run::activities::{HeldActivities, Released};
 use crate::run::outcome::TraceLine;
 use crate::run::plan::CALM_FAULT;
 use crate::run::traced::{Detail, PowerFailure, TracedEvent, TracedFault};
 use crate::scenario::Members;
-use interregnum_core::{CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, Volume};
+use interregnum_core::{
+    Activity, CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, Volume, WaitingTask,
+};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -54,6 +57,22 @@ pub trait Recorder: Send {
 
     /// Takes the words that a machine has noted after this line.
     fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>, is_whole_step: bool) {}
+
+    /// Returns true if programs must tell what they see and do. The answer must not change during a run.
+    fn wants_activities(&self) -> bool {
+        false
+    }
+
+    /// Takes an activity that follows the latest line of this process, whether or not it has wanted that line.
+    fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {}
+
+    /// Returns true if programs must follow their tasks, which takes time. The answer must not change during a run.
+    fn wants_waiting_tasks(&self) -> bool {
+        false
+    }
+
+    /// Takes the tasks or threads of a process that wait at the end of the run.
+    fn take_waiting_tasks(&mut self, process: ProcessId, tasks: Vec<WaitingTask>) {}
 
     /// Takes the faults that have begun, at the end of the run.
     fn take_faults(&mut self, faults: Vec<TracedFault>) {}
@@ -115,23 +134,59 @@ pub(crate) struct Tracer<'r, M: Machine> {
     line_count: u64,
     bug_count: u64,
     origins: Origins,
+    held: HeldActivities,
     /// The last state of each process that a line contained, and the number of this line.
     shown_states: LiteMap<ProcessId, (String, u64)>,
 }
 
 impl<'r, M: Machine> Tracer<'r, M> {
     pub(crate) fn new(recorder: &'r mut dyn Recorder, describe_state: fn(&M) -> String) -> Self {
-        let (origins, shown_states) = (Origins::default(), LiteMap::new_vec());
-        Self { recorder, describe_state, line_count: 0, bug_count: 0, origins, shown_states }
+        Self {
+            recorder,
+            describe_state,
+            line_count: 0,
+            bug_count: 0,
+            origins: Origins::default(),
+            held: HeldActivities::default(),
+            shown_states: LiteMap::new_vec(),
+        }
     }
 
     pub(crate) fn latest_mark(&self) -> TraceMark {
         TraceMark(u32::try_from(self.line_count).ok().and_then(NonZeroU32::new))
     }
 
-    /// Gives the recorder a line for this event, if it wants one. `marked_cause` is its cause if the event has no
-    /// number by which to find it.
+    /// Gives the recorder a line for this event, if it wants one, and the activities that have waited for it. `marked_cause` is
+    /// its cause if the event has no number by which to find it.
     pub(crate) fn see(
+        &mut self,
+        position: (u64, TrueTime, Fingerprint),
+        marked_cause: TraceMark,
+        cluster: &Cluster<M>,
+        event: &Event<'_, M>,
+        is_switching_off: bool,
+    ) {
+        let Some(process) = event.process() else {
+            return self.add_line(position, marked_cause, cluster, event, is_switching_off);
+        };
+        let Released { before, after } = self.held.release_at(process, event.kind());
+        self.pass_on(position.1, process, before);
+        self.add_line(position, marked_cause, cluster, event, is_switching_off);
+        self.pass_on(position.1, process, after);
+    }
+
+    pub(crate) fn tell(&mut self, now: TrueTime, process: ProcessId, activity: Activity) {
+        let ready = self.held.add(process, activity);
+        self.pass_on(now, process, ready);
+    }
+
+    fn pass_on(&mut self, now: TrueTime, process: ProcessId, activities: Vec<Activity>) {
+        for activity in activities {
+            self.recorder.take_activity(now.0, process, activity);
+        }
+    }
+
+    fn add_line(
         &mut self,
         (event_count, now, fingerprint): (u64, TrueTime, Fingerprint),
         TraceMark(marked_cause): TraceMark,
@@ -189,6 +244,8 @@ impl<'r, M: Machine> Tracer<'r, M> {
             has_bug: false,
             notes: Vec::new(),
             retold: None,
+            activities: Vec::new(),
+            is_hidden: self.recorder.wants_activities() && is_below_programs(cluster, event),
             value,
         });
         self.recorder.take_name(line_number, EventName::of(event, now));
@@ -204,9 +261,17 @@ impl<'r, M: Machine> Tracer<'r, M> {
         }
     }
 
-    pub(crate) fn end(&mut self, cluster: &Cluster<M>, faults: Vec<TracedFault>) {
+    pub(crate) fn end(&mut self, cluster: &Cluster<M>, now: TrueTime, faults: Vec<TracedFault>) {
         self.report_bug(cluster);
         self.recorder.take_faults(faults);
+        if self.recorder.wants_waiting_tasks() {
+            let view = View::new(cluster, now);
+            for process in view.processes() {
+                if let Some(machine) = view.machine(process) {
+                    self.recorder.take_waiting_tasks(process, machine.waiting_tasks());
+                }
+            }
+        }
     }
 
     /// Gives the recorder the state of a process after its step. `due_at` returns the time of a timer by the indices of
@@ -217,10 +282,14 @@ impl<'r, M: Machine> Tracer<'r, M> {
         (cluster, process): (&Cluster<M>, ProcessId),
         due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
     ) {
+        let Some(process_index) = cluster.process_index(process) else { return };
+        if !cluster.process_at(process_index).is_paused() {
+            let held = self.held.release_all(process);
+            self.pass_on(view.now(), process, held);
+        }
         let Some(machine) = view.machine(process).filter(|_| self.recorder.wants_step_end()) else {
             return;
         };
-        let Some(process_index) = cluster.process_index(process) else { return };
         let with_time =
             |(index, timer)| Some((format!("{timer:?}"), due_at(process_index, index)?.0));
         let timers = cluster.armed_timers(process_index).filter_map(with_time).collect();
@@ -325,6 +394,19 @@ impl Origins {
 
     fn take(&mut self, key: OriginKey) -> Option<Origin> {
         self.0.remove(&key)
+    }
+}
+
+/// Returns true for a packet, and for a sector or a fact of a real program. Activities tell what these mean.
+fn is_below_programs<M: Machine>(cluster: &Cluster<M>, event: &Event<'_, M>) -> bool {
+    match event {
+        Event::Sent { message, .. } | Event::Delivered { message, .. } => {
+            cluster.operating_system.as_ref().is_some_and(|system| system.is_packet(message))
+        }
+        Event::Written { process, .. } | Event::Fact { process, .. } => {
+            cluster.program_nodes.contains(process.node)
+        }
+        _ => false,
     }
 }
 

@@ -4,7 +4,7 @@ use super::LostChange;
 use super::outcome::TraceLine;
 use crate::cluster::event::{CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::{Fault, MemberChange};
-use interregnum_core::{CallId, NodeId};
+use interregnum_core::{Activity, CallId, NodeId, NodeSet};
 use std::ops::{Deref, Range};
 
 pub use interregnum_files::{Level, Loss, Rule};
@@ -30,7 +30,21 @@ pub struct TracedEvent {
     pub notes: Vec<String>,
     /// The machine's own words for the whole step.
     pub retold: Option<String>,
+    /// What the program has seen and done between this event and its next one.
+    pub activities: Vec<TracedActivity>,
+    /// True for a packet, a sector or a timer of a program. Its activities tell what that means.
+    pub(crate) is_hidden: bool,
     pub(super) value: Range<usize>,
+}
+
+/// An activity of a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TracedActivity {
+    /// What it has seen or done.
+    pub activity: Activity,
+    /// The number of its task or thread, if the run follows those.
+    pub task: Option<u64>,
 }
 
 impl TracedEvent {
@@ -40,12 +54,13 @@ impl TracedEvent {
         self.text.what.get(self.value.clone()).unwrap_or_default()
     }
 
-    /// Returns true for a message, timer or fact that prints as nothing, such as an acknowledgement of TCP. Readers need not
-    /// see it.
+    /// Returns true for a message, timer or fact that prints as nothing, and for the packets, sectors and timers of a program.
+    /// Readers need not see it.
     #[must_use]
     pub fn is_silent(&self) -> bool {
         use EventKind::{Delivered, Fact, Fired, Sent};
-        matches!(self.kind, Sent | Delivered | Fired | Fact) && self.value.is_empty()
+        self.is_hidden
+            || (matches!(self.kind, Sent | Delivered | Fired | Fact) && self.value.is_empty())
     }
 
     /// If this fact tells what a real program has done, and is no claim, returns words such as "exits with status 1".
@@ -102,10 +117,14 @@ pub enum Detail {
 pub struct TracedFault {
     /// The virtual time of its beginning.
     pub at_ns: u64,
+    /// The virtual time of its end, unless it has lasted until the calm phase or the end of the run.
+    pub ended_at_ns: Option<u64>,
     /// The fault as a scenario lists it. For a change, only its time counts.
     pub fault: Fault,
     /// The change of members, if it is one.
     pub change: Option<MemberChange>,
+    /// The nodes that it hit.
+    pub nodes: NodeSet,
     /// The nodes, clients or links that it hit, or the new members.
     pub whom: String,
 }

@@ -12,7 +12,7 @@ use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
 use interregnum_reports::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::run_checked;
-use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun};
+use interregnum_sim::campaign::shrink::{Effort, ShrinkError, ShrunkRun};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
@@ -133,6 +133,7 @@ pub(super) fn shrink_finding(
     };
     let mut investigation = status.investigation(plan.program, first.0)?;
     (investigation.reduces, investigation.campaign) = (true, Some((runs, &plan.pool)));
+    investigation.effort = plan.args.reduction.effort;
     investigation.explains_original = runs.iter().all(|(scenario, _)| scenario.chaos.is_none());
     let mut failure = investigation.investigate(&mut file.run);
     if is_interrupted() {
@@ -149,7 +150,11 @@ pub(super) fn shrink_finding(
     }
     let InvestigatedFailure { reduced, explanation, .. } = failure;
     let Some(ShrunkRun { mut scenario, planned, gave_up, .. }) = reduced else {
-        let reason = explanation.not_reduced.unwrap_or(ShrinkError::NothingFailed.to_string());
+        let reason = match explanation.not_reduced {
+            Some(reason) => reason,
+            None if plan.args.reduction.effort == Effort::NONE => "`--reduction` is 0%".to_owned(),
+            None => ShrinkError::NothingFailed.to_string(),
+        };
         return Ok(Some(Smallest::Nothing(reason)));
     };
     // The shrunk scenario expects no failure. So it passes once the bug is fixed.

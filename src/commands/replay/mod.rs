@@ -212,6 +212,7 @@ fn print_result(
         return Exit::Internal;
     };
     let mut investigation = Investigation::new(system, &loaded.scenario, progress);
+    investigation.effort = args.reduction.effort;
     if args.format == TraceFormat::Json {
         let _ = serde_json::to_writer(&mut *io, &ResultLine { run: &record });
         io.print("\n");
@@ -222,6 +223,9 @@ fn print_result(
         investigation.reduces =
             loaded.scenario.chaos.is_some() && judgement.verdict == Verdict::Failed;
         let mut run = KeptRun::new(outcome.clone(), judgement, replay);
+        let pool = rayon::ThreadPoolBuilder::new().build().ok();
+        let mut investigation = investigation;
+        investigation.pool = pool.as_ref();
         let failure = investigation.investigate(&mut run);
         io.print(&terminal::explanation(io.style(), failure.run, &failure.explanation));
         if progress.is_cancelled() {

@@ -55,7 +55,7 @@ impl Machine for Store {
                     self.begin((from, id), request, cx);
                     return;
                 }
-                cx.retell(format_args!("(store) gets a copy of an earlier request of {from}"));
+                cx.retell(format_args!("gets a copy of an earlier request of {from}"));
                 if let Some(outcome) = self.answers.for_copy((from, id)) {
                     cx.send(from, StoreMessage::Answer(id, outcome));
                 }
@@ -155,7 +155,7 @@ fn tell(
 ) {
     if cx.preview().is_traced {
         cx.retell(format_args!(
-            "(store) {from} {}: {}{words}",
+            "sees that {from} {}: {}{words}",
             wording::action(request),
             wording::result(outcome)
         ));

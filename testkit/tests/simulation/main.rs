@@ -336,7 +336,9 @@ fn a_call_that_the_network_lost_explains_no_reply() {
         }
     }
     counter(count::<{ u64::MAX }>).assert_holds(0..4);
-    failure(counter(count::<20>), 0..1, &["linearizable violated"]);
+    failure(counter(count::<20>), 0..1, &["linearizable violated", "so 20 was expected"]);
+    // A known failure is named by what has happened, and not by what should have.
+    failure(counter(count::<20>).known_failures(["so 20"]), 0..1, &["new failure"]);
 }
 
 #[test]

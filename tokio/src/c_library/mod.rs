@@ -150,7 +150,14 @@ fn on_own<T: From<i8>>(fd: c_int, call: impl FnOnce(&mut World) -> Result<T, Err
     if fd < SIMULATED {
         return None;
     }
-    Some(in_node(call).unwrap_or_else(|| fail(EBADF)))
+    let in_order = |world: &mut World| {
+        // Each activity must stand beside the packets of its own call.
+        if world.preview.tells_activities {
+            world.collect_packets();
+        }
+        call(world)
+    };
+    Some(in_node(in_order).unwrap_or_else(|| fail(EBADF)))
 }
 
 fn refuse_real_descriptor<T: From<i8>>() -> Option<T> {

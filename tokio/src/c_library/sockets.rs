@@ -3,7 +3,7 @@
 use super::addresses::{put_address, put_bytes, read_address};
 use super::epoll::{FIRST_EPOLL, is_epoll};
 use super::{in_node, items, on_own, refuse_real_descriptor};
-use crate::world::{self, World};
+use crate::world::World;
 use interregnum_linux::{Error, Protocol, SIMULATED};
 use libc::*;
 
@@ -126,7 +126,10 @@ replace!(
             return None;
         }
         // `std` aborts if `close` fails, so a descriptor can also be dropped outside of its node.
-        world::try_with(|world| world.net.close(fd));
+        on_own(fd, |world| {
+            world.net.close(fd);
+            Ok(0)
+        });
         Some(0)
     }
 

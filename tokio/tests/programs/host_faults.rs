@@ -67,7 +67,7 @@ fn random_resets_catch_a_sender_that_skips_the_bytes_under_way() {
         test(),
         "skips-bytes-under-way",
         "TCP connections are reset on",
-        "the network resets the connection",
+        "the network resets its connection",
     );
 }
 

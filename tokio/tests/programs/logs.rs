@@ -63,7 +63,7 @@ fn a_program_that_logs_fails_or_passes() {
             assert!(!message.contains("logs `"), "{message}");
         }
         _ => {
-            let parts = ["silent violated", "logs `is elected term=7`", "logs `is in a thread`"];
+            let parts = ["silent violated", "logs `is elected term=7`", "warns `is in a thread`"];
             let message = failure(failing(logging), &parts);
             let wants_debug = std::env::var("INTERREGNUM_LOG").is_ok_and(|it| it == "debug");
             assert_eq!(message.contains("logs `draws"), wants_debug, "{message}");

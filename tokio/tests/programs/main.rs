@@ -4,6 +4,7 @@
 mod clocks;
 mod differences;
 mod escapes;
+mod explanations;
 mod faults;
 mod host_faults;
 mod logs;

@@ -9,6 +9,15 @@ use std::path::{Path, PathBuf};
 /// The working folder of the first process, and the home of the user.
 pub(crate) const HOME: &str = "/home/node";
 
+/// Returns a path as a program in its first working folder would write it.
+pub(crate) fn within_home(path: &str) -> &str {
+    match path.strip_prefix(HOME) {
+        Some("") => ".",
+        Some(rest) => rest.strip_prefix('/').unwrap_or(path),
+        None => path,
+    }
+}
+
 /// The real folders that each node can read, as far as they exist.
 pub(super) const SYSTEM_FOLDERS: [&str; 9] =
     ["bin", "etc", "lib", "lib32", "lib64", "libx32", "opt", "sbin", "usr"];

@@ -22,7 +22,7 @@ mod tree;
 pub(crate) use errors::Question;
 pub(crate) use fixed::ASSERTIONS_PATH;
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
-pub(crate) use layout::{HOME, Layout};
+pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
 

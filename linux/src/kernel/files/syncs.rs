@@ -169,7 +169,10 @@ fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
     if let Some(file) = kernel.own_regular_file(id) {
         let path = kernel.files.store.subject(file);
-        let note = format!("calls `sync_file_range` for `{path}`, which makes nothing durable");
+        let note = format!(
+            "calls `sync_file_range` for `{}`, which makes nothing durable",
+            super::within_home(&path)
+        );
         kernel.outputs.push(Output::Note(note));
     }
     match kernel.node_of(id).map(|node| kernel.type_of(node)) {

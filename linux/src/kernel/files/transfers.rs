@@ -2,12 +2,12 @@
 
 use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::UserPath;
-use super::real_failure;
 use super::tree::Node;
+use super::{real_failure, within_home};
 use crate::kernel::call::{Call, Handler, Outcome};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Kernel, Output};
-use interregnum_core::{DiskError, FileOperation};
+use interregnum_core::{Activity, DiskError, FileActivity, FileOperation};
 use interregnum_files::{FileId, MAX_FILE_BYTES, index};
 use libc::*;
 use std::os::unix::fs::FileExt;
@@ -86,6 +86,11 @@ impl Kernel {
         let store = &self.files.store;
         if store.has_damage() && store.inode(file).content.is_unreadable(range) {
             return Err(EIO.into());
+        }
+        if self.net.wire.tells_activities {
+            let path = within_home(&store.subject(file)).to_owned();
+            let operation = FileActivity::Read { offset: start, bytes: bytes.clone() };
+            self.outputs.push(Output::Activity(Activity::File { path, operation }));
         }
         Ok(bytes)
     }

@@ -124,7 +124,7 @@ pub(super) struct Thread {
     pub(super) channels: Vec<Channel>,
     /// The number of times that it has yielded or spun since it last waited.
     pub(super) yields: u64,
-    name: [u8; 16],
+    pub(super) name: [u8; 16],
     mask: SignalSet,
     /// It stands in for `mask` during a call such as `ppoll`.
     temporary_mask: Option<SignalSet>,

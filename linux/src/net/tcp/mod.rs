@@ -14,7 +14,7 @@ use crate::net::options::Options;
 use crate::net::packet::{Id, Load, Route};
 use crate::net::socket::Claim;
 use buffers::{Incoming, Outgoing};
-use interregnum_core::NodeId;
+use interregnum_core::{Activity, Link, NodeId};
 use libc::*;
 use timers::Timers;
 
@@ -93,7 +93,12 @@ impl Connection {
         }
     }
 
+    pub(crate) const fn link(&self) -> Link {
+        Link::tcp(self.route.from.port(), self.node, self.route.to.port())
+    }
+
     pub(crate) fn connect(&mut self, wire: &mut Wire) {
+        wire.tell(|| Activity::Connects(self.link()));
         self.restart_retry(wire.now);
         self.repeat(wire);
     }
@@ -120,6 +125,13 @@ impl Connection {
         }
         let count = length.min(self.room()).min(message.max_bytes);
         let start = self.outgoing.written_bytes();
+        if count > 0 {
+            wire.tell(|| {
+                let bytes =
+                    message.parts.iter().flat_map(|part| *part).take(count).copied().collect();
+                Activity::Writes { link: self.link(), position: start, bytes, offered: length }
+            });
+        }
         self.outgoing.append(message.parts, count);
         self.send_what_fits(true, wire);
         if count > 0 && !self.outgoing.unsent.is_empty() {
@@ -156,7 +168,11 @@ impl Connection {
                 return Err(EAGAIN);
             }
         }
+        let position = self.incoming.read_bytes;
         let bytes = self.incoming.read(room, peeks);
+        if !peeks && room > 0 {
+            wire.tell(|| Activity::Reads { link: self.link(), position, bytes: bytes.clone() });
+        }
         let is_worth_telling = self.unoffered_room() >= self.receive_buffer_bytes as u64 / 2;
         if is_worth_telling && self.phase == Phase::Open && !self.incoming.has_ended {
             self.send_data(Load::Nothing, wire);
@@ -179,6 +195,7 @@ impl Connection {
         }
         self.incoming.is_shut |= ends_reading;
         if ends_writing {
+            wire.tell(|| Activity::EndsWriting(self.link()));
             self.end_writing(wire);
         }
         self.has_news = true;
@@ -187,14 +204,15 @@ impl Connection {
 
     /// Ends the stream after the bytes that were written. If bytes are unread or the close is abrupt, resets the connection.
     pub(crate) fn close(&mut self, is_abrupt: bool, wire: &mut Wire) {
-        let has_unread = !std::mem::take(&mut self.incoming.readable).is_empty();
+        let unread = std::mem::take(&mut self.incoming.readable).len();
+        wire.tell(|| Activity::Closes { link: self.link(), unread });
         self.is_orphan = true;
         self.incoming.is_shut = true;
         self.timers.quiet_since = wire.now;
         if self.has_ended() {
             return;
         }
-        if is_abrupt || has_unread || self.phase != Phase::Open {
+        if is_abrupt || unread > 0 || self.phase != Phase::Open {
             self.send_reset(wire);
             self.phase = Phase::Over;
         } else {

@@ -98,11 +98,6 @@ impl Connection {
         if self.incoming.received > chunk.number {
             self.has_news = true;
         }
-        if self.incoming.received > chunk.number + 1 {
-            let count = self.incoming.readable.len();
-            let end = if self.incoming.has_ended { " and the end" } else { "" };
-            wire.notes.push(format!("that fills a gap, so it can read {count} bytes{end}"));
-        }
         if chunk.is_urgent || chunk.cause == Cause::Repetition || self.incoming.has_ended {
             self.send_data(Load::Nothing, wire);
         } else {

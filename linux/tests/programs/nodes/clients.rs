@@ -80,7 +80,7 @@ fn a_lost_write_is_explained_with_the_lines_of_the_server() {
     let parts = [
         "linearizable",
         "all programs are ready; the times in a scenario count from here",
-        "SIGTERM on n2, for 10ms",
+        "SIGTERM on db-0, for 10ms",
         "loses power",
         "prints `serves the value",
         "files of the nodes",

@@ -18,7 +18,7 @@ fn an_exit_or_a_fatal_signal_fails_the_run_and_shows_the_last_lines() {
         "n0 (node-0) exits with status 0",
         "n0 | line 10\n",
         "n0 | last words\n",
-        "starts: prints 18 earlier lines; prints `line 19`",
+        "prints `line 20`; prints `last words`; exits with status 0",
     ];
     let message = failure(without_faults(ending("0")), &parts);
     assert!(!message.contains("| line 9\n"), "{message}");

@@ -4,6 +4,7 @@ mod assertions;
 mod clients;
 mod descriptions;
 mod evidence;
+mod explanations;
 mod faults;
 mod lines;
 

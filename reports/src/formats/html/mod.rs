@@ -11,10 +11,12 @@
 //!     run           one run  <-------------------'
 //!       timeline        as a picture: leaders, faults, and how long clients waited
 //!       spacetime       as lanes: the steps that led to the failure
+//!       log             as a table: what all programs have printed
 //! ```
 
 mod audit;
 mod index;
+mod log;
 mod run;
 mod scenario;
 mod spacetime;

@@ -1,8 +1,10 @@
 //! Shows one run: the failure, its evidence, and how to repeat it.
 
-use super::{ShownRun, StepsLocation, footer, html_page, spacetime, table, timeline};
+use super::{ShownRun, StepsLocation, footer, html_page, log, spacetime, table, timeline};
 use crate::explanation::Explanation;
-use crate::formatting::{format_count, format_number, format_time, highlight_text, observed_text};
+use crate::formatting::{
+    format_count, format_number, format_time, highlight_text, observed_text, property_title,
+};
 use crate::tables::reasons;
 use crate::tables::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo};
@@ -108,17 +110,23 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
     let Some(violation) = &outcome.violation else { return html! {} };
     let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
     html! {
-        p.sentence { b { (reasons::property_title(violation)) ": " } (marked(&explanation.sentence)) "." }
+        p.sentence { b { (property_title(violation)) ": " } (marked(&explanation.sentence)) "." }
         @if let Some(reduction) = explanation.describe_reduction(run) { p.soft { (reduction) } }
         @if let Some(broken) = &violation.broken { p { (broken) "." } }
         @if !explanation.faults.is_empty() {
             ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
         }
         @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
+        @if !explanation.waits.is_empty() {
+            h5 { "Who waits for what" }
+            ul.leads { @for wait in &explanation.waits { li { (wait) } } }
+        }
         @if !explanation.file_rules.is_empty() {
             ul.leads aria-label="Why the files can lose that" { @for rule in &explanation.file_rules { li { (rule) } } }
         }
         @if !explanation.leads.is_empty() { ul.leads { @for lead in &explanation.leads { li { (marked(lead)) } } } }
+        @if prefix.is_some() { (log::section(explanation)) }
+        @if let Some(legend) = explanation.node_names.legend() { p.soft { (legend) } }
         @if violation.formula != violation.name { p.soft { "Definition: " (violation.formula) "." } }
         @for property in mentioned_properties(outcome, violation) {
             p.soft { (property.id) ", " (property.name) ": " (property.formula) "." }

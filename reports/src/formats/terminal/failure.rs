@@ -2,13 +2,16 @@
 
 use super::TerminalStyle;
 use crate::explanation::{Explanation, Step};
-use crate::formatting::{format_instant, format_time, observed_text};
+use crate::formatting::{format_instant, format_time, observed_text, property_id, property_title};
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::run::outcome::Observed;
 use interregnum_sim::run::stored_text::Replayer;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
+
+/// A longer name of a node does not widen the column of the others.
+const MAX_NAME_WIDTH: usize = 24;
 
 /// Prints the failure with its evidence, the verdict, and the command line that repeats the run.
 #[must_use]
@@ -47,11 +50,13 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
     let Some(violation) = &explanation.explained(run).outcome.violation else {
         return String::new();
     };
-    let name = style.bold(style.printable(&reasons::property_title(violation)));
+    let name = style.bold(style.printable(&property_title(violation)));
     let mut text = format!("{name}: {}\n", style.printable(&explanation.sentence));
     let definition =
         (violation.formula != violation.name).then(|| format!("Definition: {}", violation.formula));
-    for line in definition.into_iter().chain(explanation.describe_reduction(run)) {
+    let remarks =
+        [definition, explanation.describe_reduction(run), explanation.node_names.legend()];
+    for line in remarks.into_iter().flatten() {
         let _ = writeln!(text, "  {}", style.dim(style.printable(&line)));
     }
     if let Some(broken) = &violation.broken {
@@ -61,17 +66,29 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
     let printable = |lines: &[String]| {
         lines.iter().map(|line| format!("  {}", style.printable(line))).collect()
     };
-    let width =
-        explanation.steps.iter().map(|step| step.process.chars().count()).max().unwrap_or(0);
-    let steps = explanation.steps.iter().map(|step| step_line(style, step, width));
+    let name_of = |step: &Step| style.printable(explanation.node_names.of_process(&step.process));
+    let width = explanation
+        .steps
+        .iter()
+        .map(|step| name_of(step).chars().count())
+        .max()
+        .unwrap_or(0)
+        .min(MAX_NAME_WIDTH);
+    let steps = explanation
+        .steps
+        .iter()
+        .map(|step| step_line(style, step, &format!("{:<width$}", name_of(step))));
     let separator = if explanation.processes.is_empty() { "" } else { "; " };
+    let has_evidence = explanation.steps.iter().any(|step| step.evidence.is_some());
+    let mark = if has_evidence { "✘ evidence, " } else { "" };
     let heading = format!(
-        "Steps (✘ evidence, [change of state]{separator}{}):",
+        "Steps ({mark}[change of state]{separator}{}):",
         style.printable(&explanation.processes)
     );
-    let sections: [(_, Vec<_>); 4] = [
+    let sections: [(_, Vec<_>); 5] = [
         ("Faults:", printable(&explanation.faults)),
         (&*heading, steps.collect()),
+        ("Who waits for what:", printable(&explanation.waits)),
         ("Why the files can lose that:", printable(&explanation.file_rules)),
         (
             if explanation.steps.is_empty() { "Evidence:" } else { "Further evidence:" },
@@ -85,11 +102,11 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
     text
 }
 
-fn step_line(style: TerminalStyle, step: &Step, width: usize) -> String {
+fn step_line(style: TerminalStyle, step: &Step, process: &str) -> String {
     let wrong = |text| style.verdict_color(Verdict::Failed, text);
     let mark = if step.evidence.is_some() { wrong("✘".to_owned()) } else { " ".to_owned() };
     let time = style.dim(format!("{:>8}", format_instant(step.at_ns)));
-    let process = style.bold(format!("{:<width$}", style.printable(&step.process)));
+    let process = style.bold(process);
     let mut line = format!("{mark} {time} {process} {}", style.printable(&step.what));
     if !step.change.is_empty() {
         let _ = write!(line, "  {}", style.dim(format!("[{}]", style.printable(&step.change))));
@@ -109,7 +126,7 @@ pub(super) fn verdict_and_commands(
 ) -> String {
     let outcome = &run.outcome;
     let mut reasons = reasons::beside_violation(run);
-    let name = outcome.violation.as_ref().map(reasons::property_id);
+    let name = outcome.violation.as_ref().map(property_id);
     let headline = match (name, &outcome.observed) {
         (Some(_), Observed::Panicked(_)) => "a process panicked".to_owned(),
         (Some(name), Observed::Stalled) => format!("{name} was not met in time"),
@@ -126,7 +143,11 @@ pub(super) fn verdict_and_commands(
     // The steps of a reduced run have other times and nodes.
     let place =
         outcome.violation.as_ref().filter(|_| !is_reduced).map_or(String::new(), |violation| {
-            let nodes: Vec<_> = violation.nodes.iter().map(|node| format!("n{node}")).collect();
+            let nodes: Vec<_> = violation
+                .nodes
+                .iter()
+                .map(|node| explanation.node_names.put_into(&format!("n{node}")))
+                .collect();
             let on =
                 if nodes.is_empty() { String::new() } else { format!(" on {}", nodes.join(", ")) };
             format!(", at {}, event {}{on}", format_time(violation.at_ns), violation.event)

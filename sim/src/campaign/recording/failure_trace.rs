@@ -1,5 +1,6 @@
 //! Keeps the end of a failing run's trace, and the lines of its evidence, in a limited amount of memory.
 
+use super::run_log::{LogCollector, LogLine, RunLog};
 use super::{repeat_run, upper_half};
 use crate::check::EventName;
 use crate::cluster::event::EventKind;
@@ -7,9 +8,9 @@ use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::{Recorder, StepEnd};
-use crate::run::traced::{PowerFailure, TracedEvent, TracedFault};
-use interregnum_core::Fingerprint;
-use std::collections::{BTreeSet, VecDeque};
+use crate::run::traced::{PowerFailure, TracedActivity, TracedEvent, TracedFault};
+use interregnum_core::{Activity, FileActivity, Fingerprint, ProcessId, WaitingTask};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of last lines that a report shows.
 const RECORDED_LINES: usize = 400;
@@ -19,6 +20,10 @@ const SEARCHED_LINES: usize = 50_000;
 const MAX_EVIDENCE_LINES: usize = 100;
 /// The most notes after one line.
 const MAX_NOTES: usize = 20;
+/// The most activities after one line. Then those after the first half give way, and lines of logs before all others.
+const MAX_ACTIVITIES: usize = 1_000;
+/// The most bytes of activities in the last lines. Beyond them, the oldest lines are dropped.
+const MAX_DATA_BYTES: usize = 256 << 20;
 /// After this many bytes of text, only the lines that a report shows are added. A state may have hundreds of kilobytes.
 const MAX_BYTES: usize = 32 << 20;
 /// The largest number of stored fingerprints, one for each line. Another run can be compared only up to there.
@@ -40,6 +45,12 @@ pub struct FailureTrace {
     pub step_ends: Vec<StepEnd>,
     /// For each piece of evidence, the number of the line that its check has named.
     pub evidence_lines: Vec<Option<u64>>,
+    /// The processes that run programs, and so tell activities.
+    pub programs: BTreeSet<String>,
+    /// For a failure of liveness, the tasks and threads of each program that wait at the end.
+    pub waiting_tasks: BTreeMap<String, Vec<WaitingTask>>,
+    /// The logs of the programs.
+    pub log: RunLog,
 }
 
 impl FailureTrace {
@@ -62,10 +73,13 @@ pub fn trace_failure(
     if failed.observed == Observed::Held {
         return None;
     }
-    let mut selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
+    let selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
     Some(FailureTrace {
-        events: selector.early.iter().chain(&selector.last).cloned().collect(),
-        lines: selector.take_lines(),
+        lines: selector.early.iter().chain(&selector.last).map(|it| it.text.clone()).collect(),
+        events: selector.early.into_iter().chain(selector.last).collect(),
+        programs: selector.programs.keys().map(ProcessId::to_string).collect(),
+        waiting_tasks: selector.waiting_tasks,
+        log: selector.log.finish(),
         faults: selector.faults,
         power_failures: selector.power_failures,
         step_ends: selector.step_ends.into(),
@@ -98,7 +112,27 @@ pub(super) struct LineSelector {
     /// The fingerprint up to the last line.
     fingerprint: Option<Fingerprint>,
     byte_count: usize,
+    data_bytes: usize,
+    /// True if the latest line is among the last ones, or from a time of the evidence.
     wants_latest: bool,
+    is_stall: bool,
+    /// The processes that have told activities, each with its present task.
+    programs: BTreeMap<ProcessId, Option<u64>>,
+    waiting_tasks: BTreeMap<String, Vec<WaitingTask>>,
+    log: LogCollector,
+}
+
+const fn data_bytes(activity: &Activity) -> usize {
+    match activity {
+        Activity::Reads { bytes, .. }
+        | Activity::Writes { bytes, .. }
+        | Activity::File {
+            operation: FileActivity::Read { bytes, .. } | FileActivity::Write { bytes, .. },
+            ..
+        } => bytes.len(),
+        Activity::Prints(text) | Activity::Logs(_, text) => text.len(),
+        _ => 0,
+    }
 }
 
 impl LineSelector {
@@ -110,6 +144,7 @@ impl LineSelector {
         let event_counts = EventKind::ALL.iter().filter_map(|kind| failed.counts.get(kind.name()));
         Self {
             searches_causes,
+            is_stall: failed.observed == Observed::Stalled,
             evidence_times: evidence.map(|event| event.at_ns).collect(),
             until_ns: held_back.map(|violation| violation.at_ns),
             expected_line_count: held_back.map_or(event_counts.sum(), |violation| violation.event),
@@ -159,7 +194,51 @@ impl Recorder for LineSelector {
         }
         let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count;
         self.wants_latest = !is_early || self.evidence_times.contains(&at_ns);
-        self.wants_latest
+        // The log of programs covers the whole run.
+        self.wants_latest || !self.programs.is_empty()
+    }
+
+    fn wants_activities(&self) -> bool {
+        self.searches_causes
+    }
+
+    fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {
+        let task = self.programs.entry(process).or_default();
+        if let Activity::Switches(number) = activity {
+            *task = Some(number);
+            return;
+        }
+        if self.until_ns.is_some_and(|until_ns| at_ns > until_ns) {
+            return;
+        }
+        let name = process.to_string();
+        self.log.add_activity(at_ns, &name, &activity);
+        // The lines of other processes, and the fates of earlier effects, are no part of this step.
+        let of_now = self.last.iter_mut().rev().take_while(|line| line.at_ns == at_ns);
+        let mut own = of_now.filter(|line| line.process.as_ref() == Some(&name));
+        let is_fate =
+            |kind| matches!(kind, EventKind::Dropped | EventKind::Durable | EventKind::Erased);
+        let Some(line) = own.find(|line| !is_fate(line.kind)) else { return };
+        if activity == Activity::Wakes {
+            line.is_hidden |= line.kind == EventKind::Fired;
+            return;
+        }
+        if line.activities.len() == MAX_ACTIVITIES {
+            let is_line = |index: &usize| LogLine::of(&line.activities[*index].activity).is_some();
+            let dropped =
+                (MAX_ACTIVITIES / 2..MAX_ACTIVITIES).find(is_line).unwrap_or(MAX_ACTIVITIES / 2);
+            self.data_bytes -= data_bytes(&line.activities.remove(dropped).activity);
+        }
+        self.data_bytes += data_bytes(&activity);
+        line.activities.push(TracedActivity { activity, task: *task });
+    }
+
+    fn wants_waiting_tasks(&self) -> bool {
+        self.searches_causes && self.is_stall
+    }
+
+    fn take_waiting_tasks(&mut self, process: ProcessId, tasks: Vec<WaitingTask>) {
+        self.waiting_tasks.insert(process.to_string(), tasks);
     }
 
     fn wants_states(&self) -> bool {
@@ -201,14 +280,24 @@ impl Recorder for LineSelector {
     }
 
     fn take_event(&mut self, line: TracedEvent) {
+        if self.searches_causes {
+            self.log.add_line(&line);
+        }
+        if !self.wants_latest {
+            return;
+        }
         self.byte_count += line.what.len();
         self.last.push_back(line);
-        if self.last.len() > self.max_last_lines()
+        let max_lines = self.max_last_lines().max(self.last.len() - 1);
+        while (self.last.len() > max_lines
+            || self.data_bytes > MAX_DATA_BYTES && self.last.len() > 1)
             && let Some(old) = self.last.pop_front()
-            && self.evidence_times.contains(&old.at_ns)
-            && self.early.len() < MAX_EVIDENCE_LINES
         {
-            self.early.push(old);
+            self.data_bytes -=
+                old.activities.iter().map(|it| data_bytes(&it.activity)).sum::<usize>();
+            if self.evidence_times.contains(&old.at_ns) && self.early.len() < MAX_EVIDENCE_LINES {
+                self.early.push(old);
+            }
         }
     }
 

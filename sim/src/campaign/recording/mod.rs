@@ -12,10 +12,12 @@ mod failure_names;
 mod failure_trace;
 mod neighbour;
 mod program_evidence;
+mod run_log;
 
 pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};
 pub use program_evidence::save_program_evidence;
+pub use run_log::{LogEntry, LogKind, LogLine, RunLog, usual_log_patterns};
 
 use crate::registry::{AnySystem, PreparedScenario};
 use crate::run::monitor::{Cancelled, Monitor};

@@ -7,9 +7,10 @@ use crate::run::outcome::TraceLine;
 use crate::run::trace::Recorder;
 use crate::run::traced::PowerFailure;
 use crate::run::{LostChange, entries_for};
+use crate::scenario::Scenario;
 use interregnum_core::Fingerprint;
 
-/// The most runs for all power failures together.
+/// The most runs for all power failures together, at the default effort.
 const MAX_RUNS: u32 = 80;
 
 /// Takes the power failures of a run, and no lines.
@@ -38,7 +39,7 @@ struct LossSearch<'a, 's> {
 
 /// Returns the run with each power failure losing only what the failure needs.
 pub(super) fn shrink_losses(search: &mut Search<'_>, mut best: FailingRun) -> FailingRun {
-    let run_limit = search.run_count + MAX_RUNS;
+    let run_limit = search.run_count + search.effort.of_runs(MAX_RUNS);
     let mut done = Vec::new();
     while search.run_count < run_limit {
         // The losses of one power failure change what is unsynced at the later ones.
@@ -67,40 +68,53 @@ pub(super) fn shrink_losses(search: &mut Search<'_>, mut best: FailingRun) -> Fa
     best
 }
 
+/// Returns the scenario in which a power failure loses `lost` without the `spared` changes, and those losses.
+fn without(
+    best: &FailingRun,
+    fault_index: usize,
+    lost: &[LostChange],
+    spared: &[LostChange],
+) -> (Scenario, Vec<LostChange>) {
+    let mut lost = lost.to_vec();
+    lost.retain(|change| spared.binary_search(change).is_err());
+    let mut scenario = best.scenario.clone();
+    let fault = &mut scenario.faults[fault_index];
+    *fault = fault.clone().losing_changes(entries_for(&lost));
+    (scenario, lost)
+}
+
 impl LossSearch<'_, '_> {
     fn shrink(&mut self) {
-        if self.try_without(|_| true) {
+        if self.try_without(&self.lost.clone()) {
             return;
         }
-        let mut groups = self.lost.clone();
-        groups.dedup_by(|one, other| one.is_in_group_of(other));
-        for group in &groups {
-            if !self.lost.iter().all(|change| change.is_in_group_of(group)) {
-                self.try_without(|change| change.is_in_group_of(group));
-            }
-        }
+        let all = self.lost.clone();
+        self.try_without_each(&Vec::from_iter(all.chunk_by(LostChange::is_in_group_of)));
         // Earlier changes are spared first, because a lost append takes all later ones with it.
         let mut size = self.lost.len();
         while size > 1 {
             size = size.min(self.lost.len()).div_ceil(2);
-            for part in self.lost.clone().chunks(size) {
-                if part.len() < self.lost.len() {
-                    self.try_without(|change| part.binary_search(change).is_ok());
-                }
+            let all = self.lost.clone();
+            self.try_without_each(&Vec::from_iter(all.chunks(size)));
+        }
+    }
+
+    fn try_without_each(&mut self, parts: &[&[LostChange]]) {
+        for (index, part) in parts.iter().enumerate() {
+            if part.len() >= self.lost.len() || self.search.run_count >= self.run_limit {
+                return;
             }
+            let upcoming = parts[index..]
+                .iter()
+                .map(|part| without(&self.best, self.fault_index, &self.lost, part).0);
+            self.search.run_ahead(upcoming, &self.best, None);
+            self.try_without(part);
         }
     }
 
     /// Spares some of the lost changes if the run then still fails, and returns true in that case.
-    fn try_without(&mut self, is_spared: impl Fn(&LostChange) -> bool) -> bool {
-        if self.search.run_count >= self.run_limit {
-            return false;
-        }
-        let mut lost = self.lost.clone();
-        lost.retain(|change| !is_spared(change));
-        let mut scenario = self.best.scenario.clone();
-        let fault = &mut scenario.faults[self.fault_index];
-        *fault = fault.clone().losing_changes(entries_for(&lost));
+    fn try_without(&mut self, spared: &[LostChange]) -> bool {
+        let (scenario, lost) = without(&self.best, self.fault_index, &self.lost, spared);
         let Some(outcome) = self.search.fail_again(&scenario, &self.best) else { return false };
         self.best = FailingRun { scenario, outcome };
         self.lost = lost;

@@ -5,8 +5,9 @@
 //! scenarios that fail with many seeds, from which the next step is easy.
 
 use super::losses::shrink_losses;
+use super::runs_ahead::RunsAhead;
 use super::steps::{self, Steps};
-use super::{FailingRun, Size};
+use super::{Effort, FailingRun, Reduction, Size, faults_and_events};
 use crate::campaign::recording::repeat_run;
 use crate::campaign::run_once;
 use crate::campaign::signature::without_values;
@@ -20,6 +21,12 @@ use crate::scenario::{Fault, Scenario, Seed};
 const SEARCH_EVENTS: u64 = 1_500_000;
 const STEP_EVENTS: u64 = 30_000_000;
 const FINAL_EVENTS: u64 = 4_000_000;
+/// An event of a tokio program counts as this many events of a machine.
+const EVENT_OF_PROGRAM: u64 = 24;
+/// The value of `limit_percent` for real programs, which cancel few timers. It is fixed, so that their runs can be made ahead.
+const LIMIT_PERCENT_OF_PROGRAMS: u64 = 150;
+/// The most random steps that are drawn to find the next candidates. Many steps do not apply.
+const MAX_STEPS_AHEAD: usize = 256;
 /// Most bugs need no more faults than these.
 const MANY_FAULTS: u64 = 4;
 /// The search counts as still gaining for this number of runs after a gain.
@@ -47,14 +54,43 @@ fn failure_identity(outcome: &Outcome) -> Option<(&str, String, [bool; 2])> {
     Some((&violation.invariant, without_values(&violation.what), circumstances))
 }
 
+/// Returns true if a run has more faults or more events than the original.
+pub(super) fn is_larger(outcome: &Outcome, original: &Outcome) -> bool {
+    let (faults, events) = faults_and_events(outcome);
+    let (max_faults, max_events) = faults_and_events(original);
+    faults > max_faults || events > max_events
+}
+
+/// Returns the events after which a run of `candidate` cannot be worth having.
+fn max_events_of(candidate: &Scenario, from: &FailingRun, max_cost: u64) -> u64 {
+    let affordable = max_cost / (candidate.fault_count() as u64 + 1);
+    affordable.min(2 * (from.size().events + Size::BASE_EVENTS)).saturating_sub(Size::BASE_EVENTS)
+}
+
+/// Returns the scenario with a limit of a little more than `max_events`.
+fn limited(scenario: &Scenario, max_events: u64, limit_percent: u64) -> Scenario {
+    let limit =
+        max_events.saturating_mul(limit_percent) / 100 + 2 * scenario.faults.len() as u64 + 10;
+    Scenario { max_events: limit.min(scenario.max_events), ..scenario.clone() }
+}
+
 /// Runs candidates, and counts the effort.
 pub(super) struct Search<'s> {
     system: &'s dyn AnySystem,
     failed: &'s Outcome,
     monitor: &'s dyn Monitor,
     steps: Steps<'s>,
+    pub(super) effort: Effort,
+    runs_ahead: RunsAhead<'s>,
     original_size: Size,
+    /// The smallest run that has neither more faults nor more events than the original.
+    smallest: Option<FailingRun>,
+    /// True once the search may no longer pass through runs that have more faults or events.
+    stays_small: bool,
+    /// The most runs, if the system limits them.
+    max_runs: Option<u32>,
     events_left: u64,
+    spent_events: u64,
     /// The value of `run_count` at which the present phase ends, if the system limits the runs.
     run_limit: Option<u32>,
     /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
@@ -66,23 +102,47 @@ pub(super) struct Search<'s> {
 
 impl<'s> Search<'s> {
     pub(super) fn new(
-        system: &'s dyn AnySystem,
+        reduction: &Reduction<'s>,
         original: &'s Scenario,
         failed: &'s Outcome,
-        monitor: &'s dyn Monitor,
     ) -> Self {
+        let &Reduction { system, monitor, effort, pool } = reduction;
+        let max_runs = Some(system.max_repeated_runs(failed)).filter(|runs| *runs < u32::MAX);
         Self {
             system,
             failed,
             monitor,
             steps: Steps::new(system, original, failed.seed),
+            effort,
+            // Only slow runs are worth a thread, and only their seeds are known ahead.
+            runs_ahead: RunsAhead::new(pool.filter(|_| max_runs.is_some())),
             original_size: Size::default(),
+            smallest: None,
+            stays_small: false,
+            max_runs: max_runs.map(|runs| effort.of_runs(runs)),
             events_left: 0,
+            spent_events: 0,
             run_limit: None,
-            limit_percent: 200,
+            limit_percent: if system.has_real_programs() { LIMIT_PERCENT_OF_PROGRAMS } else { 200 },
             run_count: 0,
             is_cut_short: false,
         }
+    }
+
+    /// Returns the events that a phase may spend, given its budget for machines at the default effort.
+    fn budget(&self, events: u64) -> u64 {
+        let is_tokio = self.system.has_operating_system() && self.max_runs.is_none();
+        self.effort.of(events) / if is_tokio { EVENT_OF_PROGRAM } else { 1 }
+    }
+
+    fn spend(&mut self, events: u64) {
+        self.events_left = self.events_left.saturating_sub(events);
+        self.spent_events = self.spent_events.saturating_add(events);
+        let (spent, all) = match self.max_runs {
+            Some(runs) => (self.run_count.into(), runs.into()),
+            None => (self.spent_events, self.budget(SEARCH_EVENTS + STEP_EVENTS + FINAL_EVENTS)),
+        };
+        self.monitor.spent_on_reduction((spent.saturating_mul(100) / all.max(1)).min(100));
     }
 
     fn is_over(&self) -> bool {
@@ -99,15 +159,25 @@ impl<'s> Search<'s> {
             Some(FailingRun { scenario: listed, outcome })
         })?;
         self.original_size = first.size();
-        let max_runs =
-            Some(self.system.max_repeated_runs(self.failed)).filter(|runs| *runs < u32::MAX);
+        self.smallest.get_or_insert_with(|| first.clone());
+        let max_runs = self.max_runs;
         self.run_limit = max_runs.map(|runs| runs * 2 / 3);
+        let mut start = first;
+        if self.system.has_operating_system() {
+            start = self.cut_ends(start);
+        }
         let start =
-            if max_runs.is_some() { self.drop_faults(first) } else { self.search_again(first) };
-        let (best, mut similar) = self.take_steps(start);
+            if max_runs.is_some() { self.drop_faults(start) } else { self.search_again(start) };
+        let (mut best, mut similar) = self.take_steps(start);
+        self.stays_small = true;
+        if is_larger(&best.outcome, self.failed) {
+            best = self.smallest.clone().unwrap_or(best);
+        }
+        similar.retain(|run| !is_larger(&run.outcome, self.failed));
         // With few runs, the steps always end early.
         self.is_cut_short &= max_runs.is_none() || best.size().faults > MANY_FAULTS;
-        (self.events_left, self.run_limit) = (FINAL_EVENTS, max_runs);
+        self.events_left = self.budget(FINAL_EVENTS);
+        self.run_limit = max_runs;
         // Neither more failing seeds nor fewer details are worth more events than the original has.
         let events = best.size().events.max(self.original_size.events);
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
@@ -137,19 +207,74 @@ impl<'s> Search<'s> {
         }
     }
 
+    /// Makes the runs that [`Self::try_seeds`] will need if none of the upcoming candidates fails. Without `max_cost`, makes those
+    /// of [`Self::fail_again`].
+    pub(super) fn run_ahead(
+        &mut self,
+        upcoming: impl Iterator<Item = Scenario>,
+        from: &FailingRun,
+        max_cost: Option<u64>,
+    ) {
+        let limit_percent = self.limit_percent;
+        let upcoming = upcoming.map(|candidate| {
+            let max_events =
+                max_cost.map_or(u64::MAX, |cost| max_events_of(&candidate, from, cost));
+            limited(&candidate, max_events, limit_percent)
+        });
+        self.runs_ahead.run(self.system, upcoming, from.outcome.seed, self.monitor);
+    }
+
+    /// Returns the first of the candidates that fails and is not much larger than `best`, after its index.
+    fn try_in_order(
+        &mut self,
+        candidates: &[Scenario],
+        best: &FailingRun,
+        seed_count: u64,
+    ) -> Option<(usize, FailingRun)> {
+        for (index, candidate) in candidates.iter().enumerate() {
+            if self.is_over() {
+                break;
+            }
+            self.run_ahead(candidates[index..].iter().cloned(), best, Some(similar_cost(best)));
+            if let Some(found) =
+                self.try_seeds(candidate.clone(), best, similar_cost(best), seed_count)
+            {
+                return Some((index, found));
+            }
+        }
+        None
+    }
+
+    /// Tries to cut off most of the run. These candidates are short, so they cost little even if they pass.
+    fn cut_ends(&mut self, mut best: FailingRun) -> FailingRun {
+        self.events_left = self.budget(FINAL_EVENTS);
+        if best.outcome.observed == Observed::Stalled
+            && let Some((_, found)) = self.try_in_order(&steps::with_first_faults(&best), &best, 1)
+        {
+            best = found;
+        }
+        self.try_in_order(&steps::with_last_faults(&best), &best, 3)
+            .map_or(best, |(_, found)| found)
+    }
+
     /// Removes halves of the faults, then quarters and so on. With few runs, that gains more than new faults or seeds do.
     fn drop_faults(&mut self, mut best: FailingRun) -> FailingRun {
-        self.events_left = STEP_EVENTS;
+        self.events_left = self.budget(STEP_EVENTS);
         let mut count = best.scenario.faults.len();
         while count > 1 {
             count = count.min(best.scenario.faults.len()).div_ceil(2).max(1);
-            for first in (0..best.scenario.faults.len()).step_by(count).rev() {
-                let mut fewer = best.scenario.clone();
-                let end = fewer.faults.len().min(first + count);
-                if first < end && !self.is_over() {
-                    fewer.faults.drain(first..end);
-                    best = self.try_seeds(fewer, &best, similar_cost(&best), 1).unwrap_or(best);
-                }
+            let mut firsts = Vec::from_iter((0..best.scenario.faults.len()).step_by(count).rev());
+            loop {
+                firsts.retain(|first| *first < best.scenario.faults.len());
+                let without_part = |first: &usize| {
+                    let mut fewer = best.scenario.clone();
+                    fewer.faults.drain(*first..fewer.faults.len().min(first + count));
+                    fewer
+                };
+                let candidates = Vec::from_iter(firsts.iter().map(without_part));
+                let Some((index, found)) = self.try_in_order(&candidates, &best, 1) else { break };
+                firsts.drain(..=index);
+                best = found;
             }
         }
         best
@@ -157,8 +282,9 @@ impl<'s> Search<'s> {
 
     /// Looks for a smaller run with new random faults, for as long as 200 runs like the smallest one take.
     fn search_again(&mut self, mut best: FailingRun) -> FailingRun {
-        self.events_left = SEARCH_EVENTS;
-        while !self.is_over() && SEARCH_EVENTS - self.events_left < 200 * best.size().events {
+        let budget = self.budget(SEARCH_EVENTS);
+        self.events_left = budget;
+        while !self.is_over() && budget - self.events_left < 200 * best.size().events {
             best = self.try_new_chaos(&best).unwrap_or(best);
         }
         best
@@ -167,7 +293,7 @@ impl<'s> Search<'s> {
     /// Returns a run with new random faults that is smaller than `best`, if one of a few seeds gives one.
     fn try_new_chaos(&mut self, best: &FailingRun) -> Option<FailingRun> {
         // Drawing the faults takes time, too.
-        self.events_left = self.events_left.saturating_sub(8 * START_EVENTS);
+        self.spend(8 * START_EVENTS);
         let (scenario, seeds) = (self.steps.new_chaos(&best.scenario)?, self.steps.seeds(4));
         // Many short runs find more than a few long ones, unless the bug needs a long one.
         let events = best.size().events;
@@ -180,10 +306,10 @@ impl<'s> Search<'s> {
 
     /// Takes random steps until they no longer gain. Returns the smallest run, and the last ones of similar size.
     fn take_steps(&mut self, start: FailingRun) -> (FailingRun, Vec<FailingRun>) {
-        self.events_left = STEP_EVENTS;
+        self.events_left = self.budget(STEP_EVENTS);
         let (mut best, mut current, mut similar) = (start.clone(), start, Vec::new());
         let (mut cost_at_gain, mut runs_at_gain, mut idle_steps) = (best.cost(), self.run_count, 0);
-        while idle_steps < patience(&best) {
+        while idle_steps < self.effort.of(patience(&best)) {
             if self.is_over() {
                 self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS
                     || best.size().faults > MANY_FAULTS;
@@ -194,6 +320,15 @@ impl<'s> Search<'s> {
             // A long run with many faults rarely fails after any change, so other faults may be the faster way.
             let is_stuck =
                 best.size().faults > MANY_FAULTS && idle_steps > 5 && self.run_limit.is_none();
+            if self.max_runs.is_some() {
+                let mut later_steps = self.steps.clone();
+                let later = (0..MAX_STEPS_AHEAD).filter_map(|_| later_steps.random_step(&current));
+                self.run_ahead(
+                    [candidate.clone()].into_iter().chain(later),
+                    &current,
+                    Some(similar_cost(&best)),
+                );
+            }
             let found = self.try_seeds(candidate, &current, similar_cost(&best), 3);
             let Some(found) = found.or_else(|| is_stuck.then(|| self.try_new_chaos(&best))?) else {
                 continue;
@@ -217,7 +352,7 @@ impl<'s> Search<'s> {
     fn most_often_failing(&mut self, best: FailingRun, similar: Vec<FailingRun>) -> FailingRun {
         let (seeds, max_events) = (self.steps.seeds(12), 4 * best.size().events + 400);
         // Long runs need the remaining budget to become simpler.
-        if similar.is_empty() || max_events > FINAL_EVENTS / 200 {
+        if similar.is_empty() || max_events > self.budget(FINAL_EVENTS) / 200 {
             return best;
         }
         let (mut chosen, mut highest) = (best.clone(), 0);
@@ -247,12 +382,17 @@ impl<'s> Search<'s> {
                 best = found;
             }
             // In this order, a removal does not move the parts that further edits name.
-            for edit in self.steps.simplifications(&best).iter().rev() {
-                if !self.is_over()
-                    && let Some(simpler) = steps::edited(&best.scenario, edit)
-                    && let Some(found) = self.try_seeds(simpler, &best, max_cost, 8)
-                {
-                    (best, has_changed) = (found, true);
+            let mut edits = self.steps.simplifications(&best);
+            while !self.is_over()
+                && let Some(edit) = edits.pop()
+            {
+                let Some(simpler) = steps::edited(&best.scenario, &edit) else { continue };
+                let later =
+                    edits.iter().rev().filter_map(|edit| steps::edited(&best.scenario, edit));
+                self.run_ahead([simpler.clone()].into_iter().chain(later), &best, Some(max_cost));
+                if let Some(found) = self.try_seeds(simpler, &best, max_cost, 8) {
+                    best = found;
+                    has_changed = true;
                 }
             }
             // Faults are tried last.
@@ -277,8 +417,7 @@ impl<'s> Search<'s> {
         if !steps::needs_its_seed(&candidate) && self.run_limit.is_none() {
             seeds.extend(self.steps.seeds((3000 * count / events).clamp(1, count)));
         }
-        let affordable = max_cost / (candidate.fault_count() as u64 + 1);
-        let max_events = affordable.min(2 * events).saturating_sub(Size::BASE_EVENTS);
+        let max_events = max_events_of(&candidate, from, max_cost);
         let original = self.original_size;
         let is_small =
             |outcome: &Outcome| Size::of(&candidate, outcome).is_within(max_cost, original);
@@ -293,8 +432,15 @@ impl<'s> Search<'s> {
         self.steps.end_at_failure(&mut scenario, outcome);
         let is_as_small = |again: &Outcome| Size::of(&scenario, again).cost() <= cost;
         let outcome = self.find_failure(&scenario, u64::MAX, &[outcome.seed], is_as_small)?;
-        self.monitor.reduced_to(scenario.fault_count() as u64, outcome.events);
-        Some(FailingRun { scenario, outcome })
+        let run = FailingRun { scenario, outcome };
+        if !is_larger(&run.outcome, self.failed)
+            && self.smallest.as_ref().is_none_or(|it| run.cost() < it.cost())
+        {
+            let (faults, events) = faults_and_events(&run.outcome);
+            self.monitor.reduced_to(faults, events);
+            self.smallest = Some(run.clone());
+        }
+        Some(run)
     }
 
     /// Runs these seeds, each for a little more than `max_events`. Returns the first outcome that fails like the original
@@ -307,24 +453,30 @@ impl<'s> Search<'s> {
         mut is_wanted: impl FnMut(&Outcome) -> bool,
     ) -> Option<Outcome> {
         let fault_count = scenario.faults.len() as u64;
-        let limit = max_events.saturating_mul(self.limit_percent) / 100 + 2 * fault_count + 10;
-        let limited = Scenario { max_events: limit.min(scenario.max_events), ..scenario.clone() };
-        self.events_left = self.events_left.saturating_sub(START_EVENTS);
+        let limited = limited(scenario, max_events, self.limit_percent);
+        self.spend(START_EVENTS);
         let prepared =
             self.system.prepare(&limited).ok().filter(|_| is_valid(&limited, self.system))?;
         for &seed in seeds.iter().take_while(|_| !self.monitor.is_cancelled()) {
             self.run_count += 1;
-            let outcome = run_once(&*prepared, seed, self.monitor).ok().flatten();
+            let known = self.runs_ahead.take(&limited, seed);
+            let outcome =
+                known.unwrap_or_else(|| run_once(&*prepared, seed, self.monitor).ok().flatten());
             // A check or the workload may panic at any time before the limit.
             let events = outcome.as_ref().map_or(limited.max_events, |outcome| outcome.events);
-            self.events_left =
-                self.events_left.saturating_sub(events + START_EVENTS + 10 * fault_count);
+            self.spend(events + START_EVENTS + 10 * fault_count);
             let outcome = outcome?;
-            if matches!(outcome.observed, Observed::Inconclusive(_)) {
+            if matches!(outcome.observed, Observed::Inconclusive(_))
+                && !self.system.has_real_programs()
+            {
                 let needed = limited.max_events.saturating_mul(120) / events.max(1);
                 self.limit_percent = (7 * self.limit_percent + needed.min(1000)) / 8;
             }
-            if failure_identity(&outcome) == failure_identity(self.failed) && is_wanted(&outcome) {
+            let is_too_large = self.stays_small && is_larger(&outcome, self.failed);
+            if failure_identity(&outcome) == failure_identity(self.failed)
+                && !is_too_large
+                && is_wanted(&outcome)
+            {
                 return Some(outcome);
             }
             if self.events_left == 0 {

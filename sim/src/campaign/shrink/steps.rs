@@ -19,6 +19,7 @@ const MIN_NODES: u32 = 3;
 const MILLI: Span = Span::millis(1);
 
 /// Makes candidates.
+#[derive(Clone)]
 pub(super) struct Steps<'s> {
     original: &'s Scenario,
     rng: SeededRng,
@@ -254,6 +255,41 @@ impl<'s> Steps<'s> {
         find_details(&json!(member_changes), "/workload/members/changes", &mut changes);
         changes
     }
+}
+
+/// Returns the scenario with only its first 0, 1, 2, 4 or more faults, and the calm phase in place of the next one. A hang that
+/// has begun by then still occurs.
+pub(super) fn with_first_faults(run: &FailingRun) -> Vec<Scenario> {
+    let faults = &run.scenario.faults;
+    let mut candidates = Vec::new();
+    for count in [0].into_iter().chain(powers_of_two()).take_while(|count| *count < faults.len()) {
+        let mut scenario = run.scenario.clone();
+        scenario.faults.truncate(count);
+        scenario.duration = Some(Duration(faults[count].at.0.max(last_start(&scenario) + MILLI)));
+        candidates.push(scenario);
+    }
+    candidates
+}
+
+/// Returns the scenario with only its last 1, 2, 4 or more faults, and with little time before them. The shortest comes first.
+pub(super) fn with_last_faults(run: &FailingRun) -> Vec<Scenario> {
+    let faults = &run.scenario.faults;
+    let lead = rounded(
+        failure_time(&run.outcome).min(time_until_calm(&run.scenario)).mul_div_floor(1, 16),
+    );
+    let mut candidates = Vec::new();
+    for count in powers_of_two().take_while(|count| *count < faults.len()) {
+        let mut scenario = run.scenario.clone();
+        scenario.faults.drain(..faults.len() - count);
+        let skipped = scenario.faults[0].at.0 - lead;
+        change_times(&mut scenario, |time| time - skipped);
+        candidates.push(scenario);
+    }
+    candidates
+}
+
+fn powers_of_two() -> impl Iterator<Item = usize> {
+    (0..usize::BITS).map(|exponent| 1 << exponent)
 }
 
 /// The JSON pointer of a part of a scenario, and its new value. `None` removes the part.

@@ -170,6 +170,10 @@ pub struct Checker<S: Sequential> {
 }
 
 impl<S: Sequential> Checker<S> {
+    pub(super) const fn spec(&self) -> &S {
+        &self.spec
+    }
+
     /// Creates a checker for histories of the object that `spec` describes.
     #[must_use]
     pub const fn new(spec: S, budget: CheckerBudget) -> Self {

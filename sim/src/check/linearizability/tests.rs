@@ -108,7 +108,8 @@ fn a_stale_answer_is_caught() {
     history.get((2, 0), 1).gave((2, 0), Some(6));
     history.get((3, 0), 1).gave((3, 0), Some(5));
     let failure = history.assert_violated("client 3's Get gave Some(5)");
-    assert!(failure.what.ends_with("the key held Some(6)"), "{}", failure.what);
+    let expected = "the state was Some(6), so Some(6) was expected";
+    assert!(failure.what.ends_with(expected), "{}", failure.what);
     let times: Vec<_> = failure.evidence.iter().map(|event| event.at_ns).collect();
     assert!(times.is_sorted() && times.len() == 8, "{:?}", failure.evidence);
 }

@@ -67,6 +67,8 @@ impl FaultReport<'_> {
         let mut begun = Vec::from_iter(faults.filter_map(|(state, planned)| {
             Some(TracedFault {
                 at_ns: state.began_at?.0,
+                ended_at_ns: state.ended_at.map(|at| at.0),
+                nodes: state.affected.nodes,
                 fault: (*planned.fault).clone(),
                 change: planned.change.clone(),
                 whom: (self.describe)(&state.affected),

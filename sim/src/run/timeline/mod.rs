@@ -273,6 +273,20 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         self.observers.tracer.iter_mut().for_each(|tracer| tracer.note(words, is_whole_step));
     }
 
+    fn preview_reader(&self, preview: &mut interregnum_core::Preview) {
+        if let Some(tracer) = &self.observers.tracer {
+            preview.tells_activities = tracer.recorder.wants_activities();
+            preview.follows_tasks = tracer.recorder.wants_waiting_tasks();
+        }
+    }
+
+    fn tell(&mut self, process: ProcessId, activity: interregnum_core::Activity) {
+        let now = self.time();
+        if let Some(tracer) = &mut self.observers.tracer {
+            tracer.tell(now, process, activity);
+        }
+    }
+
     fn fault_of_class(&mut self, class: &str, ends: [NodeId; 2]) -> Option<u32> {
         self.link_faults
             .iter_mut()

@@ -4,6 +4,7 @@
 //! Rows are as high as their texts, which only the browser knows. So the rows form a grid, and each arrow is a picture
 //! of its own that spans the rows from its cause to its effect.
 
+use crate::explanation::NodeNames;
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::stored_text::{node_number, part_number};
 use maud::{Markup, html};
@@ -27,8 +28,13 @@ pub(super) struct Row<'r> {
     pub(super) text: Markup,
 }
 
-pub(super) fn draw(rows: &[Row<'_>]) -> Markup {
+pub(super) fn draw(rows: &[Row<'_>], names: &NodeNames) -> Markup {
     let lanes = lanes(rows);
+    let name_of = |row: &Row<'_>| match row.lane.unwrap_or("") {
+        lane if lane.starts_with("client-") => lane.replace("client-", "c"),
+        lane => names.of_process(lane).to_owned(),
+    };
+    let name_chars = rows.iter().map(|row| name_of(row).chars().count()).fold(6, usize::max);
     let x_of = |name: Option<&str>| {
         lanes
             .iter()
@@ -36,12 +42,12 @@ pub(super) fn draw(rows: &[Row<'_>]) -> Markup {
             .map(|lane| lane * LANE_WIDTH + LANE_WIDTH / 2)
     };
     html! {
-        div.scroll { div.steps style={ "--lanes:" (lanes.len() * LANE_WIDTH) "px" } {
+        div.scroll { div.steps style={ "--lanes:" (lanes.len() * LANE_WIDTH) "px;--name:" (name_chars) "ch" } {
             div.names aria-hidden="true" { @for lane in &lanes { span { (lane.replace("client-", "c")) } } }
             @for (index, row) in rows.iter().enumerate() {
                 div.step.evidence[row.is_evidence] id=(row.anchor) style={ "grid-row:" (index + 2) } {
                     a.n href={ "#" (row.anchor) } { (row.time) }
-                    b { (row.lane.unwrap_or("").replace("client-", "c")) }
+                    b { (name_of(row)) }
                     div { (row.text) }
                 }
             }

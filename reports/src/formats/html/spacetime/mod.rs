@@ -1,9 +1,9 @@
 //! Shows a failing run step by step: the steps of its explanation, all recorded events, and the first difference from a
 //! similar run that did not fail.
 
-use crate::explanation::{Explanation, Step};
+use crate::explanation::{Explanation, NodeNames, Step};
 use crate::failure::values::{names_in, readable, tokens};
-use crate::formatting::{format_count, format_instant, format_time};
+use crate::formatting::{format_count, format_instant, format_time, printable_text};
 use diagram::Row;
 use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::cluster::event::EventKind;
@@ -37,10 +37,16 @@ pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Markup {
                 @if step.has_bug { " " span.fact { "← the planted bug acts" } }
                 @if let Some(note) = evidence { " " span.fact { "✘ " (note) } }
                 @if !change.is_empty() { div.soft { "state: " (marked(change)) } }
+                @if !step.whole_values.is_empty() {
+                    details.soft {
+                        summary { "the whole data" }
+                        @for value in &step.whole_values { pre { @for line in value.lines() { (printable_text(line)) "\n" } } }
+                    }
+                }
             },
         }
     });
-    html! { @if !explanation.steps.is_empty() { (diagram::draw(&rows.collect::<Vec<_>>())) }
+    html! { @if !explanation.steps.is_empty() { (diagram::draw(&rows.collect::<Vec<_>>(), &explanation.node_names)) }
         @if !explanation.processes.is_empty() { p.soft { "On each node, " (explanation.processes) "." } }
     }
 }
@@ -70,7 +76,7 @@ pub(super) fn recorded(
         (notation_list(notation))
         details.recorded {
             summary { "Every event: " (lines.len()) " of the " (format_count(recording.total, "line")) " of the trace" }
-            (diagram::draw(&rows.collect::<Vec<_>>()))
+            (diagram::draw(&rows.collect::<Vec<_>>(), &NodeNames::default()))
         }
         details { (neighbour::section(recording)) }
     }

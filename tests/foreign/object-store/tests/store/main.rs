@@ -193,7 +193,11 @@ fn each_fault_shows_the_caller_what_it_says() {
         .invariant("empty", (), |(), cluster| cluster.objects().is_empty());
     failure(
         empty,
-        &["lost answer on n0", "n0 creates wal/6 with \"x\" #", ": done, but the answer is lost"],
+        &[
+            "lost answer on user-0",
+            "user-0 creates wal/6 with \"x\" #",
+            ": done, but the answer is lost",
+        ],
     );
 }
 

@@ -5,16 +5,22 @@
 //! name the same rare things as the failure or do something rare, are near wherever they are. The nearest steps are chosen, but a step that
 //! changes nothing, or looks like a chosen one, counts as farther away. The unit of distances is arbitrary.
 
+mod programs;
+
+use super::activities::words_of;
 use super::standstill::Repetitions;
 use super::steps::{Steps, TraceStep};
-use super::values::{names_in, variants};
+use super::values::{names_in, variants, words_in};
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::stored_text::node_number;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
-pub(super) const MAX_STEPS: usize = 24;
+const MAX_STEPS: usize = 24;
+/// The steps of programs are longer, and a hang of theirs also needs room for the waits.
+const MAX_STEPS_OF_PROGRAMS: usize = 22;
+const MAX_STEPS_OF_HANG: usize = 16;
 /// A step at a greater distance is not shown, even if there is room. An eventful one may be twice as far.
 const MAX_DISTANCE: u32 = 36;
 /// The distance of one message.
@@ -32,21 +38,35 @@ pub(super) struct Origin<'o> {
     pub(super) nodes: &'o [u8],
     /// `Some` if the failure is that something did not happen.
     pub(super) stall: Option<&'o Repetitions<'o>>,
+    /// The keys and values of the failure, which the data of programs may contain.
+    pub(super) keys: &'o BTreeSet<String>,
+    /// The patterns of the lines that programs print in runs that pass, if they are known.
+    pub(super) usual_lines: Option<&'o BTreeSet<String>>,
+    /// For a hang of programs, the steps after which their tasks have got stuck, and the time of the last service.
+    pub(super) last_actions: Vec<usize>,
+    pub(super) unserved_since_ns: Option<u64>,
 }
 
 /// Returns the indices of the chosen steps.
 pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> {
-    let search = Search::new(steps);
+    let search = Search::new(steps, origin.keys);
     let mut candidates = search.distances(search.sources(origin));
     // The standstill tells what repeats.
-    candidates
-        .retain(|index, far| *far == 0 || origin.stall.is_none_or(|it| !it.told.contains(index)));
+    candidates.retain(|index, far| {
+        let is_repeated = origin.stall.is_some_and(|stall| stall.told.contains(index));
+        *far == 0 || !is_repeated || origin.last_actions.contains(index)
+    });
     candidates.retain(|index, far| *far == 0 || !steps.all[*index].is_silent());
     // A bug may act in each step, so only its nearest step is sure to be shown.
     let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
     let mut chosen =
         BTreeSet::from_iter(bugs.min_by_key(|it| candidates.get(it).unwrap_or(&u32::MAX)));
-    while chosen.len() < MAX_STEPS {
+    let max_steps = match (steps.programs.is_empty(), origin.stall) {
+        (true, _) => MAX_STEPS,
+        (false, None) => MAX_STEPS_OF_PROGRAMS,
+        (false, Some(_)) => MAX_STEPS_OF_HANG,
+    };
+    while chosen.len() < max_steps {
         let cost = |(index, distance): (&usize, &u32)| {
             let is_evidence = *distance == 0;
             let extra = if is_evidence { 0 } else { search.dullness(*index, &chosen) };
@@ -65,44 +85,73 @@ pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> 
     chosen
 }
 
+/// Returns the names in a step. A reply of a program also has those of its call.
+fn names_of(steps: &Steps<'_>, step: &TraceStep<'_>) -> BTreeSet<String> {
+    if !step.is_of_program {
+        let texts = step.lines.iter().map(|line| &*line.what);
+        return texts.chain(step.notes().chain(step.retold())).flat_map(names_in).collect();
+    }
+    let mut names = BTreeSet::from_iter(step.activities().flat_map(words_of));
+    for line in step.lines.iter().filter(|line| !line.is_silent() && line.kind != Kind::DiskDone) {
+        let call =
+            line.call().and_then(|id| steps.calls.get(&id)).map(|call| steps.all[*call].first());
+        for text in [line].into_iter().chain(call.as_ref()).map(|line| line.value()) {
+            names.extend(names_in(text).chain(words_in(text.as_bytes())));
+        }
+    }
+    names
+}
+
 struct Search<'s, 't> {
     steps: &'s Steps<'t>,
     /// The names in each step, and the steps with each name.
     names: Vec<BTreeSet<String>>,
     steps_by_name: BTreeMap<String, Vec<usize>>,
+    /// The steps of programs that have a rare key of the failure.
+    keyed: BTreeSet<usize>,
 }
 
 impl<'s, 't> Search<'s, 't> {
-    fn new(steps: &'s Steps<'t>) -> Self {
-        let (mut names, mut steps_by_name) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    fn new(steps: &'s Steps<'t>, keys: &BTreeSet<String>) -> Self {
+        let mut search = Self {
+            steps,
+            names: Vec::new(),
+            steps_by_name: BTreeMap::new(),
+            keyed: BTreeSet::new(),
+        };
         for (index, step) in steps.all.iter().enumerate() {
-            let own: BTreeSet<_> = step
-                .lines
-                .iter()
-                .map(|line| &*line.what)
-                .chain(step.notes().chain(step.retold()))
-                .flat_map(names_in)
-                .collect();
-            own.iter().for_each(|name| steps_by_name.entry(name.clone()).or_default().push(index));
-            names.push(own);
+            let own = names_of(steps, step);
+            for name in &own {
+                search.steps_by_name.entry(name.clone()).or_default().push(index);
+            }
+            search.names.push(own);
         }
-        Self { steps, names, steps_by_name }
+        for key in keys {
+            if search.rarity(key) > 2 {
+                let keyed =
+                    search.steps_by_name[key].iter().filter(|it| steps.all[**it].is_of_program);
+                search.keyed.extend(keyed);
+            }
+        }
+        search
     }
 
     fn is_routine(&self, index: usize) -> bool {
-        self.steps.shape_counts[self.steps.all[index].shape] > 6.max(self.steps.all.len() / 30)
+        self.steps.shape_counts[self.steps.all[index].shape] > 6.max(self.steps.visible_count / 30)
     }
 
-    /// Returns true if a step changes the state, and is neither a tick nor a part of the first start.
+    /// Returns true if a step changes the state, and is neither a tick nor a part of the first start. Most programs show no
+    /// state, so a rare step of theirs counts, too.
     fn is_eventful(&self, index: usize) -> bool {
-        !self.steps.all[index].fields.is_empty() && self.dullness(index, &BTreeSet::new()) == 0
+        let step = &self.steps.all[index];
+        let is_rare = step.activities().next().is_some() && !self.is_routine(index);
+        (!step.fields.is_empty() || is_rare) && self.dullness(index, &BTreeSet::new()) == 0
     }
 
     /// Returns 1 for a name that most steps have, and one more for each halving of its share.
     fn rarity(&self, name: &str) -> u32 {
-        self.steps_by_name
-            .get(name)
-            .map_or(0, |with| (self.steps.all.len() / with.len()).ilog2() + 1)
+        let steps = self.steps_by_name.get(name);
+        steps.map_or(0, |with| (self.steps.visible_count / with.len()).max(1).ilog2() + 1)
     }
 
     /// Returns the steps at which the search begins, with their distances.
@@ -174,6 +223,9 @@ impl<'s, 't> Search<'s, 't> {
             sources.extend(self.namesakes(names, if number == 0 { HOP / 2 } else { HOP }));
         }
         sources.extend(origin.stall.iter().flat_map(|_| self.sources_of_stall(origin)));
+        if !self.steps.programs.is_empty() {
+            sources.extend(self.sources_of_programs(origin));
+        }
         sources
     }
 
@@ -195,6 +247,9 @@ impl<'s, 't> Search<'s, 't> {
         for (index, step) in self.steps.all.iter().enumerate() {
             let cause = step.cause.and_then(|cause| following.get(&cause));
             following.extend(cause.map(|distance| (index, distance + HOP / 3)));
+            if step.is_of_program {
+                continue;
+            }
             let is_timer = step.kind == Kind::Fired;
             last_times
                 .insert((step.actor(), step.shape), (if is_timer { HOP } else { 2 * HOP }, index));
@@ -250,13 +305,21 @@ impl<'s, 't> Search<'s, 't> {
     fn causes(&self, index: usize) -> Vec<(u32, usize)> {
         let (all, step) = (&self.steps.all, &self.steps.all[index]);
         let direct = step.cause.map(|cause| match step.kind {
+            Kind::Fired if step.is_of_program => (2 * HOP, cause),
+            // The packets of a handshake are no distance for a reader.
+            _ if step.is_of_program && step.is_silent() => (1, cause),
+            _ if step.is_of_program => (HOP / 2, cause),
             Kind::Fired if all[cause].shape == all[index].shape => (3 * HOP, cause),
             Kind::Fired => (3 * HOP / 2, cause),
             Kind::Delivered => (HOP - 2, cause),
             _ => (HOP / 3, cause),
         });
         let mut causes: Vec<_> = direct.into_iter().collect();
+        if step.is_of_program && step.is_silent() {
+            return causes;
+        }
         causes.extend(step.previous_change.map(|change| (HOP, change)));
+        causes.extend(step.previous_on_connection.map(|previous| (2 * HOP / 3, previous)));
         for line in &step.lines {
             let earlier = match line.kind {
                 Kind::Forgotten => line.cause.and_then(|write| self.steps.step_of_line.get(&write)),
@@ -293,6 +356,9 @@ impl<'s, 't> Search<'s, 't> {
             _ if step.kind == Kind::Asked && self.steps.fates.contains_key(&step.first().line) => {
                 MAX_DISTANCE
             }
+            _ if step.is_formality() => 3 * HOP / 2,
+            // The start of a program has its recovery, and may have much of its work.
+            _ if step.is_of_program && step.activities().next().is_some() => 0,
             _ if origin.kind == Kind::Booted
                 && origin.is_disturbance()
                 && step.fields.is_empty() =>
@@ -313,6 +379,10 @@ impl<'s, 't> Search<'s, 't> {
         let repeated: u32 = similar
             .map(|other| if all[*other].actor() == step.actor() { HOP } else { HOP / 2 })
             .sum();
+        // The history of one key consists of similar steps.
+        if self.keyed.contains(&index) {
+            return own + repeated / 4;
+        }
         own + repeated
             + if self.is_routine(index) && (!step.changes_state() || step.kind == Kind::Fired) {
                 HOP

@@ -1,0 +1,79 @@
+//! Names nodes by their kinds, as in `bank-0`.
+
+use super::values::tokens;
+use interregnum_core::NodeId;
+use interregnum_sim::run::stored_text::node_number;
+use interregnum_sim::system::NodeKind;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The names of nodes such as `n2`, if they have kinds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NodeNames(BTreeMap<String, String>);
+
+impl NodeNames {
+    pub(super) fn of(kinds: &[NodeKind]) -> Self {
+        let mut names = BTreeMap::new();
+        for kind in kinds {
+            for (index, node) in kind.nodes.iter().enumerate() {
+                names.insert(node.to_string(), format!("{}-{index}", kind.name));
+            }
+        }
+        Self(names)
+    }
+
+    /// Drops the names that no run can have made. A stored file may contain anything.
+    pub(crate) fn limit(&mut self, max_chars: usize) {
+        self.0.retain(|node, name| {
+            node_number(node).is_some_and(|it| NodeId(it).to_string() == *node)
+                && name.len() <= max_chars
+        });
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the name of a process such as `n2`, or else the argument.
+    #[must_use]
+    pub fn of_process<'n>(&'n self, process: &'n str) -> &'n str {
+        self.0.get(process).map_or(process, String::as_str)
+    }
+
+    pub(super) fn of_node(&self, node: NodeId) -> String {
+        self.of_process(&node.to_string()).to_owned()
+    }
+
+    /// Gives the nodes in a text their names. Quoted parts are the user's text, and stay as they are.
+    pub(crate) fn put_into(&self, text: &str) -> String {
+        if self.is_empty() {
+            return text.to_owned();
+        }
+        let mut named = String::new();
+        let mut quote = None;
+        let mut is_escaped = false;
+        for token in tokens(text) {
+            match quote {
+                None if token == "\"" || token == "`" => quote = Some(token),
+                Some(open) if open == token && !is_escaped => quote = None,
+                _ => {}
+            }
+            is_escaped = quote == Some("\"") && token == "\\" && !is_escaped;
+            named += if quote.is_none() { self.of_process(token) } else { token };
+        }
+        // The failures of programs give both names.
+        for name in self.0.values() {
+            named = named.replace(&format!("{name} ({name})"), name);
+        }
+        named
+    }
+
+    /// Says which numbers the nodes have in scenarios and traces. Returns `None` without kinds.
+    pub(crate) fn legend(&self) -> Option<String> {
+        let mut names = Vec::from_iter(&self.0);
+        names.sort_by_key(|(node, _)| node_number(node));
+        let clauses = Vec::from_iter(names.iter().map(|(node, name)| format!("{name} is {node}")));
+        (!clauses.is_empty()).then(|| format!("In scenarios and traces, {}.", clauses.join(", ")))
+    }
+}
