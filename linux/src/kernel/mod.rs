@@ -138,6 +138,7 @@ impl Kernel {
         let mut rng = SeededRng::new(launch.seed, RandomSource::Workload);
         // A program that finds its earlier number in a file must not take itself for that process.
         let first_id = 100 + 10_000 * (net.life.0.saturating_sub(1) % 100).cast_signed();
+        let time = Time::new(now, launch.seed);
         let mut kernel = Self {
             net,
             files,
@@ -152,7 +153,7 @@ impl Kernel {
             futexes: Futexes::default(),
             segments: Segments::default(),
             scheduler: Scheduler::new(&mut rng),
-            time: Time::new(now),
+            time,
             rng,
             vdso,
             is_over: false,

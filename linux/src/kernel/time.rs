@@ -43,9 +43,11 @@ pub(super) struct Time {
 }
 
 impl Time {
-    pub(super) const fn new(now: LocalTime) -> Self {
+    /// A program begins up to [`MAX_LEAD`] late, by a time that its seed chooses. Otherwise, programs that start together would
+    /// read the same nanosecond, as no real ones do. etcd seeds its timeouts with that reading, and would split its votes forever.
+    pub(super) const fn new(now: LocalTime, seed: u64) -> Self {
         Self {
-            now,
+            now: now.after(Span::nanos(seed % MAX_LEAD.as_nanos())),
             limit: now,
             wall_lead: 0,
             busy: Span::ZERO,

@@ -191,3 +191,13 @@ fn a_scenario_with_the_faults_of_a_run_repeats_that_run() {
     let listed = register(test()).prepare(&random.explicit(1).unwrap()).unwrap();
     assert_eq!(listed.run(1).fingerprint, random.run(1).fingerprint);
 }
+
+#[test]
+fn programs_that_start_together_read_different_times() {
+    let program = Program::new("date").arg("+%s.%N").may_finish();
+    let test =
+        Process::nodes(3, program).faults([during(Fault::power_loss(Target::All), 500, 100)]);
+    let lines = lines_of(test, 0);
+    let readings = std::collections::BTreeSet::from_iter(lines.iter().map(Line::text));
+    assert_eq!((lines.len(), readings.len()), (6, 6), "{readings:?}");
+}
