@@ -332,12 +332,25 @@ impl RunSession<'_> {
                 CampaignEnd { runs, interrupted: runs == 0 }
             }),
         };
+        self.print_processor_time(&loaded.scenario);
         let is_shown = self.is_alone || summary.verdict() != Some(Verdict::Passed);
         if is_shown && (is_printed || self.regressions.is_some()) {
             self.explain(path, &loaded.scenario, &mut summary);
         }
         self.summaries.push(summary);
         end
+    }
+
+    /// Several scenarios may run at once, and their times cannot be told apart.
+    fn print_processor_time(&mut self, scenario: &Scenario) {
+        if self.is_alone
+            && !self.args.output.quiet
+            && let Some(system) = self.program.registry.find(&scenario.system)
+            && let Some(time) = system.take_processor_time()
+        {
+            let io = &mut *self.output.io;
+            self.progress.line.suspend(|| io.print_note_line(&time.to_string()));
+        }
     }
 
     /// Explains the first failed run of each property. An unexpected failure is reduced first.

@@ -260,6 +260,9 @@ impl Test<'_> {
         }
         warn_if_missed(choice, &coverage);
         print!("{}{}", coverage.summary(scenario), failures.lines());
+        if let Some(time) = self.system.take_processor_time() {
+            println!("  {time}");
+        }
         self.require_enough(scenario, &coverage, &failures)?;
         if !must_catch_bugs || !matches!(choice, BugChoice::All) {
             return Ok(());

@@ -4,6 +4,7 @@ use super::evidence::Evidence;
 use super::facts::MAX_SHOWN_CHARS;
 use super::lines::{Line, escaped, timestamp};
 use crate::kernel::files::Layout;
+use crate::tracer::Usage;
 use interregnum_core::{Life, NodeId, Span};
 use interregnum_sim::run::traced::LAST_LINES;
 use std::cell::RefCell;
@@ -26,6 +27,8 @@ pub(super) struct Run {
     pub(super) nodes: BTreeMap<NodeId, History>,
     /// `None` unless the run is repeated for its logs and files.
     pub(super) evidence: Option<Evidence>,
+    /// The processor time until each program was ready.
+    pub(super) start_usage: Option<Usage>,
 }
 
 pub(super) struct History {

@@ -10,17 +10,20 @@ use super::program::ProgramOfEachNode;
 use super::run::with_run;
 use super::supervisor::{Supervisor, log, log_unfinished_line};
 use crate::kernel::files::{Files, Leftovers};
+use crate::tracer::Usage;
 use crate::{Computers, Message, PrintedRun};
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Contains, DiskImage, DiskPlace, Life, Machine, Mixed, NodeId, Span};
 use interregnum_files::Loss;
 use interregnum_sim::check::Check;
-use interregnum_sim::cluster::{Kernels, OperatingSystem, ProgramOutputs, RealPrograms};
+use interregnum_sim::cluster::{
+    Kernels, OperatingSystem, ProcessorTime, ProgramOutputs, RealPrograms,
+};
 use interregnum_sim::scenario::SocketFault;
 use interregnum_testkit::{Condition, NodeKinds, ProgramSupport, Simulation};
 use std::fmt::Debug;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::{io, panic, thread};
 
 /// The kind of all nodes in a test without kinds.
@@ -174,7 +177,7 @@ impl Kind {
             roles.extend(version.program.roles.iter().map(|role| role.name));
             bugs.extend(version.occasion.planted_bug);
         }
-        test.with_programs(Support, name, roles).planted_bugs(bugs)
+        test.with_programs(Support::default(), name, roles).planted_bugs(bugs)
     }
 }
 
@@ -236,8 +239,10 @@ impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
     }
 }
 
-#[derive(Debug)]
-pub(super) struct Support;
+#[derive(Debug, Default)]
+pub(super) struct Support {
+    processor_time: Mutex<ProcessorTime>,
+}
 
 impl<M: RunsPrograms> ProgramSupport<M> for Support {
     fn operating_system() -> Arc<dyn OperatingSystem<M::Message>> {
@@ -259,7 +264,13 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
     }
 
     fn are_ready(&self) -> bool {
-        with_run(|run| run.nodes.values().all(|history| !history.is_awaited))
+        with_run(|run| {
+            let are_ready = run.nodes.values().all(|history| !history.is_awaited);
+            if are_ready {
+                run.start_usage.get_or_insert_with(Usage::of_this_thread);
+            }
+            are_ready
+        })
     }
 
     fn sigterm(&self) -> M::Message {
@@ -328,6 +339,22 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
                 }
             }
         });
+    }
+
+    fn count_processor_time(&self) {
+        let end = Usage::of_this_thread();
+        let start = with_run(|run| run.start_usage).unwrap_or(end);
+        let after_start = end.total - start.total;
+        let computing = (end.user - start.user).min(after_start);
+        let mut sum = self.processor_time.lock().unwrap_or_else(PoisonError::into_inner);
+        sum.runs += 1;
+        sum.starting = sum.starting + start.total;
+        sum.computing = sum.computing + computing;
+        sum.system_calls = sum.system_calls + (after_start - computing);
+    }
+
+    fn take_processor_time(&self) -> ProcessorTime {
+        std::mem::take(&mut self.processor_time.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

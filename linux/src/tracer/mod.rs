@@ -13,6 +13,7 @@ mod signal;
 mod spin;
 mod stacks;
 mod thread;
+mod usage;
 mod vdso;
 
 pub(crate) use launch::{Image, STACK_BYTES, launch};
@@ -22,6 +23,7 @@ pub(crate) use process::{Mapping, Start, TICKS_PER_SECOND, TracedProcess};
 pub(crate) use signal::{Action, SignalInfo};
 pub(crate) use stacks::Binaries;
 pub(crate) use thread::{Event, Lost, Tracee};
+pub(crate) use usage::Usage;
 pub(crate) use vdso::Vdso;
 
 const REMEDY: &str = "Programs need `ptrace`, `seccomp`, `personality` and /proc. In Docker or Podman, allow them with \

@@ -1,9 +1,9 @@
 //! One real process, and the start and end of its threads.
 
-use super::flags;
 use super::raw::{self, Until};
 use super::thread::{Lost, Tracee};
 use super::vdso::{CALL_ADDRESS, SCRATCH_ADDRESS};
+use super::{flags, usage};
 use libc::*;
 use nix::unistd::Pid;
 use std::collections::BTreeSet;
@@ -28,7 +28,8 @@ pub(crate) struct Start {
 }
 
 impl TracedProcess {
-    pub(super) const fn new(id: Pid) -> Self {
+    pub(super) fn new(id: Pid) -> Self {
+        usage::begin_process(id);
         Self { id, further_threads: BTreeSet::new() }
     }
 
@@ -78,6 +79,7 @@ impl TracedProcess {
 
 impl Drop for TracedProcess {
     fn drop(&mut self) {
+        usage::end_process(self.id);
         raw::kill_child(self.id);
         for thread in &self.further_threads {
             wait_for_end(*thread);

@@ -7,6 +7,7 @@
 
 use super::signal::SignalInfo;
 use super::vdso;
+use interregnum_core::Span;
 use libc::{c_int, c_uint};
 use nix::sched::CloneFlags;
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
@@ -49,6 +50,14 @@ pub(super) fn kill_child(child: Pid) {
             _ = syscall!(Sysno::kill, child.as_raw(), libc::SIGKILL);
         }
     }
+}
+
+/// Returns zero if the clock does not exist, such as that of a process that was killed from outside.
+pub(super) fn read_clock(clock: c_int) -> Span {
+    let mut time = [0_u64; 2];
+    // SAFETY: The call writes one `timespec`, which has the layout of two words.
+    _ = unsafe { syscall!(Sysno::clock_gettime, clock, &raw mut time) };
+    Span::secs(time[0]) + Span::nanos(time[1])
 }
 
 #[derive(Clone, Copy)]

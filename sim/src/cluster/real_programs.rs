@@ -1,12 +1,12 @@
 //! Nodes whose machines stand for real processes. They need time to start, have files, and can be asked to stop.
 
-use super::{Cluster, Delivery, Driver, ProgramOutputs, TraceMark};
+use super::{Cluster, Delivery, Driver, ProcessorTime, ProgramOutputs, TraceMark};
 use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, Span};
 use interregnum_files::Loss;
 use std::fmt::Debug;
 use std::path::Path;
 
-/// The real programs of a system. Each method concerns the run in the present thread.
+/// The real programs of a system. A method concerns the run in the present thread, unless it says otherwise.
 pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     /// Lets the run that begins write the logs and files of its nodes into this folder. That must not change the run.
     fn collect_evidence(&self, folder: &Path);
@@ -36,6 +36,12 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     /// Learns that a run which collects evidence is over. `disks` belong to the nodes that are down. The machines of the
     /// other nodes are dropped afterwards.
     fn end_run(&self, disks: &[(NodeId, DiskImage<M::Record>)]);
+
+    /// Learns that any run is over, while its programs still exist.
+    fn count_processor_time(&self);
+
+    /// Returns the sums over the runs of all threads since the last call.
+    fn take_processor_time(&self) -> ProcessorTime;
 }
 
 impl<M: Machine> Cluster<M> {

@@ -24,6 +24,7 @@ pub use schema::scenario_schema;
 pub(crate) use validation::{is_valid, remove_impossible_faults};
 
 use crate::check::{BugExemption, PlantedBug, Property};
+use crate::cluster::ProcessorTime;
 use crate::cluster::clock::TrueTime;
 use crate::explore::cluster::{SearchOptions, SearchReport};
 use crate::run::monitor::{Cancelled, Monitor};
@@ -104,6 +105,11 @@ pub trait AnySystem: Send + Sync {
     /// Returns true if some nodes run real programs. A run then takes seconds, and has logs and files.
     fn has_real_programs(&self) -> bool {
         false
+    }
+
+    /// Returns the processor time of the runs since the last call, if there were any with real programs.
+    fn take_processor_time(&self) -> Option<ProcessorTime> {
+        None
     }
 
     /// Returns true if some nodes run tokio programs or real ones. Their events take much longer than those of machines.

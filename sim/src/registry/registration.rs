@@ -1,6 +1,7 @@
 //! Implements the registry's interface for every [`System`].
 
 use crate::check::{BugExemption, PlantedBug, Property};
+use crate::cluster::ProcessorTime;
 use crate::explore::cluster::SearchFunctions;
 use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
@@ -178,6 +179,11 @@ impl<S: System> AnySystem for Registration<S> {
 
     fn has_real_programs(&self) -> bool {
         self.system.real_programs().is_some()
+    }
+
+    fn take_processor_time(&self) -> Option<ProcessorTime> {
+        let time = self.system.real_programs()?.take_processor_time();
+        (time.runs > 0).then_some(time)
     }
 
     fn record_kinds(&self) -> &'static [&'static str] {

@@ -253,6 +253,9 @@ impl<'r, S: System> Run<'r, S> {
         if let Some(programs) = self.evidence_collector {
             programs.end_run(&self.cluster.disks_of_stopped_nodes());
         }
+        if let Some(programs) = self.system.real_programs() {
+            programs.count_processor_time();
+        }
         let observed = result.unwrap_or_else(|panic| Ok(self.handle_panic(panic)))?;
         Ok(self.outcome(observed))
     }

@@ -15,7 +15,7 @@ use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, SERVED, checks};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse.
 const CLOCK_RATE_PPM: u32 = 1_000;
@@ -173,7 +173,8 @@ impl System for ProgramsSystem {
     }
 
     fn real_programs(&self) -> Option<&dyn RealPrograms<Process>> {
-        Some(&Support)
+        static SUPPORT: LazyLock<Support> = LazyLock::new(Support::default);
+        Some(&*SUPPORT)
     }
 
     fn program_nodes(&self, _: &Setup<'_, Self>) -> NodeSet {

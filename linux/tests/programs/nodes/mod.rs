@@ -7,6 +7,7 @@ mod evidence;
 mod explanations;
 mod faults;
 mod lines;
+mod processor_time;
 
 use crate::support::*;
 use interregnum_linux::prelude::*;
