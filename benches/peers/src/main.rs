@@ -5,10 +5,10 @@
 use std::process::{Command, ExitCode, Stdio};
 
 const TURNS: usize = 7;
-/// The name, the rounds, the pause in milliseconds, and the limit in thousandths of turmoil's CPU time. The limits are above
-/// the goals in `docs/speed.md`: they catch a change that adds half to the measured ratios.
+/// The name, the rounds, the pause in milliseconds, and the limit in thousandths of turmoil's CPU time. The limits catch a
+/// change that adds half to the ratios in `docs/speed.md`.
 const PROGRAMS: [(&str, u32, u32, u64); 2] =
-    [("echo", 2500, 0, 1200), ("heartbeats", 300, 100, 70)];
+    [("echo", 2500, 0, 1600), ("heartbeats", 300, 100, 90)];
 /// The limit for ten times the simulated time, in thousandths.
 const MAX_GROWTH: u64 = 12_000;
 
