@@ -22,7 +22,8 @@ pub(crate) mod root {
         ) -> Self {
             let limit = SearchLimit::new(monitor, run.outcome.seed, None);
             let records = run.recording.is_some();
-            Self::within(of, run, shrunk.filter(|_| of.1.chaos.is_some()), records, &limit)
+            let shrunk = if of.1.chaos.is_some() { shrunk } else { None };
+            Self::within(of, run, shrunk, records, &limit)
         }
     }
 

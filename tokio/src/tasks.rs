@@ -87,7 +87,7 @@ impl Tasks {
         let Some(lock) = self.polled_lock.and_then(|number| self.locks.get_mut(&number)) else {
             return;
         };
-        let taker = self.running.filter(|_| is_locked);
+        let taker = if is_locked { self.running } else { None };
         if let Some(task) = taker.and_then(|number| self.all.get_mut(&number)) {
             task.waits.retain(|wait| wait.lock != self.polled_lock);
         }

@@ -320,9 +320,11 @@ impl<'t> Narrator<'_, 't> {
             }
             Activity::Reads { position, .. } => {
                 let writer = self.steps.connections.writers.get(&(index, link, *position));
-                let sent_at_ns = writer
-                    .map(|writer| self.steps.all[*writer].last_ns())
-                    .or(line.sent_at_ns.filter(|_| link.is_udp));
+                let sent_at_ns = match writer {
+                    Some(writer) => Some(self.steps.all[*writer].last_ns()),
+                    None if link.is_udp => line.sent_at_ns,
+                    None => None,
+                };
                 let delay = match sent_at_ns {
                     Some(at_ns) if line.at_ns > at_ns + LATE_NS => {
                         round_times(&format!(" (sent at {})", Span::nanos(at_ns)))

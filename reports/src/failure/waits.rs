@@ -101,7 +101,9 @@ impl Narrator<'_, '_> {
         let mut waits = Vec::new();
         for (suspicion, process, task, count) in firsts.iter().take(shown_count) {
             let mut wait = self.describe_task(process, task, *count);
-            wait.step = wait.step.filter(|_| *suspicion != Suspicion::Idle);
+            if *suspicion == Suspicion::Idle {
+                wait.step = None;
+            }
             waits.push(wait);
         }
         if firsts.len() > shown_count {
@@ -199,9 +201,10 @@ impl Narrator<'_, '_> {
 
     fn unanswered_requests(&self) -> Vec<Wait> {
         let select = |end: &End<'_>| {
-            let (step, _) = end
-                .unanswered
-                .filter(|_| end.is_accepted && end.ended_in.is_none() && !end.is_one_way())?;
+            if !end.is_accepted || end.ended_in.is_some() || end.is_one_way() {
+                return None;
+            }
+            let (step, _) = end.unanswered?;
             Some((end.node, step))
         };
         self.first_of_each_node(select, |end, step, count| {
@@ -245,7 +248,10 @@ impl Narrator<'_, '_> {
 
     fn half_open_connections(&self) -> Vec<Wait> {
         let select = |end: &End<'_>| {
-            let other = end.other.filter(|_| end.ended_in.is_none() && !end.has_read_end)?;
+            if end.ended_in.is_some() || end.has_read_end {
+                return None;
+            }
+            let other = end.other?;
             let step = self.steps.connections.ends[other].ended_in?;
             // A peer that has only given up on this end is no news.
             self.steps.all[step].has(Kind::Crashed).then_some((end.node, step))

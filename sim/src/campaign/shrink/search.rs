@@ -115,7 +115,7 @@ impl<'s> Search<'s> {
             steps: Steps::new(system, original, failed.seed),
             effort,
             // Only slow runs are worth a thread, and only their seeds are known ahead.
-            runs_ahead: RunsAhead::new(pool.filter(|_| max_runs.is_some())),
+            runs_ahead: RunsAhead::new(if max_runs.is_some() { pool } else { None }),
             original_size: Size::default(),
             smallest: None,
             stays_small: false,
