@@ -69,7 +69,7 @@ fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
 }
 
 #[test]
-#[ignore = "needs REGENT_PREVIOUS"]
+#[ignore = "needs REGENT_WITH_MEMBERS"]
 fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_MEMBERS").expect("REGENT_WITH_MEMBERS is not set");
     let mut cluster = replace_all_services(Path::new(&previous), true);
@@ -89,7 +89,7 @@ fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded()
 }
 
 #[test]
-#[ignore = "needs REGENT_PREVIOUS"]
+#[ignore = "needs REGENT_WITH_COUNTS"]
 fn files_with_counts_stay_valid_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_COUNTS").expect("REGENT_WITH_COUNTS is not set");
     replace_all_services(Path::new(&previous), true);
