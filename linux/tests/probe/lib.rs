@@ -25,6 +25,8 @@ mod misbehaviour;
 mod nodes;
 mod tasks;
 
+use std::os::unix::process::CommandExt;
+
 type Probe = (&'static str, fn());
 
 /// Runs one probe.
@@ -32,12 +34,22 @@ type Probe = (&'static str, fn());
 /// # Panics
 /// If no probe has this name.
 pub fn run(name: &str) {
-    let mut probes = Vec::<Probe>::new();
+    let mut probes: Vec<Probe> = vec![("without-inherited", without_inherited)];
     for lists in [files::PROBES, io::PROBES, misbehaviour::PROBES, nodes::PROBES, tasks::PROBES] {
         probes.extend(lists.concat());
     }
     let (_, probe) = probes.iter().find(|probe| probe.0 == name).expect("the probe exists");
     probe();
+}
+
+/// Runs the probe that the further arguments name, with only the three standard descriptors. A test can inherit further
+/// descriptors, for example from `time -o`. New descriptors would then get other numbers on the real kernel than under the tracer.
+fn without_inherited() {
+    call!(SYS_close_range, 3, -1, 0);
+    let mut arguments = std::env::args();
+    let program = arguments.next().expect("the program has a name");
+    let error = std::process::Command::new(program).args(arguments.skip(1)).exec();
+    panic!("the probe cannot start: {error}");
 }
 
 fn system_call(number: i64, arguments: &[i64]) -> i64 {

@@ -52,6 +52,7 @@ fn printed_on_linux(probe: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let (mut reader, writer) = std::io::pipe().unwrap();
     let mut child = Command::new(PROBE)
+        .arg("without-inherited")
         .args(probe.split(' '))
         .current_dir(&folder)
         .env_clear()

@@ -15,7 +15,6 @@ pub(super) const PROBES: &[crate::Probe] = &[
 ];
 
 fn descriptors() {
-    close_inherited();
     let [reader, writer] = pipe(0);
     show!(SYS_dup, writer);
     show!(SYS_dup2, writer, 9);
@@ -45,7 +44,6 @@ fn descriptors() {
 }
 
 fn flags() {
-    close_inherited();
     let [reader, writer] = pipe(O_CLOEXEC);
     let twin = call!(SYS_dup, reader);
     show!(SYS_fcntl, twin, F_GETFD);
@@ -73,7 +71,6 @@ fn flags() {
 }
 
 fn limit() {
-    close_inherited();
     show!(SYS_setrlimit, RLIMIT_NOFILE, &[6_u64; 2]);
     let [reader, _] = pipe(0);
     show!(SYS_pipe, &mut [0; 2]);
@@ -90,7 +87,6 @@ fn limit() {
 }
 
 fn children() {
-    close_inherited();
     let [reader, _] = pipe(0);
     pipe(O_CLOEXEC);
     let script = "echo inherited >&4; echo closed 2>/dev/null >&6";

@@ -40,7 +40,6 @@ fn connected() -> [i64; 2] {
 }
 
 fn connections() {
-    close_inherited();
     let (listener, address) = listening();
     let (client, client_address) = bound(SOCK_STREAM | SOCK_NONBLOCK);
     show!(SYS_connect, client, &address, 16);
@@ -102,7 +101,6 @@ fn failures() {
 }
 
 fn waits() {
-    close_inherited();
     let (listener, address) = listening();
     let client = call!(SYS_socket, AF_INET, SOCK_STREAM, 0);
     let accept = || {
@@ -190,7 +188,6 @@ fn states() {
 
 /// A call that fails must lose neither an error nor a connection.
 fn late_errors() {
-    close_inherited();
     let [near, far] = connected();
     call!(SYS_write, near, b"unread", 6);
     call!(SYS_write, far, b"ab", 2);

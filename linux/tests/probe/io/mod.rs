@@ -26,11 +26,6 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[
 const UNMAPPED: usize = 8;
 const CLOSED: i64 = 900;
 
-/// Closes the descriptors that the real test may have passed on, so that new ones have the same numbers everywhere.
-fn close_inherited() {
-    call!(SYS_close_range, 3, -1, 0);
-}
-
 fn pipe(flags: c_int) -> [c_int; 2] {
     let mut ends = [0; 2];
     assert_eq!(call!(SYS_pipe2, &mut ends, flags), 0);

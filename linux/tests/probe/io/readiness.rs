@@ -40,7 +40,6 @@ fn polls() {
 }
 
 fn selects() {
-    close_inherited();
     let [reader, writer] = pipe(0);
     let both = 1_u64 << reader | 1 << writer;
     let mut sets = [both; 3];
@@ -80,7 +79,6 @@ fn show_ready(epoll: i64, room: usize, timeout_ms: c_int) {
 }
 
 fn epoll_errors() {
-    close_inherited();
     show!(SYS_epoll_create, 0);
     show!(SYS_epoll_create1, 1);
     let epoll = show!(SYS_epoll_create, 1);
@@ -109,7 +107,6 @@ fn epoll_errors() {
 }
 
 fn epoll_modes() {
-    close_inherited();
     let epoll = call!(SYS_epoll_create1, 0);
     let pairs = [0; 3].map(|_| socket_pair(SOCK_STREAM));
     for ([near, far], mode) in pairs.into_iter().zip([0, EPOLLET, EPOLLONESHOT]) {
@@ -138,7 +135,6 @@ fn epoll_modes() {
 }
 
 fn epoll_lifetimes() {
-    close_inherited();
     let epoll = call!(SYS_epoll_create1, 0);
     let [reader, writer] = pipe(0);
     let twin = call!(SYS_dup, writer);
@@ -160,7 +156,6 @@ fn epoll_lifetimes() {
 }
 
 fn nested_epolls() {
-    close_inherited();
     let chain = [0; 6].map(|_| call!(SYS_epoll_create1, 0));
     for pair in chain.windows(2) {
         control(pair[0], EPOLL_CTL_ADD, pair[1], EPOLLIN);
@@ -176,7 +171,6 @@ fn nested_epolls() {
 
 /// The ways in which one thread wakes the event loop of another.
 fn wake_ups() {
-    close_inherited();
     let epoll = call!(SYS_epoll_create1, 0);
     let [reader, writer] = pipe(0);
     let counter = call!(SYS_eventfd2, 0, 0);

@@ -81,7 +81,6 @@ fn streams() {
 }
 
 fn names() {
-    close_inherited();
     let listener = open(SOCK_STREAM);
     let client = open(SOCK_STREAM);
     show_events("unused", client);
@@ -184,7 +183,6 @@ fn packets() {
 }
 
 fn rights() {
-    close_inherited();
     let [near, far] = socket_pair(SOCK_STREAM);
     let [reader, writer] = pipe(0);
     show_send_with_rights(near, b"x", &[900]);
@@ -217,7 +215,6 @@ fn rights() {
 
 /// A peek copies the descriptors of a message, and a long message has them only at its start.
 fn rights_arrive_once() {
-    close_inherited();
     let [near, far] = socket_pair(SOCK_STREAM);
     let [reader, writer] = pipe(0);
     show_send_with_rights(near, &pattern(140_000), &[writer]);
