@@ -86,7 +86,6 @@ fn is_linearizable_and_serves_after_the_faults() {
     simulation(GetOptions::new()).assert_holds(seeds(200));
 }
 
-/// `.ci/nightly` runs another tenth of these seeds each night.
 #[test]
 fn survives_crashes_and_power_failures() {
     simulation(GetOptions::new())

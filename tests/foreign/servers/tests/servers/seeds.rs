@@ -1,16 +1,28 @@
 //! The seeds of tests with real programs, here and in the package `engines`.
 //!
-//! `SERVER_SEEDS=3` lowers the number of seeds of each test that must pass, and `SERVER_FIRST_SEED=100` lets them begin there.
+//! Two variables shorten the tests that must pass. `SERVER_TENTH=0` to `SERVER_TENTH=9` chooses one tenth of the seeds of each
+//! test, and `SERVER_SEEDS=3` allows at most three seeds.
 
 use interregnum_linux::prelude::*;
 use std::env;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+/// A test with fewer seeds runs all of them, whichever tenth is chosen.
+const FEWEST_SEEDS_TO_DIVIDE: u64 = 50;
+
 pub(crate) fn seeds(count: u64) -> Range<u64> {
-    let first = number_in("SERVER_FIRST_SEED").unwrap_or(0);
-    let limit = number_in("SERVER_SEEDS").unwrap_or(count);
-    first..first + count.min(limit)
+    let mut seeds = 0..count;
+    if let Some(tenth) = number_in("SERVER_TENTH")
+        && count >= FEWEST_SEEDS_TO_DIVIDE
+    {
+        assert!(tenth < 10, "SERVER_TENTH={tenth}: expected a number from 0 to 9");
+        seeds = count * tenth / 10..count * (tenth + 1) / 10;
+    }
+    if let Some(limit) = number_in("SERVER_SEEDS") {
+        seeds.end = seeds.end.min(seeds.start + limit);
+    }
+    seeds
 }
 
 fn number_in(variable: &str) -> Option<u64> {
