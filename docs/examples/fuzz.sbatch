@@ -5,10 +5,11 @@
 #   sbatch --dependency=afterany:"$job" --wrap 'interregnum report fuzz/* --out fuzz-report'
 #
 # A task that Slurm starts again goes on where it was killed. The next night, findings are tried first.
+# Reductions may go on for a further tenth of the time of --for, so the time limit is longer.
 #SBATCH --job-name=fuzz
 #SBATCH --array=0-19
 #SBATCH --cpus-per-task=8
-#SBATCH --time=08:15:00
+#SBATCH --time=09:00:00
 #SBATCH --requeue
 #SBATCH --open-mode=append
 
