@@ -18,6 +18,7 @@ fn main() -> io::Result<()> {
         "assertions",
         "core",
         "files",
+        "linux/net",
         "linux/src",
         "sim",
         "systems",

@@ -7,7 +7,7 @@ use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Run};
 use crate::{cleanup, log_records, panics, spans, world};
 use interregnum_core::Life;
-use interregnum_linux::{Computers, Message, PrintedRun, step_seconds};
+use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -8,7 +8,7 @@ use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
 use interregnum_core::*;
-use interregnum_linux::{Computers, Hosts, Id, Message, earlier};
+use interregnum_net::{Computers, Hosts, Id, Message, earlier};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
 use std::collections::{BTreeMap, VecDeque};

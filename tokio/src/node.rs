@@ -6,7 +6,7 @@ use crate::world::{self, Origin, Output};
 use interregnum_assertions::Simulator;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Assertion, Life, MachineData, NodeId, NodeSet};
-use interregnum_linux::Id;
+use interregnum_net::Id;
 use std::any::Any;
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::StoreMessage;
 use interregnum_core::{Contains, StableHash};
-use interregnum_linux::{Id, Message};
+use interregnum_net::{Id, Message};
 use std::fmt::{self, Debug};
 
 /// A message between tokio programs.

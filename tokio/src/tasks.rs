@@ -4,7 +4,7 @@
 //! with everything that it waits for, so the stack at that moment shows the `.await` and what is awaited.
 
 use interregnum_core::{Awaited, Span, WaitingTask};
-use interregnum_linux::frames::{Frame, awaited_in, frames_of_user, short_path};
+use interregnum_net::frames::{Frame, awaited_in, frames_of_user, short_path};
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ use crate::tasks::Tasks;
 use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
 use interregnum_core::{Activity, Assertion, CallId, LocalTime, NodeId, Preview, Span};
-use interregnum_linux::{Error, Id, Message, Network, Outbound, Protocol};
+use interregnum_net::{Error, Id, Message, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;

@@ -309,7 +309,7 @@ impl Process {
 
     fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
         if let Output::Disk(change) = &output
-            && self.kernel.net.wire.tells_activities
+            && self.kernel.net.tells_activities()
         {
             for activity in activities_of(change) {
                 cx.tell(activity);

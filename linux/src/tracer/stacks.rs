@@ -60,7 +60,11 @@ impl Binaries {
             let Some((path, binary)) = self.binary_at(address) else { break };
             let is_in_system_library = SYSTEM_LIBRARIES.iter().any(|name| path.contains(name));
             for (function, place) in binary.functions_at(address) {
-                frames.push(Frame { function, place, is_in_system_library });
+                let mut frame = Frame::default();
+                frame.function = function;
+                frame.place = place;
+                frame.is_in_system_library = is_in_system_library;
+                frames.push(frame);
             }
             let Some(caller) = binary.caller(address, registers, memory) else { break };
             registers = caller;

@@ -1,7 +1,7 @@
 //! Addresses of sockets, as C stores them.
 
 use super::items;
-use interregnum_linux::{Error, decode_address, encode_address};
+use interregnum_net::{Error, decode_address, encode_address};
 use libc::socklen_t;
 use std::net::SocketAddr;
 use std::ptr;

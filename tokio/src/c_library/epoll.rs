@@ -5,7 +5,7 @@ use super::{fail, in_node, refuse};
 use crate::threads;
 use crate::world::{self, SECOND_RUNTIME, World};
 use interregnum_core::Span;
-use interregnum_linux::SIMULATED;
+use interregnum_net::SIMULATED;
 use libc::{EBADF, EPOLL_CTL_ADD, EPOLL_CTL_DEL, c_int, epoll_event, nfds_t, pollfd};
 use std::sync::atomic::{AtomicU32, Ordering};
 

@@ -8,7 +8,7 @@ use super::epoll::is_epoll;
 use super::items;
 use super::sockets::{FOREIGN, on_simulated, on_socket, without_waiting};
 use crate::world::{self, World};
-use interregnum_linux::{Error, Outbound, SIMULATED};
+use interregnum_net::{Error, Outbound, SIMULATED};
 use libc::*;
 use std::ptr;
 

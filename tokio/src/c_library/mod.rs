@@ -62,7 +62,7 @@ mod unwinding;
 mod waits;
 
 use crate::world::{self, World};
-use interregnum_linux::{Error, SIMULATED};
+use interregnum_net::{Error, SIMULATED};
 use libc::{EBADF, EPERM, RTLD_NEXT, c_int, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering};
 use std::{ptr, slice};

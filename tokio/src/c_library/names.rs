@@ -2,8 +2,8 @@
 
 use super::{fail, in_node};
 use crate::world::{self, World};
-use interregnum_linux::encode_address;
-use interregnum_linux::hosts::Interface;
+use interregnum_net::encode_address;
+use interregnum_net::hosts::Interface;
 use libc::*;
 use std::borrow::Cow;
 use std::ffi::CStr;

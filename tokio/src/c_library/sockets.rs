@@ -4,7 +4,7 @@ use super::addresses::{put_address, put_bytes, read_address};
 use super::epoll::{FIRST_EPOLL, is_epoll};
 use super::{in_node, items, on_own, refuse_real_descriptor};
 use crate::world::World;
-use interregnum_linux::{Error, Protocol, SIMULATED};
+use interregnum_net::{Error, Protocol, SIMULATED};
 use libc::*;
 
 pub(super) const FOREIGN: &str = "uses a socket or the runtime of another node or life. Nodes must share \

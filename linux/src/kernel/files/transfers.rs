@@ -87,7 +87,7 @@ impl Kernel {
         if store.has_damage() && store.inode(file).content.is_unreadable(range) {
             return Err(EIO.into());
         }
-        if self.net.wire.tells_activities {
+        if self.net.tells_activities() {
             let path = within_home(&store.subject(file)).to_owned();
             let operation = FileActivity::Read { offset: start, bytes: bytes.clone() };
             self.outputs.push(Output::Activity(Activity::File { path, operation }));

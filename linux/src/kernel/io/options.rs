@@ -67,7 +67,7 @@ fn option_of_network(net: &mut Network, socket: c_int, name: OptionName) -> Resu
         return net.option(socket, name);
     }
     let mut information = vec![0; TCP_INFO_BYTES];
-    information[0] = net.tcp_state(socket)? as u8;
+    information[0] = net.tcp_state(socket)?;
     Ok(information)
 }
 
@@ -75,7 +75,7 @@ impl Kernel {
     /// Returns `None` if the object is no socket.
     pub(super) fn options_of(&self, id: ObjectId) -> Option<&Options> {
         match self.object(id) {
-            Object::Internet(socket) => Some(&self.net.socket(*socket).ok()?.options),
+            Object::Internet(socket) => self.net.options(*socket),
             Object::Unix(socket) => Some(&socket.options),
             Object::Netlink(socket) => Some(&socket.options),
             _ => None,

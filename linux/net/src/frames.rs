@@ -6,7 +6,7 @@ use interregnum_core::Awaited;
 const MAX_FRAMES: usize = 3;
 
 /// The crates that implement waits. A reader wants to know who has called them.
-const RUNTIME_CRATES: [&str; 17] = [
+const RUNTIME_CRATES: [&str; 18] = [
     "alloc",
     "core",
     "crossbeam_channel",
@@ -14,6 +14,7 @@ const RUNTIME_CRATES: [&str; 17] = [
     "futures_util",
     "interregnum_core",
     "interregnum_linux",
+    "interregnum_net",
     "interregnum_sim",
     "interregnum_tokio",
     "lock_api",

@@ -1,9 +1,9 @@
 //! UDP. There is no limit on the size of a packet but that of the protocol, and no multicast.
 
-use crate::net::control::{self, Sending};
-use crate::net::packet::{Bytes, Content, Datagram, Packet, Route};
-use crate::net::socket::{Datagrams, Protocol, Role};
-use crate::net::{Error, Inbound, Network, Outbound};
+use crate::control::{self, Sending};
+use crate::packet::{Bytes, Content, Datagram, Packet, Route};
+use crate::socket::{Datagrams, Protocol, Role};
+use crate::{Error, Inbound, Network, Outbound};
 use interregnum_core::{Activity, Link};
 use libc::*;
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
 //! The control messages of datagrams, in the layout of `cmsghdr`: addresses, the traffic class, and the size of segments.
 
-use crate::net::Error;
-use crate::net::address::field;
-use crate::net::options::{OptionName, Options, decode_number};
+use crate::Error;
+use crate::address::field;
+use crate::options::{OptionName, Options, decode_number};
 use libc::*;
 use std::mem::offset_of;
 use std::net::IpAddr;
@@ -97,7 +97,11 @@ pub(crate) fn describe(options: &Options, to: IpAddr, class: u8) -> Vec<Vec<u8>>
 }
 
 /// Returns the level, the kind and the data of each message.
-pub(crate) fn decode_control(mut control: &[u8]) -> Result<Vec<(OptionName, &[u8])>, c_int> {
+///
+/// # Errors
+///
+/// Returns `EINVAL` if the length of a message does not fit.
+pub fn decode_control(mut control: &[u8]) -> Result<Vec<(OptionName, &[u8])>, c_int> {
     let mut messages = Vec::new();
     while control.len() >= HEADER_BYTES {
         let length = usize::from_ne_bytes(field(control, offset_of!(cmsghdr, cmsg_len))?);
@@ -110,7 +114,8 @@ pub(crate) fn decode_control(mut control: &[u8]) -> Result<Vec<(OptionName, &[u8
 }
 
 /// Returns one message with its padding.
-pub(crate) fn encode_control(level: c_int, kind: c_int, fields: &[&[u8]]) -> Vec<u8> {
+#[must_use]
+pub fn encode_control(level: c_int, kind: c_int, fields: &[&[u8]]) -> Vec<u8> {
     let data = fields.concat();
     let length = HEADER_BYTES + data.len();
     let mut message = length.to_ne_bytes().to_vec();

@@ -1,17 +1,17 @@
 //! The calls that open, connect and close sockets.
 
-use crate::net::options::Options;
-use crate::net::packet::Id;
-use crate::net::socket::{Datagrams, Listener, Protocol, Role, Socket, unspecified};
-use crate::net::tcp::{Connection, Phase};
-use crate::net::{Error, Network, SIMULATED};
+use crate::options::Options;
+use crate::packet::Id;
+use crate::socket::{Datagrams, Listener, Protocol, Role, Socket, unspecified};
+use crate::tcp::{Connection, Phase};
+use crate::{Error, Network, SIMULATED};
 use interregnum_core::{Activity, Link};
 use libc::*;
 use std::net::SocketAddr;
 
 const MAX_SOCKETS: usize = 1 << 16;
 /// The default of `somaxconn`.
-pub(crate) const MAX_BACKLOG: usize = 4096;
+pub const MAX_BACKLOG: usize = 4096;
 
 impl Network {
     /// Does the work of `socket`, and returns a descriptor that has the bit [`SIMULATED`].
@@ -296,6 +296,12 @@ impl Network {
             }
             Role::UnusedTcp | Role::Udp(_) => {}
         }
+    }
+
+    /// Returns the options of a socket, if it exists.
+    #[must_use]
+    pub fn options(&self, descriptor: c_int) -> Option<&Options> {
+        Some(&self.sockets.get(&descriptor)?.options)
     }
 
     pub(crate) fn socket(&self, descriptor: c_int) -> Result<&Socket, Error> {

@@ -4,9 +4,9 @@
 //! A program runs without the context of its machine. So the machine begins each step with [`Network::foresee_faults`], and ends
 //! it with [`Network::report_faults`]. It shows each arriving packet to [`Network::resets_connection`] first.
 
-use crate::net::Network;
-use crate::net::packet::{Content, Packet, Segment};
-use crate::net::tcp::Phase;
+use crate::Network;
+use crate::packet::{Content, Packet, Segment};
+use crate::tcp::Phase;
 use interregnum_core::{Context, LocalTime, Machine, NodeId, Preview, ProcessId, Span};
 use interregnum_sim::cluster::NO_NAME_SERVER;
 use interregnum_sim::scenario::SocketFault;
@@ -96,7 +96,7 @@ impl Network {
     ///
     /// # Errors
     ///
-    /// As for [`Hosts::nodes_named`](crate::net::Hosts::nodes_named).
+    /// As for [`Hosts::nodes_named`](crate::Hosts::nodes_named).
     pub fn look_up(&mut self, name: &str) -> Result<Option<Vec<IpAddr>>, String> {
         let addresses = self.hosts.addresses_of(name)?;
         let faults = &mut self.faults;

@@ -1,7 +1,7 @@
 //! The readiness of sockets, and its edges.
 
-use crate::net::socket::{Datagrams, Role};
-use crate::net::{Error, Network};
+use crate::socket::{Datagrams, Role};
+use crate::{Error, Network};
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, c_int};
 
 impl Network {

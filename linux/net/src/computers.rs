@@ -1,11 +1,10 @@
 //! The connections and the page cache of a node outlive a crash of its program. They wait here until the next life takes them
 //! over.
 
-#[cfg(target_arch = "x86_64")]
-use crate::kernel::files::Leftovers;
 use crate::{Hosts, Message, Network, Packet};
 use interregnum_core::{Contains, Life, LocalTime, NodeId};
 use interregnum_sim::cluster::Kernels;
+use std::any::Any;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -22,8 +21,8 @@ struct Computer {
     unsent: Vec<(NodeId, Packet)>,
     /// The time of the next step that the kernel has asked for.
     armed: Option<LocalTime>,
-    #[cfg(target_arch = "x86_64")]
-    leftovers: Leftovers,
+    /// The state that the kernel keeps besides the network, such as its page cache. Only that kernel knows the type.
+    leftovers: Option<Box<dyn Any>>,
 }
 
 impl Computer {
@@ -67,15 +66,22 @@ impl Computers {
         net.set_time(now);
         net
     }
-}
 
-#[cfg(target_arch = "x86_64")]
-impl Computers {
-    pub(crate) fn with_leftovers<T>(node: NodeId, work: impl FnOnce(&mut Leftovers) -> T) -> T {
-        with_computer(node, |computer| work(&mut computer.leftovers))
+    /// Lends the state that the kernel of a node keeps besides the network. A power failure resets it to its default.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the node has a state of another type.
+    pub fn with_leftovers<L: Any + Default, T>(node: NodeId, work: impl FnOnce(&mut L) -> T) -> T {
+        with_computer(node, |computer| {
+            let leftovers = computer.leftovers.get_or_insert_with(|| Box::new(L::default()));
+            work(leftovers.downcast_mut().expect("a node has only one kind of kernel"))
+        })
     }
 
-    pub(crate) fn take_leftovers(node: NodeId) -> Leftovers {
+    /// Removes and returns the state that [`Self::with_leftovers`] lends.
+    #[must_use]
+    pub fn take_leftovers<L: Any + Default>(node: NodeId) -> L {
         Self::with_leftovers(node, std::mem::take)
     }
 }

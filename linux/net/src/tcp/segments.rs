@@ -2,8 +2,8 @@
 
 use super::timers::{ACK_DELAY, DATA_WAIT};
 use super::{Connection, Phase};
-use crate::net::network::Wire;
-use crate::net::packet::{Cause, Chunk, Content, Load, Packet, Segment};
+use crate::network::Wire;
+use crate::packet::{Cause, Chunk, Content, Load, Packet, Segment};
 use libc::{ECONNREFUSED, ECONNRESET, EPIPE};
 
 impl Connection {

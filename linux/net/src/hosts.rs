@@ -97,7 +97,11 @@ impl Hosts {
     }
 
     /// Returns the node to which packets for this address are sent. Those for an old address are dropped later.
-    pub(crate) fn node_at(&self, ip: IpAddr) -> Result<NodeId, String> {
+    ///
+    /// # Errors
+    ///
+    /// If no node has the address, returns a text that continues the name of the node.
+    pub fn node_at(&self, ip: IpAddr) -> Result<NodeId, String> {
         if self.is_own_address(ip) {
             return Ok(self.own);
         }

@@ -1,13 +1,13 @@
 //! The states of TCP, as Linux reports them.
 
 use super::{Connection, Phase};
-use crate::net::socket::Role;
-use crate::net::{Error, Network};
+use crate::socket::Role;
+use crate::{Error, Network};
 use libc::c_int;
 
 /// The numbers are those of `tcpi_state`.
 #[derive(Clone, Copy)]
-pub(crate) enum State {
+enum State {
     Established = 1,
     SynSent = 2,
     SynReceived = 3,
@@ -21,12 +21,18 @@ pub(crate) enum State {
 }
 
 impl Network {
-    pub(crate) fn tcp_state(&self, descriptor: c_int) -> Result<State, Error> {
-        Ok(match &self.socket(descriptor)?.role {
+    /// Returns the state of a socket, as the field `tcpi_state` of `TCP_INFO` has it.
+    ///
+    /// # Errors
+    ///
+    /// Returns `EBADF` if there is no such socket.
+    pub fn tcp_state(&self, descriptor: c_int) -> Result<u8, Error> {
+        let state = match &self.socket(descriptor)?.role {
             Role::UnusedTcp | Role::Udp(_) => State::Closed,
             Role::Listener(_) => State::Listen,
             Role::Stream(id) => self.connections[id].connection.state(),
-        })
+        };
+        Ok(state as u8)
     }
 }
 

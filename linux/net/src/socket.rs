@@ -1,7 +1,7 @@
 //! The state behind a descriptor.
 
-use crate::net::options::Options;
-use crate::net::packet::{Datagram, Id, Route};
+use crate::options::Options;
+use crate::packet::{Datagram, Id, Route};
 use libc::{IPPROTO_IPV6, IPV6_V6ONLY, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET, c_int};
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

@@ -1,6 +1,6 @@
 //! The two directions of a connection. Chunks are numbered, and the window counts bytes.
 
-use crate::net::packet::Bytes;
+use crate::packet::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
 const MAX_CHUNK_BYTES: usize = 64 << 10;

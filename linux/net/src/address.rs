@@ -1,6 +1,6 @@
 //! Addresses in the layouts of `sockaddr_in` and `sockaddr_in6`.
 
-use crate::net::Error;
+use crate::Error;
 use libc::{AF_INET, AF_INET6, EAFNOSUPPORT, EINVAL, c_int};
 use std::net::{IpAddr, SocketAddr};
 

@@ -12,7 +12,7 @@
 //!
 //! ```
 //! use interregnum_core::{Life, NodeId, NodeSet};
-//! use interregnum_linux::{Hosts, Network, Outbound, Protocol};
+//! use interregnum_net::{Hosts, Network, Outbound, Protocol};
 //!
 //! let mut net = Network::new(Hosts::new(NodeId(0), NodeSet::first(1), Vec::new()), Life(1));
 //! let address = "127.0.0.1:7".parse().unwrap();
@@ -24,36 +24,44 @@
 //! net.on_timer();
 //! assert_eq!(net.receive(socket, 100, 0).unwrap().bytes, b"ping");
 //! ```
+//!
+//! `interregnum-linux` and `interregnum-tokio` both build on this crate. It also has the few other things that their
+//! nodes share: [`Computers`], [`frames`], [`PrintedRun`] and [`step_seconds`].
+
+#![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
 mod address;
 mod calls;
+mod computers;
 mod control;
 mod error;
 mod events;
 mod faults;
+pub mod frames;
 pub mod hosts;
+mod limits;
+mod message;
 mod network;
 mod options;
 mod packet;
 mod ports;
+mod printed_run;
 mod socket;
 mod tcp;
 mod transfer;
 mod udp;
 
 pub use address::{decode_address, encode_address};
+pub use calls::MAX_BACKLOG;
+pub use computers::Computers;
+pub use control::{decode_control, encode_control};
 pub use error::Error;
 pub use hosts::Hosts;
+pub use limits::step_seconds;
+pub use message::Message;
 pub use network::{Network, SIMULATED, earlier};
-pub use options::OptionName;
+pub use options::{OptionName, Options};
 pub use packet::{Id, Packet};
+pub use printed_run::PrintedRun;
 pub use socket::Protocol;
 pub use transfer::{Inbound, Outbound};
-
-// Unix sockets have the same options and the same layout of control messages.
-#[cfg(target_arch = "x86_64")]
-pub(crate) use {
-    calls::MAX_BACKLOG,
-    control::{decode_control, encode_control},
-    options::Options,
-};

@@ -1,7 +1,7 @@
 //! The calls that send and receive bytes.
 
-use crate::net::socket::Role;
-use crate::net::{Error, Network};
+use crate::socket::Role;
+use crate::{Error, Network};
 use libc::{EAGAIN, EINVAL, ENOTCONN, EPIPE, MSG_ERRQUEUE, MSG_OOB, MSG_PEEK, c_int};
 use std::net::SocketAddr;
 

@@ -1,9 +1,9 @@
 //! The addresses of sockets: which socket holds a port, which one gets a packet, and from where a socket sends.
 
-use crate::net::packet::{Id, Route};
-use crate::net::socket::{Claim, Protocol, Role, Socket};
-use crate::net::tcp::{Connection, Phase};
-use crate::net::{Error, Network};
+use crate::packet::{Id, Route};
+use crate::socket::{Claim, Protocol, Role, Socket};
+use crate::tcp::{Connection, Phase};
+use crate::{Error, Network};
 use interregnum_core::{Life, NodeId};
 use libc::{EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EINVAL, ENETUNREACH, c_int};
 use std::net::{IpAddr, SocketAddr};

@@ -1,10 +1,10 @@
 //! The times at which a connection repeats, probes and gives up. They are the defaults of Linux.
 
 use super::{Connection, Phase};
-use crate::net::earlier;
-use crate::net::network::Wire;
-use crate::net::options::Options;
-use crate::net::packet::Load;
+use crate::earlier;
+use crate::network::Wire;
+use crate::options::Options;
+use crate::packet::Load;
 use interregnum_core::{LocalTime, Span};
 use libc::*;
 

@@ -1,8 +1,8 @@
 //! The options of sockets, with the defaults and limits of Linux.
 
-use crate::net::address::field;
-use crate::net::socket::{Protocol, Role};
-use crate::net::{Error, Network};
+use crate::address::field;
+use crate::socket::{Protocol, Role};
+use crate::{Error, Network};
 use interregnum_core::Span;
 use libc::*;
 use std::collections::BTreeMap;
@@ -25,8 +25,9 @@ const UNSUPPORTED: [(OptionName, &str); 4] = [
     ((IPPROTO_TCP, TCP_REPAIR), "TCP_REPAIR"),
 ];
 
+/// The options of one socket. Unix sockets and netlink sockets use them, too.
 #[derive(Clone)]
-pub(crate) struct Options {
+pub struct Options {
     pub(crate) protocol: Protocol,
     pub(crate) is_v6: bool,
     /// The options that the program has set, as `getsockopt` returns them.
@@ -113,7 +114,9 @@ fn encode_number(number: c_int) -> Vec<u8> {
 }
 
 impl Options {
-    pub(crate) const fn new(protocol: Protocol, is_v6: bool) -> Self {
+    /// Returns the options of a new socket.
+    #[must_use]
+    pub const fn new(protocol: Protocol, is_v6: bool) -> Self {
         Self { protocol, is_v6, values: BTreeMap::new() }
     }
 
@@ -130,17 +133,21 @@ impl Options {
         }
     }
 
-    pub(crate) fn size(&self, name: OptionName) -> usize {
+    /// Returns the value of an option that is a number of bytes.
+    #[must_use]
+    pub fn size(&self, name: OptionName) -> usize {
         usize::try_from(self.number(name)).unwrap_or(0)
     }
 
-    pub(crate) fn is_on(&self, name: OptionName) -> bool {
+    /// Returns true if the value of an option is not zero.
+    #[must_use]
+    pub fn is_on(&self, name: OptionName) -> bool {
         self.number(name) != 0
     }
 
     /// Returns the time of `SO_RCVTIMEO` or `SO_SNDTIMEO`, where `None` is never.
-    #[cfg(target_arch = "x86_64")]
-    pub(crate) fn timeout(&self, name: c_int) -> Option<Span> {
+    #[must_use]
+    pub fn timeout(&self, name: c_int) -> Option<Span> {
         decode_timeout(self.values.get(&(SOL_SOCKET, name))?).ok()?
     }
 
@@ -161,7 +168,12 @@ impl Options {
         }
     }
 
-    pub(crate) fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
+    /// Sets an option, like `setsockopt`.
+    ///
+    /// # Errors
+    ///
+    /// Fails as Linux does, or if the option is not simulated.
+    pub fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
         let level = name.0;
         if !self.has_level(level) {
             return Err(ENOPROTOOPT.into());
@@ -198,7 +210,12 @@ impl Options {
         Ok(())
     }
 
-    pub(crate) fn value(&self, name: OptionName) -> Result<Vec<u8>, Error> {
+    /// Returns the bytes of an option, like `getsockopt`.
+    ///
+    /// # Errors
+    ///
+    /// Fails as Linux does, or if the option is not simulated.
+    pub fn value(&self, name: OptionName) -> Result<Vec<u8>, Error> {
         let (level, number) = name;
         if !self.has_level(level) {
             return Err(if self.is_v6 { ENOPROTOOPT } else { EOPNOTSUPP }.into());

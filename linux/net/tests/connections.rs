@@ -2,7 +2,7 @@
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
 use interregnum_core::{Life, NodeId, NodeSet, Span};
-use interregnum_linux::{Error, Hosts, Network, Outbound, Protocol, earlier};
+use interregnum_net::{Error, Hosts, Network, Outbound, Protocol, earlier};
 use libc::{EAGAIN, EINPROGRESS, c_int};
 
 const HOUR: Span = Span::secs(3600);

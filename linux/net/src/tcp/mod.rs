@@ -4,15 +4,14 @@
 
 mod buffers;
 mod segments;
-#[cfg(target_arch = "x86_64")]
 mod states;
 mod timers;
 
-use crate::net::Outbound;
-use crate::net::network::Wire;
-use crate::net::options::Options;
-use crate::net::packet::{Id, Load, Route};
-use crate::net::socket::Claim;
+use crate::Outbound;
+use crate::network::Wire;
+use crate::options::Options;
+use crate::packet::{Id, Load, Route};
+use crate::socket::Claim;
 use buffers::{Incoming, Outgoing};
 use interregnum_core::{Activity, Link, NodeId};
 use libc::*;

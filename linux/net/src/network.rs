@@ -1,11 +1,11 @@
 //! The sockets and connections of one node. This file handles time, packets, and the end of a process.
 
-use crate::net::faults::Faults;
-use crate::net::hosts::Hosts;
-use crate::net::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment};
-use crate::net::ports::first_port;
-use crate::net::socket::{Protocol, Role, Socket};
-use crate::net::tcp::{Connection, Phase};
+use crate::faults::Faults;
+use crate::hosts::Hosts;
+use crate::packet::{Cause, Chunk, Content, Id, Load, Packet, Route, Segment};
+use crate::ports::first_port;
+use crate::socket::{Protocol, Role, Socket};
+use crate::tcp::{Connection, Phase};
 use interregnum_core::{Activity, Life, LocalTime, NodeId, Span};
 use libc::c_int;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -218,6 +218,12 @@ impl Network {
             Content::Tcp(Segment::Reset { .. }) => self.wire.outbox.push((to, packet.clone())),
             _ => {}
         }
+    }
+
+    /// Returns true if a reader of the trace wants to know what the program does.
+    #[must_use]
+    pub const fn tells_activities(&self) -> bool {
+        self.wire.tells_activities
     }
 
     /// Closes all sockets, as the kernel does when a process ends. Their connections go on until they have ended, too.
