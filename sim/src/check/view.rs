@@ -7,11 +7,10 @@ use interregnum_core::{
     Deadline, DiskPlace, DiskSlot, Layered, LocalTime, Machine, NodeId, NodeSet, ProcessId,
     SlotContent,
 };
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 /// A read-only view of the cluster at the moment of an event. The process that causes the event is in the middle of a
 /// step, so its state is not available.
-#[derive(Debug)]
 pub struct View<'a, M: Machine> {
     cluster: &'a dyn ClusterAccess<M>,
     now: TrueTime,
@@ -26,6 +25,13 @@ impl<M: Machine> Clone for View<'_, M> {
 }
 
 impl<M: Machine> Copy for View<'_, M> {}
+
+// This leaves out the cluster. Otherwise each system would compile code that prints a whole cluster.
+impl<M: Machine> Debug for View<'_, M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("View").field("now", &self.now).finish_non_exhaustive()
+    }
+}
 
 impl<'a, M: Machine> View<'a, M> {
     pub(crate) const fn new(cluster: &'a Cluster<M>, now: TrueTime) -> Self {
@@ -239,7 +245,7 @@ impl<M: Machine> Hardware for Cluster<M> {
 }
 
 /// The source of a view: a cluster, or one layer of it. The methods are those of [`View`].
-trait ClusterAccess<M: Machine>: Debug {
+trait ClusterAccess<M: Machine> {
     fn hardware(&self) -> &dyn Hardware;
     fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_>;
     fn machine(&self, process: ProcessId) -> Option<&M>;
@@ -280,7 +286,6 @@ impl<M: Machine> ClusterAccess<M> for Cluster<M> {
 }
 
 /// A view of one layer. It passes each question to the view of the whole system, and translates places on disks.
-#[derive(Debug)]
 struct LayerView<'a, U: Machine>(View<'a, U>);
 
 impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {

@@ -348,7 +348,10 @@ impl<M: Machine> Cluster<M> {
         for volume in 0..self.volume_count(process.node) {
             let used = image.range(Volume::Local(volume), 0..u64::MAX).map(|(slot, _)| slot);
             let changed = self.volume(process.node, volume).changed_slots();
-            for slot in used.chain(changed).collect::<BTreeSet<_>>() {
+            let mut slots = BTreeSet::new();
+            slots.extend(used);
+            slots.extend(changed);
+            for slot in slots {
                 let at = DiskPlace { volume: Volume::Local(volume), slot };
                 let record_kind = self.record_kind_at(process.node, volume, slot);
                 let read = DiskAccess { record_kind, ..DiskAccess::of(DiskOperation::Read) };

@@ -57,7 +57,6 @@ use crate::cluster::event::{Client, Event, MessageId};
 pub use driver::CrashedStep;
 use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
-use network::Network;
 use node::Node;
 use process::{KnownTimer, QueuedInput};
 use slab::Slab;
@@ -86,7 +85,7 @@ pub(crate) use host_bug::PlantedHostBug;
 pub(crate) use messages::MessageInFlight;
 pub(crate) use misses::{FaultEffects, Miss};
 pub use network::NO_NAME_SERVER;
-pub(crate) use network::single_links;
+pub(crate) use network::{Network, single_links};
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;
 pub use operating_system::{Kernels, OperatingSystem};
@@ -266,7 +265,8 @@ impl<M: Machine> Cluster<M> {
             NodeId::first(node_count).map(|node| Node::new(initial_clock(node))).collect();
         let mut processes = Vec::new();
         let mut deployed = deployment.processes;
-        deployed.sort_by_key(|process| process.id);
+        // This method sorts only the keys, so all machines share the code of the sort.
+        deployed.sort_by_cached_key(|process| process.id);
         for process in deployed {
             let node = &mut nodes[process.id.node.index()];
             if node.process_count == 0 {

@@ -82,6 +82,13 @@ fn next_round_size(state_count: usize, choice_count: u64) -> usize {
     (CHOICES_PER_ROUND * state_count / choice_count).clamp(1, MAX_ROUND_SIZE.min(2 * state_count))
 }
 
+/// The expansion of one batch. It is boxed, so that the code of the thread pool is compiled once for all models.
+type Job<'j> = Box<dyn FnOnce() + Send + 'j>;
+
+fn run_jobs(pool: &ThreadPool, jobs: Vec<Job<'_>>) {
+    pool.install(|| jobs.into_par_iter().for_each(|job| job()));
+}
+
 /// A search by layers, with its progress so far.
 struct BreadthFirstSearch<'a, M: Model> {
     search: &'a Search<'a, M>,
@@ -174,12 +181,13 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
             let batch_size = states.len().div_ceil(BATCHES);
             let known_states = &self.known_states;
             let groups = states.chunks(batch_size).zip((first_number..).step_by(batch_size));
-            let jobs: Vec<_> = batches.iter_mut().zip(groups).collect();
-            pool.install(|| {
-                jobs.into_par_iter().for_each(|(batch, (states, first_number))| {
+            let mut jobs: Vec<Job<'_>> = Vec::new();
+            for (batch, (states, first_number)) in batches.iter_mut().zip(groups) {
+                jobs.push(Box::new(move || {
                     batch.expand(model, states, first_number, known_states)
-                });
-            });
+                }));
+            }
+            run_jobs(pool, jobs);
             first_number += u32::try_from(states.len()).unwrap_or(u32::MAX);
             if let Some(end) = self.check_limits(batches, states.len() + frontier.len()) {
                 return Some(end);

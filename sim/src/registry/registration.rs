@@ -5,6 +5,7 @@ use crate::cluster::ProcessorTime;
 use crate::explore::cluster::SearchFunctions;
 use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
+use crate::run::configured_system::WithSetup;
 use crate::run::outcome::Outcome;
 use crate::scenario::{Members, Mistake, Scenario, SeamTrigger, decode_settings};
 use crate::system::{ExplorableSystem, Setup, System, means_processes};
@@ -246,7 +247,8 @@ impl<S: System> AnySystem for Registration<S> {
         match SystemScenario::prepare(&self.system, &scenario, planted_bug, self.search_functions) {
             Ok(mut prepared) => {
                 prepared.as_live = self.as_live;
-                mistakes.extend(validation::check_against_setup(&*self.system, &prepared.setup()));
+                let system = WithSetup { system: &*self.system, setup: &prepared.setup() };
+                mistakes.extend(validation::check_against_setup(&system));
                 if mistakes.is_empty() {
                     return Ok(Box::new(prepared));
                 }

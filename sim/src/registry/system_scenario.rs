@@ -9,6 +9,7 @@ use crate::registry::live::{
 };
 use crate::registry::{PreparedScenario, warnings};
 use crate::run::WALL_CLOCK_READ;
+use crate::run::configured_system::WithSetup;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::panics::{as_silent_as_here, with_silent_panics};
@@ -283,12 +284,15 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             // A search does not use the delays of the network either.
             warnings = warnings::unsearched_fields(&self.scenario);
         }
-        warnings.extend(warnings::clock_errors(&*self.system, &self.setup()));
+        warnings.extend(warnings::clock_errors(&WithSetup {
+            system: &*self.system,
+            setup: &self.setup(),
+        }));
         warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         let roles = self.system.target_words();
-        warnings.extend(warnings::ineffective_faults(&self.scenario, roles, || {
+        warnings.extend(warnings::ineffective_faults(&self.scenario, roles, &|| {
             self.reads_wall_clock()
         }));
         warnings
@@ -379,7 +383,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let deployment = prepared.system.deploy(&prepared.setup()).ok()?;
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
-        let plan = plan::Plan::draw(&*prepared.system, &prepared.setup(), (nodes, clients), seed);
+        let system = WithSetup { system: &*prepared.system, setup: &prepared.setup() };
+        let plan = plan::Plan::draw(&system, (nodes, clients), seed);
         Some(plan.explicit(&prepared.scenario))
     }
 }

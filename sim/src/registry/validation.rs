@@ -5,11 +5,11 @@ use crate::check::common::PANIC;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
+use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
     ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Members, Mistake, Scenario,
     ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
 };
-use crate::system::{Setup, System};
 use interregnum_core::NodeSet;
 
 /// Returns every mistake, except those in the system's own settings. The system checks these.
@@ -38,10 +38,10 @@ pub(super) fn validate(scenario: &Scenario, registry: &Registry) -> Vec<Mistake>
 
 /// Returns the mistakes with which a run would pass without a test: random faults of which the system tolerates no kind,
 /// and limits on counts that nothing produces under these settings.
-pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<Mistake> {
+pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
-    let scenario = setup.scenario;
-    let tolerated = system.tolerance(setup).kinds;
+    let scenario = system.scenario();
+    let tolerated = system.tolerance().kinds;
     if let Some(chaos) =
         scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Tolerated)
         && chaos
@@ -58,32 +58,30 @@ pub(super) fn check_against_setup<S: System>(system: &S, setup: &Setup<'_, S>) -
             format!("add `\"limits\": \"beyond\"`, or choose from `{}`", tolerated.join("`, `"));
         mistakes.push(Mistake::new("chaos.kinds", message).with_help(help));
     }
-    mistakes.extend(unknown_clients(system, setup));
+    mistakes.extend(unknown_clients(system));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
     }
     let mut known = common_counter_names();
-    known.retain(|name| *name != DEVIATIONS || setup.mutant.is_some());
+    known.retain(|name| *name != DEVIATIONS || system.planted_bug().is_some());
     known.extend(system.counters());
     if !scenario.has_fixed_members() {
         known.push(Members::COUNT);
     }
-    for check in system.checks(setup) {
-        known.extend(check.counts().into_iter().map(|(name, _)| name));
-        known.extend(check.tallies().iter().map(|counts| counts.property.id));
-    }
-    mistakes.extend(impossible_counts(scenario, &known, system.probes(setup)));
+    known.extend(system.names_of_checks());
+    mistakes.extend(impossible_counts(scenario, &known, system.probes()));
     mistakes
 }
 
 /// Returns a mistake for each listed fault that names a client which the workload lacks. Faults that a seed has chosen may
 /// do so, because the reduction of a failure removes clients.
-fn unknown_clients<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<Mistake> {
-    let faults = setup.scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none());
+fn unknown_clients(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let faults =
+        system.scenario().faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none());
     let mistakes = faults.filter_map(|(index, fault)| {
         let targets = fault.targets().into_iter();
         let highest = targets.filter_map(|target| target.as_client(system.target_words())).max()?;
-        let count = system.workload(setup).ok()?.clients();
+        let count = system.client_count()?;
         let message =
             format!("there is no client {highest}: the workload has {count}, numbered from 0");
         (highest >= count).then(|| Mistake::new(format!("faults[{index}]"), message))

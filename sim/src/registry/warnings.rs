@@ -1,16 +1,15 @@
 //! Warnings about scenarios that are valid but probably not what the author wants.
 
+use crate::run::configured_system::ConfiguredSystem;
 use crate::run::plan::may_fail;
-use crate::run::staging::tolerance;
 use crate::scenario::{
     ChaosKind, ChaosLimits, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step,
 };
-use crate::system::{Setup, System};
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
-pub(super) fn clock_errors<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<Mistake> {
-    let scenario = setup.scenario;
-    let bound = tolerance(system, setup).clock_rate_ppm;
+pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let scenario = system.scenario();
+    let bound = system.common_tolerance().clock_rate_ppm;
     let mut properties = system.properties();
     properties.retain(|property| {
         let is_judged =
@@ -42,7 +41,7 @@ pub(super) fn clock_errors<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<M
 pub(super) fn ineffective_faults(
     scenario: &Scenario,
     roles: &[&str],
-    reads_wall_clock: impl FnOnce() -> bool,
+    reads_wall_clock: &dyn Fn() -> bool,
 ) -> Vec<Mistake> {
     let has_clock_steps = scenario.faults.iter().any(|fault| fault.clock_step.is_some());
     let clock_steps_matter = !has_clock_steps || reads_wall_clock();

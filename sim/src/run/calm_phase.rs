@@ -12,6 +12,7 @@ use super::conclude::tallies;
 use super::faults::FaultState;
 use super::faults::targets::{MergedLinks, ResolvedTarget, merge_directions};
 use super::plan::{PlannedFault, random_nodes};
+use super::view::RunView;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
@@ -23,6 +24,14 @@ use interregnum_core::{NodeId, NodeSet, Span};
 
 /// Links that are cut, from each node of the first set to each node of the second.
 type CutLinks = Vec<(NodeSet, NodeSet)>;
+
+/// The links that are cut in the calm phase.
+struct CalmCuts {
+    /// All of these links, each after the index of its fault.
+    all: Vec<(u32, NodeSet, NodeSet)>,
+    /// The links that no earlier fault has cut.
+    new: CutLinks,
+}
 
 /// The part of the cluster that the calm phase heals.
 #[derive(Clone, Copy, Debug)]
@@ -43,11 +52,12 @@ impl<S: System> Run<'_, S> {
         let now = self.timeline.time();
         self.calm_since = Some(now);
         let mut rng = SeededRng::new(self.seed, RandomSource::Calm);
-        let healed_set = self.choose_healed(&mut rng);
+        let healed_set = self.view().choose_healed(&mut rng);
         self.record_healed(healed_set);
         let HealedSet { nodes, disks, hub } = healed_set;
         let healed = nodes.union(disks);
-        let cut_links = self.set_calm_cuts(healed, hub, &mut rng);
+        let cuts = self.view().choose_calm_cuts(healed, hub, &mut rng);
+        self.cluster.network.replace_cuts(cuts.all.into_iter());
         self.cluster.network.healed = nodes;
         self.timeline.end_network_faults();
         self.cluster.end_load(None);
@@ -56,8 +66,8 @@ impl<S: System> Run<'_, S> {
         self.cluster.release_delayed(DelaySelector::AtDisks(healed), &mut self.timeline);
         self.cluster.stop_all_watching();
         self.timeline.see(&self.cluster, &Event::Calm { core: nodes });
-        if !cut_links.is_empty() {
-            self.add_calm_fault(now, cut_links);
+        if !cuts.new.is_empty() {
+            self.add_calm_fault(now, cuts.new);
         }
         for node in self.cluster.all_nodes().iter() {
             if healed.contains(node) {
@@ -82,9 +92,45 @@ impl<S: System> Run<'_, S> {
         self.with_clients(|workload, context| workload.on_calm(context));
     }
 
+    /// Records the healed nodes for the outcome, so that a scenario file can list them.
+    fn record_healed(&mut self, healed_set: HealedSet) {
+        let CalmPhase { within, healed: listed, .. } = &self.setup.scenario.calm;
+        let HealedSet { nodes, disks, hub } = healed_set;
+        let healed = nodes.union(disks);
+        self.has_no_quorum = nodes.is_empty();
+        if listed.is_none() && self.view().had_faults() {
+            // JSON documents have these names as fields.
+            let healed_nodes = ("healed after the faults".to_owned(), healed.to_string());
+            self.plan.random_choices.push(healed_nodes);
+            let healed_links = hub.map(|hub| ("links only of".to_owned(), hub.to_string()));
+            self.plan.random_choices.extend(healed_links);
+        }
+        self.calm_phase = Some(CalmPhase {
+            within: *within,
+            healed: Some(healed.iter().map(|node| node.0).collect()),
+            hub: hub.map(|hub| hub.0),
+        });
+    }
+
+    /// Adds the links that the calm phase cuts to the faults of the run.
+    fn add_calm_fault(&mut self, now: TrueTime, cut_links: CutLinks) {
+        let ends =
+            cut_links.iter().fold(NodeSet::EMPTY, |all, (from, to)| all.union(*from).union(*to));
+        let affected = ResolvedTarget { nodes: ends, cut_links, ..ResolvedTarget::default() };
+        let lost_messages = describe_lost_messages(&affected.cut_links);
+        let choice = ("no messages in the calm phase".to_owned(), lost_messages);
+        self.plan.random_choices.push(choice);
+        let fault_index = self.view().next_fault_index();
+        self.plan.faults.push(PlannedFault::by_calm_phase(now));
+        self.fault_states.push(FaultState::default());
+        self.record_start(fault_index, &affected);
+    }
+}
+
+impl RunView<'_> {
     /// Returns true if any planned fault has begun. Changes of members do not count.
     pub(super) fn had_faults(&self) -> bool {
-        let mut faults = self.plan.faults.iter().zip(&self.fault_states);
+        let mut faults = self.plan.faults.iter().zip(self.fault_states);
         faults.any(|(planned, state)| state.has_begun() && planned.change.is_none())
     }
 
@@ -94,7 +140,7 @@ impl<S: System> Run<'_, S> {
     /// service. Without a list, the choice is random. A system may need only one node that reaches the others, for
     /// example a leader. Then half of the runs heal only that node's links, because the other links are not needed.
     fn choose_healed(&self, rng: &mut SeededRng) -> HealedSet {
-        let CalmPhase { healed: listed, hub: listed_hub, .. } = &self.setup.scenario.calm;
+        let CalmPhase { healed: listed, hub: listed_hub, .. } = &self.scenario.calm;
         let listed: Option<NodeSet> =
             listed.as_ref().map(|nodes| nodes.iter().copied().map(NodeId).collect());
         let had_faults = self.had_faults();
@@ -106,7 +152,6 @@ impl<S: System> Run<'_, S> {
                     choose_with_unready(candidates, self.cluster.unready_nodes(), listed, rng)
                 }
             };
-        let view = self.timeline.view(&self.cluster);
         let sets = self.healable_sets();
         let allows_hub = sets.iter().all(|candidates| candidates.hub);
         let chosen = sets.into_iter().try_fold(NodeSet::EMPTY, |all, candidates| {
@@ -122,7 +167,7 @@ impl<S: System> Run<'_, S> {
             }
         }
         let mut disks = self.cluster.all_nodes().difference(self.cluster.computers());
-        if let Some(disk_candidates) = self.system.core_disks(self.setup, view) {
+        if let Some(disk_candidates) = self.cluster.core_disks() {
             let listed_disks = listed.map(|listed| listed.intersection(disks));
             disks = choose(disk_candidates, listed_disks, rng);
             if disks.is_empty() {
@@ -130,43 +175,23 @@ impl<S: System> Run<'_, S> {
             }
         }
         if !nodes.is_empty() {
-            nodes = nodes.union(self.system.always_healed(self.setup));
+            nodes = nodes.union(self.system.always_healed());
         }
         HealedSet { nodes, disks, hub }
     }
 
-    /// Records the healed nodes for the outcome, so that a scenario file can list them.
-    fn record_healed(&mut self, healed_set: HealedSet) {
-        let CalmPhase { within, healed: listed, .. } = &self.setup.scenario.calm;
-        let HealedSet { nodes, disks, hub } = healed_set;
-        let healed = nodes.union(disks);
-        self.has_no_quorum = nodes.is_empty();
-        if listed.is_none() && self.had_faults() {
-            // JSON documents have these names as fields.
-            let healed_nodes = ("healed after the faults".to_owned(), healed.to_string());
-            self.plan.random_choices.push(healed_nodes);
-            let healed_links = hub.map(|hub| ("links only of".to_owned(), hub.to_string()));
-            self.plan.random_choices.extend(healed_links);
-        }
-        self.calm_phase = Some(CalmPhase {
-            within: *within,
-            healed: Some(healed.iter().map(|node| node.0).collect()),
-            hub: hub.map(|hub| hub.0),
-        });
-    }
-
-    /// Sets the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the
+    /// Chooses the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the
     /// hub if there is one. Other links that are cut stay cut. If a fault has begun, cuts a random share of the
-    /// remaining links too, and returns these.
+    /// remaining links too.
     ///
     /// Each pair of nodes uses one random number, even if its link is healed. So the choice for one link does not
     /// depend on which nodes are healed.
-    fn set_calm_cuts(
-        &mut self,
+    fn choose_calm_cuts(
+        &self,
         healed: NodeSet,
         hub: Option<NodeId>,
         rng: &mut SeededRng,
-    ) -> CutLinks {
+    ) -> CalmCuts {
         let all_nodes = self.cluster.all_nodes();
         // The share of links to cut is 0, 1/3, 2/3 or almost 1.
         let ratio = Ratio::ppm(u32::try_from(rng.word() % 4).unwrap_or(0) * 330_000);
@@ -182,7 +207,7 @@ impl<S: System> Run<'_, S> {
                     && healed.contains(to)
                     && hub.is_none_or(|hub| from == hub || to == hub);
                 let is_chosen = rng.chance(ratio) && had_faults;
-                match self.cluster.network.cutting_fault(from, to) {
+                match self.network.cutting_fault(from, to) {
                     _ if is_healed => {}
                     Some(fault) => still_cut.push((fault, set_of(from), set_of(to))),
                     None if is_chosen => drop(newly_unreachable.insert(to)),
@@ -195,26 +220,12 @@ impl<S: System> Run<'_, S> {
         }
         let cut_links = group_links(&newly_cut);
         let newly_cut = cut_links.iter().map(|(from, to)| (calm_fault_index, *from, *to));
-        self.cluster.network.replace_cuts(still_cut.into_iter().chain(newly_cut));
-        cut_links
+        let all = still_cut.into_iter().chain(newly_cut).collect();
+        CalmCuts { all, new: cut_links }
     }
 
     fn next_fault_index(&self) -> u32 {
         u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX)
-    }
-
-    /// Adds the links that the calm phase cuts to the faults of the run.
-    fn add_calm_fault(&mut self, now: TrueTime, cut_links: CutLinks) {
-        let ends =
-            cut_links.iter().fold(NodeSet::EMPTY, |all, (from, to)| all.union(*from).union(*to));
-        let affected = ResolvedTarget { nodes: ends, cut_links, ..ResolvedTarget::default() };
-        let lost_messages = describe_lost_messages(&affected.cut_links);
-        let choice = ("no messages in the calm phase".to_owned(), lost_messages);
-        self.plan.random_choices.push(choice);
-        let fault_index = self.next_fault_index();
-        self.plan.faults.push(PlannedFault::by_calm_phase(now));
-        self.fault_states.push(FaultState::default());
-        self.record_start(fault_index, &affected);
     }
 }
 

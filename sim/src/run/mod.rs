@@ -13,11 +13,13 @@
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
 //! | `monitor`, `panics` | let callers cancel runs, and describe panics |
 //! | `staging` | deploys nodes with settings of their own |
+//! | `view`, `configured_system` | hide the type of the system from the code that only reads a run |
 //! | `rerun` | executes a recording of real processes instead of a plan |
 
 mod activities;
 mod calm_phase;
 pub(crate) mod conclude;
+pub(crate) mod configured_system;
 pub(crate) mod faults;
 mod highlights;
 pub mod latency;
@@ -36,6 +38,7 @@ mod timeline;
 pub mod trace;
 pub mod traced;
 pub mod verdict;
+mod view;
 
 pub(crate) use faults::lost_changes::{LostChange, entries_for};
 pub(crate) use leader_counts::LEADER_COUNTS;
@@ -61,6 +64,7 @@ use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
+use configured_system::WithSetup;
 use faults::FaultState;
 use interregnum_core::{LocalTime, NodeId, Span};
 use operator::Operator;
@@ -80,6 +84,8 @@ const READINESS_INTERVAL: Span = Span::millis(10);
 struct Run<'r, S: System> {
     system: &'r S,
     setup: &'r Setup<'r, S>,
+    /// The same system and setup, in the form that [`Self::view`] lends.
+    configured: WithSetup<'r, S>,
     plan: Plan,
     cluster: Cluster<S::Process>,
     timeline: Timeline<'r, S::Process>,
@@ -203,7 +209,8 @@ impl<'r, S: System> Run<'r, S> {
         let workload = system.workload(setup)?;
         let node_count = scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let client_count = workload.clients();
-        let plan = Plan::draw(system, setup, (node_count, client_count), seed);
+        let configured = WithSetup { system, setup };
+        let plan = Plan::draw(&configured, (node_count, client_count), seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
             planned.unwrap_or_else(|| (0, Clock::new(0, LocalTime(0))))
@@ -219,8 +226,10 @@ impl<'r, S: System> Run<'r, S> {
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
         observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
         let operator = system.membership().and_then(|_| Operator::new(scenario));
-        observers.service.member_sets = operator.iter().flat_map(Operator::member_sets).collect();
-        observers.report.excused = plan.excused_properties(system, scenario);
+        if let Some(operator) = &operator {
+            observers.service.member_sets = operator.member_sets();
+        }
+        observers.report.excused = plan.excused_properties(&configured);
         observers.ends_claims = S::ends_claims;
         observers.parts = system.parts();
         let mut timeline =
@@ -233,6 +242,7 @@ impl<'r, S: System> Run<'r, S> {
         Ok(Self {
             system,
             setup,
+            configured,
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
             operator,
             plan,
@@ -323,10 +333,8 @@ impl<'r, S: System> Run<'r, S> {
         if let Some(links) = &mut self.timeline.ordered_links {
             links.calm_at = self.plan.calm_at;
         }
-        // A fault can wait for a change that has the same time, or aim at its nodes.
-        let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
-        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
-        for (fault_index, planned) in faults {
+        for fault_index in self.view().order_of_faults() {
+            let planned = &self.plan.faults[fault_index as usize];
             let begins_at = start.after(planned.fault.at.0);
             if begins_at < self.plan.calm_at {
                 self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));

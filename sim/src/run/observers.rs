@@ -3,19 +3,20 @@
 
 use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, Report, View};
-use crate::check::{Highlight, HighlightKind};
+use crate::check::{Curve, Highlight, HighlightKind, PropertyCounts, ReportTable, RoleLane};
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::event::{Event, EventKind, EventKinds, positions_by_kind};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::highlights::Highlights;
-use crate::run::latency::{Answer, CALL_KINDS, LatencyWatch};
+use crate::run::latency::{Answer, CALL_KINDS, Latency, LatencyWatch};
 use crate::run::service::ServiceTracker;
 use crate::run::trace::{Tracer, describe_fault_start};
 use crate::system::EndOfClaims;
-use interregnum_core::{FingerprintHasher, Machine, ProcessId};
+use interregnum_core::{Fingerprint, FingerprintHasher, Machine, ProcessId};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
+use std::mem::take;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The name of the count of wall clock readings.
@@ -80,6 +81,32 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(crate) next_cause: TraceMark,
     /// The names of a node's processes.
     pub(crate) parts: &'static [&'static str],
+}
+
+/// The results of the observers at the end of a run. They have no type parameter, so their readers are compiled once.
+pub(super) struct Observations {
+    pub(super) failure: Option<(Failure, TrueTime)>,
+    pub(super) failure_event: u64,
+    pub(super) fingerprint: Fingerprint,
+    pub(super) delivered_count: u64,
+    /// The counts of each check and of the assertions. A property may occur several times.
+    pub(super) tallies: Vec<PropertyCounts>,
+    pub(super) service_counts: Option<PropertyCounts>,
+    pub(super) was_served: LiteMap<Client, bool>,
+    pub(super) excused: Vec<&'static str>,
+    pub(super) claims_ended: Option<(TrueTime, EndOfClaims)>,
+    pub(super) waived_failures: LiteMap<&'static str, TrueTime>,
+    /// All counts that are not zero.
+    pub(super) counts: BTreeMap<String, u64>,
+    /// The counts of the checks, including those that are zero.
+    pub(super) counts_of_checks: Vec<(&'static str, u64)>,
+    pub(super) highlights: Highlights,
+    pub(super) lanes: Vec<RoleLane>,
+    pub(super) tables: Vec<ReportTable>,
+    pub(super) curves: Vec<Curve>,
+    /// The points of the curve of refused calls.
+    pub(super) refusals: Option<Vec<(u64, u64)>>,
+    pub(super) latency: Latency,
 }
 
 impl<'r, M: Machine> Observers<'r, M> {
@@ -364,8 +391,44 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
     }
 
+    /// Ends the measurements at the time `now`, and takes all results.
+    pub(super) fn take_observations(&mut self, now: TrueTime) -> Observations {
+        let mut seen = Observations {
+            failure: self.take_failure(),
+            failure_event: self.failure_event(),
+            fingerprint: self.fingerprint_hasher.fingerprint(),
+            delivered_count: self.delivered_count(),
+            tallies: Vec::new(),
+            service_counts: self.service.counts.take(),
+            was_served: take(&mut self.service.was_served),
+            excused: take(&mut self.report.excused),
+            claims_ended: self.claims_ended,
+            waived_failures: take(&mut self.waived_failures),
+            counts: self.all_counts(),
+            counts_of_checks: Vec::new(),
+            highlights: take(&mut self.highlights),
+            lanes: Vec::new(),
+            tables: Vec::new(),
+            curves: Vec::new(),
+            refusals: self.waits.take_refusals(),
+            latency: self.service.finish(now, self.waits.take()),
+        };
+        for check in &self.checks {
+            seen.tallies.extend(check.tallies());
+            seen.counts_of_checks.extend(check.counts());
+            seen.tables.extend(check.tables());
+            seen.curves.extend(check.curves());
+        }
+        seen.tallies.extend(self.assertions.tallies());
+        // The checks of a stack judge the lowest layer last, but its lanes are shown first.
+        for check in self.checks.iter().rev() {
+            seen.lanes.extend(check.lanes());
+        }
+        seen
+    }
+
     /// Takes the failure of the run. The trace gets the events of its evidence.
-    pub(crate) fn take_failure(&mut self) -> Option<(Failure, TrueTime)> {
+    fn take_failure(&mut self) -> Option<(Failure, TrueTime)> {
         if let (Some(tracer), Some((failure, _))) = (&mut self.tracer, &self.failure) {
             tracer.recorder.take_evidence(&failure.named_events());
         }
@@ -430,7 +493,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         let event_number = self.delivered_count();
         if let Some(tracer) = &mut self.tracer {
             let position = (event_number, now, self.fingerprint_hasher.fingerprint());
-            let cause = std::mem::take(&mut self.next_cause);
+            let cause = take(&mut self.next_cause);
             tracer.see(position, cause, cluster, event, self.is_switching_off);
             self.latest_mark = tracer.latest_mark();
         }

@@ -11,6 +11,7 @@ use super::faults::targets::ResolvedTarget;
 use super::outcome::Caveat;
 use super::stored_text::Untested;
 use super::timeline::ScheduledEvent;
+use super::view::RunView;
 use crate::check::RoleLane;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
@@ -139,11 +140,6 @@ impl Operator {
 }
 
 impl<S: System> Run<'_, S> {
-    /// Returns the present members.
-    pub(super) fn members(&self) -> NodeSet {
-        self.operator.as_ref().map_or(self.cluster.computers(), |operator| operator.members)
-    }
-
     /// Begins the change with this index among the planned faults.
     #[cold]
     pub(super) fn begin_change(&mut self, index: u32, change: &MemberChange) {
@@ -153,9 +149,9 @@ impl<S: System> Run<'_, S> {
         };
         let from = operator.members;
         let mut rng = self.fault_rng(index);
-        let others = self.whole_nodes(self.cluster.computers().difference(from));
+        let others = self.view().whole_nodes(self.cluster.computers().difference(from));
         let leaving = change.remove.as_ref().map_or(NodeSet::EMPTY, |target| {
-            self.resolve_excluding(target, &others, &mut rng).nodes.intersection(from)
+            self.view().resolve_excluding(target, &others, &mut rng).nodes.intersection(from)
         });
         let min_count = if change.optional { self.plan.min_members } else { 1 };
         let is_supported = |request| membership.change_call(request).is_some();
@@ -250,22 +246,28 @@ impl<S: System> Run<'_, S> {
         // The calm phase has promised the checks that its nodes run.
         if change.is_some_and(|change| change.switch_off) && self.calm_since.is_none() {
             self.timeline.observers.is_switching_off = true;
-            for process_index in self.whole_nodes(removed).process_indices {
+            for process_index in self.view().whole_nodes(removed).process_indices {
                 self.cluster.keep_down(process_index, index, CrashCause::Power, &mut self.timeline);
             }
             self.timeline.observers.is_switching_off = false;
         }
     }
+}
+
+impl RunView<'_> {
+    /// Returns the present members.
+    pub(super) fn members(&self) -> NodeSet {
+        self.operator.map_or(self.cluster.computers(), |operator| operator.members)
+    }
 
     /// Returns the sets from which the calm phase must each heal one: those of the members, and those of each change that
     /// may still take effect. With fixed members, returns the system's own.
     pub(super) fn healable_sets(&self) -> Vec<SufficientSets> {
-        let view = self.timeline.view(&self.cluster);
-        let operator = self.operator.as_ref().filter(|operator| !operator.is_idle);
-        let Some((operator, membership)) = operator.zip(self.system.membership()) else {
+        let operator = self.operator.filter(|operator| !operator.is_idle);
+        let Some(operator) = operator else {
             let kinds = self.system.node_kinds();
             if kinds.is_empty() {
-                return vec![self.system.core(self.setup, view)];
+                return vec![self.cluster.core()];
             }
             let sets = kinds.iter().map(|it| SufficientSets {
                 among: it.nodes,
@@ -276,13 +278,13 @@ impl<S: System> Run<'_, S> {
         };
         // After a change, the one node with links might not know yet that it is a member.
         let allows_hub = operator.completed_count == 0 && operator.requested.is_empty();
-        let cores = operator.member_sets().into_iter().map(|set| membership.core_of(set, view));
+        let cores = operator.member_sets().into_iter().filter_map(|set| self.cluster.core_of(set));
         cores.map(|core| SufficientSets { hub: core.hub && allows_hub, ..core }).collect()
     }
 
     /// Returns a caveat for each listed change that was not completed, and for random ones if no fault explains that none was.
     pub(super) fn idle_changes(&self) -> Vec<Caveat> {
-        let Some(operator) = &self.operator else { return Vec::new() };
+        let Some(operator) = self.operator else { return Vec::new() };
         let changes = (0..).zip(&self.plan.faults);
         let changes =
             changes.filter_map(|(index, planned)| Some((index, planned.change.as_ref()?)));
@@ -293,7 +295,7 @@ impl<S: System> Run<'_, S> {
             let reason = operator.failures.get(&index).map(String::as_str).or(open)?;
             Some(Untested::Change { field: &format!("changes[{number}]"), reason }.caveat())
         });
-        let has_random = self.setup.scenario.members().random > 0;
+        let has_random = self.scenario.members().random > 0;
         let random =
             (has_random && operator.completed_count == 0 && !self.had_faults()).then(|| {
                 Untested::Change { field: "random", reason: "no change was completed" }.caveat()

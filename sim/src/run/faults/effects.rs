@@ -177,7 +177,7 @@ impl<S: System> Run<'_, S> {
         let only = kind.message_filter().cloned().unwrap_or_default();
         let filter = ResolvedFilter {
             ends: affected.ends(),
-            peers: only.peer.map(|target| self.resolve(&target, &mut rng).ends()),
+            peers: only.peer.map(|target| self.view().resolve(&target, &mut rng).ends()),
             is_one_way: false,
             message_class: only.class,
             link_kind: only.links,
@@ -216,7 +216,7 @@ impl<S: System> Run<'_, S> {
         record_kind: Option<String>,
     ) {
         let requesters = match from {
-            Some(target) => self.resolve(target, &mut rng).nodes,
+            Some(target) => self.view().resolve(target, &mut rng).nodes,
             None => NodeSet::first(NodeSet::CAPACITY),
         };
         let disks = affected.nodes;
@@ -275,9 +275,7 @@ impl<S: System> Run<'_, S> {
             }
         }
         self.cluster.release_delayed(DelaySelector::HangingDuring(fault_index), &mut self.timeline);
-        let process_indices: Vec<_> =
-            nodes.iter().flat_map(|node| self.cluster.processes_of(node)).collect();
-        for process_index in process_indices {
+        for process_index in self.view().whole_nodes(nodes).process_indices {
             self.cluster.restart_after_repair(process_index, &mut self.timeline);
         }
     }

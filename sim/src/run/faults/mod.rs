@@ -24,6 +24,7 @@ mod power_failures;
 pub(super) mod targets;
 
 use super::Run;
+use super::view::RunView;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
@@ -85,47 +86,20 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    pub(super) fn awaits_change(&self, fault: &Fault) -> bool {
-        self.operator.is_some() && fault.when.as_ref().is_some_and(|it| it.seam == Members::CHANGE)
-    }
-
     /// Resolves the target of a fault and begins it. If no node or process matches, nothing happens.
     pub(super) fn trigger(&mut self, fault_index: u32) {
         let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         let Some(kind) = fault.fault_kind() else { return };
         let mut rng = self.fault_rng(fault_index);
-        let affected = self.resolve_targets_of(kind, &mut rng);
+        let affected = self.view().resolve_targets_of(kind, &mut rng);
         self.fault_states[fault_index as usize].has_no_target = affected.is_empty();
         if !affected.is_empty() {
-            if let Some(miss) = self.find_obstacle(kind, &affected) {
+            if let Some(miss) = self.view().find_obstacle(kind, &affected) {
                 self.cluster.record_miss(fault_index, miss);
             }
             self.record_start(fault_index, &affected);
             self.apply(Onset { fault_index, kind, affected: &affected, rng });
         }
-    }
-
-    /// Returns the reason if the targets of a fault that begins are already stopped, paused or cut off.
-    fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
-        if !affected.clients.is_empty() {
-            return None;
-        }
-        if let FaultKind::Partition(_) = kind {
-            let mut links = single_links(&affected.cut_links).peekable();
-            let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
-            return links.all(|(from, to)| self.cluster.network.is_cut(from, to)).then_some(miss);
-        }
-        if affected.process_indices.is_empty() {
-            return None;
-        }
-        let processes =
-            affected.process_indices.iter().map(|index| self.cluster.process_at(*index));
-        let mut running = processes.filter(|process| process.is_up).peekable();
-        if running.peek().is_none() {
-            return Some(Miss::NotRunning);
-        }
-        let is_pause = matches!(kind, FaultKind::Pause(_));
-        (is_pause && running.all(|process| process.is_paused())).then_some(Miss::Preceded)
     }
 
     pub(super) fn fault_rng(&self, fault_index: u32) -> SeededRng {
@@ -181,8 +155,8 @@ impl<S: System> Run<'_, S> {
             if fault.reached_by.is_none() { kind.and_then(interruption_by) } else { None };
         let mut rng = self.fault_rng(fault_index);
         let watched = match kind {
-            Some(kind) if interruption.is_some() => self.resolve_targets_of(kind, &mut rng),
-            _ => self.resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
+            Some(kind) if interruption.is_some() => self.view().resolve_targets_of(kind, &mut rng),
+            _ => self.view().resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
         };
         let state = &mut self.fault_states[fault_index as usize];
         state.rng = Some(rng);
@@ -209,9 +183,10 @@ impl<S: System> Run<'_, S> {
         let ReachedSeam { fault: fault_index, process_index, is_interrupted } = reached;
         let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         if is_interrupted {
-            let process = self.single_processes(vec![self.cluster.process_at(process_index).id]);
+            let process =
+                self.view().single_processes(vec![self.cluster.process_at(process_index).id]);
             if fault.fault_kind().is_some_and(stops_clocks) {
-                let whole_node = self.whole_nodes(process.nodes);
+                let whole_node = self.view().whole_nodes(process.nodes);
                 self.record_start(fault_index, &whole_node);
                 return self.suspend(fault_index, &whole_node);
             }
@@ -219,25 +194,6 @@ impl<S: System> Run<'_, S> {
         } else {
             self.trigger(fault_index);
         }
-    }
-
-    /// Returns the targets of a fault. For a fault of links, these are the nodes at their ends.
-    pub(super) fn resolve_targets_of(
-        &self,
-        kind: FaultKind<'_>,
-        rng: &mut SeededRng,
-    ) -> ResolvedTarget {
-        if let FaultKind::Partition(partition) = kind {
-            return self.resolve_partition(partition, rng);
-        }
-        let mut resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
-        use ChaosKind::{Clog, Delay, Duplication, Hold, Loss};
-        if ![Loss, Duplication, Delay, Hold, Clog].contains(&kind.kind()) {
-            resolved.nodes = resolved.nodes.difference(self.plan.services);
-            let node_of = |index: &usize| self.cluster.process_at(*index).id.node;
-            resolved.process_indices.retain(|index| resolved.nodes.contains(node_of(index)));
-        }
-        if stops_clocks(kind) { self.whole_nodes(resolved.nodes) } else { resolved }
     }
 
     /// Ends a fault, and undoes its effects on links, disks, clocks and processes. A fault that still waits for its
@@ -270,14 +226,68 @@ impl<S: System> Run<'_, S> {
         // A power failure stops all processes of a node, even if the target was only one of them.
         let cuts_power = matches!(kind.and_then(interruption_by), Some(Interruption::Power));
         let without_power = if cuts_power { affected.nodes } else { NodeSet::EMPTY };
-        let siblings: Vec<_> =
-            without_power.iter().flat_map(|node| self.cluster.processes_of(node)).collect();
+        let siblings = self.view().whole_nodes(without_power).process_indices;
         for process_index in affected.process_indices.into_iter().chain(siblings) {
             self.cluster.cancel_interruptions(process_index, fault_index);
             self.cluster.resume(process_index, fault_index, &mut self.timeline);
             self.cluster.release(process_index, fault_index, &mut self.timeline);
         }
         self.end_disk_fault(fault_index, affected.nodes);
+    }
+}
+
+impl RunView<'_> {
+    fn awaits_change(&self, fault: &Fault) -> bool {
+        self.operator.is_some() && fault.when.as_ref().is_some_and(|it| it.seam == Members::CHANGE)
+    }
+
+    /// Returns the reason if the targets of a fault that begins are already stopped, paused or cut off.
+    fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
+        if !affected.clients.is_empty() {
+            return None;
+        }
+        if let FaultKind::Partition(_) = kind {
+            let mut links = single_links(&affected.cut_links).peekable();
+            let miss = if links.peek().is_some() { Miss::Preceded } else { Miss::NoChange };
+            return links.all(|(from, to)| self.network.is_cut(from, to)).then_some(miss);
+        }
+        if affected.process_indices.is_empty() {
+            return None;
+        }
+        let indices = affected.process_indices.iter().copied();
+        let mut running = indices.filter(|index| self.cluster.is_up(*index)).peekable();
+        if running.peek().is_none() {
+            return Some(Miss::NotRunning);
+        }
+        let is_pause = matches!(kind, FaultKind::Pause(_));
+        (is_pause && running.all(|index| self.cluster.is_paused(index))).then_some(Miss::Preceded)
+    }
+
+    /// Returns the targets of a fault. For a fault of links, these are the nodes at their ends.
+    pub(super) fn resolve_targets_of(
+        &self,
+        kind: FaultKind<'_>,
+        rng: &mut SeededRng,
+    ) -> ResolvedTarget {
+        if let FaultKind::Partition(partition) = kind {
+            return self.resolve_partition(partition, rng);
+        }
+        let mut resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
+        use ChaosKind::{Clog, Delay, Duplication, Hold, Loss};
+        if ![Loss, Duplication, Delay, Hold, Clog].contains(&kind.kind()) {
+            resolved.nodes = resolved.nodes.difference(self.plan.services);
+            let node_of = |index: &usize| self.cluster.process_id(*index).node;
+            resolved.process_indices.retain(|index| resolved.nodes.contains(node_of(index)));
+        }
+        if stops_clocks(kind) { self.whole_nodes(resolved.nodes) } else { resolved }
+    }
+
+    /// Returns the indices of the planned faults, in the order in which they are scheduled.
+    pub(super) fn order_of_faults(&self) -> Vec<u32> {
+        // A fault can wait for a change that has the same time, or aim at its nodes.
+        let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
+        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
+        faults.into_iter().map(|(fault_index, _)| fault_index).collect()
     }
 }
 

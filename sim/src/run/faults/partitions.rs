@@ -2,10 +2,9 @@
 
 use super::targets::ResolvedTarget;
 use crate::cluster::rng::SeededRng;
-use crate::run::Run;
 use crate::run::timeline::LinkEnds;
+use crate::run::view::RunView;
 use crate::scenario::{Partition, PartitionShape, Target};
-use crate::system::System;
 use interregnum_core::{NodeId, NodeSet};
 
 /// Links between nodes: from each node of the first set to each other node of the second.
@@ -26,7 +25,7 @@ struct PartitionedNodes {
     leader: Option<NodeId>,
 }
 
-impl<S: System> Run<'_, S> {
+impl RunView<'_> {
     /// Returns the links that a partition cuts, and the nodes that it names.
     pub(super) fn resolve_partition(
         &self,

@@ -5,11 +5,10 @@
 
 use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
-use crate::run::Run;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
+use crate::run::view::RunView;
 use crate::scenario::{FileTarget, Target, split_role_and_part};
-use crate::system::{System, means_processes};
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 
 /// The processes, nodes and links that a fault hits. A shared disk is a node without processes.
@@ -35,7 +34,7 @@ impl ResolvedTarget {
     }
 }
 
-impl<S: System> Run<'_, S> {
+impl RunView<'_> {
     /// Returns the processes and nodes that `target` refers to at this moment.
     pub(in crate::run) fn resolve(&self, target: &Target, rng: &mut SeededRng) -> ResolvedTarget {
         self.resolve_excluding(target, &ResolvedTarget::default(), rng)
@@ -50,11 +49,11 @@ impl<S: System> Run<'_, S> {
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
         if let Some(number) = target.as_client(self.system.target_words()) {
-            let exists = (number as usize) < self.clients.calls_made.len();
+            let exists = (number as usize) < self.calls_made.len();
             let clients = Vec::from_iter(exists.then_some(Client(number)));
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
         }
-        if self.system.real_programs().is_some()
+        if self.system.has_real_programs()
             && let Some(files) = FileTarget::of(target)
         {
             return self.resolve_excluding(&files.on, excluded, rng);
@@ -67,7 +66,7 @@ impl<S: System> Run<'_, S> {
             Target::Minority => random_nodes(candidates, members.len().saturating_sub(1) / 2, rng),
             Target::Random(count) => random_nodes(candidates, u32::from(*count), rng),
             Target::Group(name) => {
-                let groups = &self.setup.scenario.cluster.groups;
+                let groups = &self.scenario.cluster.groups;
                 groups.get(name).into_iter().flatten().copied().map(NodeId).collect()
             }
             Target::Nodes(nodes) => nodes.iter().copied().map(NodeId).collect(),
@@ -126,21 +125,21 @@ impl<S: System> Run<'_, S> {
         argument: Option<&serde_json::Value>,
     ) -> Vec<ProcessId> {
         let (role, part) = split_role_and_part(role, self.system.target_words());
-        let holders = match self.operator.as_ref().and_then(|operator| operator.nodes_named(role)) {
+        let holders = match self.operator.and_then(|operator| operator.nodes_named(role)) {
             Some(nodes) => nodes.iter().map(ProcessId::main).collect(),
-            None => self.system.resolve(role, argument, self.timeline.view(&self.cluster)),
+            None => self.cluster.holders_of(role, argument),
         };
         let Some(part) = part else { return holders };
         let nodes: NodeSet = holders.iter().map(|id| id.node).collect();
         let indices =
             nodes.iter().flat_map(|node| self.process_of_part(node, part).process_indices);
-        indices.map(|index| self.cluster.process_at(index).id).collect()
+        indices.map(|index| self.cluster.process_id(index)).collect()
     }
 
     /// Returns the nodes of these processes, or only the processes themselves if the role belongs to single processes.
     fn expand_to_nodes(&self, role: &str, processes: Vec<ProcessId>) -> ResolvedTarget {
         let (role, part) = split_role_and_part(role, self.system.target_words());
-        if part.is_some() || means_processes(self.system, role) {
+        if part.is_some() || self.system.means_processes(role) {
             self.single_processes(processes)
         } else {
             self.whole_nodes(processes.iter().map(|id| id.node).collect())
@@ -149,7 +148,7 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the nodes that the fault with this id hit when it last began, even if it has ended.
     fn nodes_hit_by(&self, fault_id: u32) -> NodeSet {
-        let mut faults = self.plan.faults.iter().zip(&self.fault_states);
+        let mut faults = self.plan.faults.iter().zip(self.fault_states);
         let earlier_fault = faults.find(|(planned, _)| planned.id == fault_id);
         earlier_fault.map_or(NodeSet::EMPTY, |(_, state)| state.affected.nodes)
     }
@@ -196,7 +195,7 @@ impl<S: System> Run<'_, S> {
     fn process_of_part(&self, node: NodeId, part_name: &str) -> ResolvedTarget {
         let part = self.system.parts().iter().position(|name| *name == part_name);
         let index = part.and_then(|part| self.cluster.processes_of(node).nth(part));
-        self.single_processes(Vec::from_iter(index.map(|index| self.cluster.process_at(index).id)))
+        self.single_processes(Vec::from_iter(index.map(|index| self.cluster.process_id(index))))
     }
 
     /// Returns only these processes, not the others of their nodes.

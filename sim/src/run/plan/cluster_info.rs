@@ -2,11 +2,12 @@
 
 use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
+use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MessageFilter, START_SEAM, SeamTrigger,
-    SocketFault, Target, seams_with,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, START_SEAM,
+    SeamTrigger, SocketFault, Target, seams_with,
 };
-use crate::system::{NodeKind, Setup, System, Tolerance};
+use crate::system::{NodeKind, Tolerance};
 use interregnum_core::{NodeSet, Span};
 use std::collections::BTreeMap;
 
@@ -53,15 +54,14 @@ pub(super) struct ClusterInfo<'s> {
 }
 
 impl<'s> ClusterInfo<'s> {
-    pub(super) fn new<S: System>(
-        system: &S,
-        setup: &Setup<'s, S>,
+    pub(super) fn new(
+        system: &'s dyn ConfiguredSystem,
         chaos: &Chaos,
         (node_count, client_count): (u8, u32),
         tolerance: Tolerance,
         damage_budget: &DamageBudget,
     ) -> Self {
-        let scenario = setup.scenario;
+        let scenario = system.scenario();
         let roles = system.target_words();
         let expendable_nodes = match chaos.limits {
             ChaosLimits::Beyond => NodeSet::first(node_count),
@@ -72,7 +72,7 @@ impl<'s> ClusterInfo<'s> {
                 && (chaos.limits == ChaosLimits::Beyond || tolerance.kinds.contains(kind))
         };
         let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
-        let members = system.membership().map(|_| scenario.members()).unwrap_or_default();
+        let members = if system.has_membership() { scenario.members() } else { Members::default() };
         // Changes and the faults in the scenario file keep their times, so no period can be inserted.
         let has_periods = chaos.settings == ChaosSettings::Drawn
             && scenario.fault_count() == 0
@@ -108,14 +108,14 @@ impl<'s> ClusterInfo<'s> {
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
             socket_faults,
-            program_nodes: system.program_nodes(setup).difference(clients),
+            program_nodes: system.program_nodes().difference(clients),
             has_sigterms: system.service_faults().contains(&Fault::SIGTERM),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
-            seams: seams_with(S::SEAMS).into_iter().filter(is_frequent).collect(),
+            seams: seams_with(system.seams()).into_iter().filter(is_frequent).collect(),
             tolerance,
             expendable_nodes,
-            stable_period_length: has_periods.then(|| system.calm_bound(setup).times(2)),
+            stable_period_length: has_periods.then(|| system.calm_bound().times(2)),
             random_changes: members.random,
         }
     }

@@ -31,12 +31,12 @@ mod stopped_nodes;
 use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::run::staging::tolerance;
+use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
     Fault, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
-use crate::system::{Chunk, NodeKind, Setup, System};
+use crate::system::{Chunk, NodeKind};
 use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
 use damage_budget::{DamageBudget, fewest_members};
@@ -100,16 +100,11 @@ pub(crate) struct PlannedFault {
 
 impl Plan {
     /// Plans the run of `seed` for these numbers of nodes, including shared disks, and of clients.
-    pub(crate) fn draw<S: System>(
-        system: &S,
-        setup: &Setup<'_, S>,
-        counts: (u8, u32),
-        seed: u64,
-    ) -> Self {
-        let tolerance = tolerance(system, setup);
-        let scenario = setup.scenario;
+    pub(crate) fn draw(system: &dyn ConfiguredSystem, counts: (u8, u32), seed: u64) -> Self {
+        let tolerance = system.common_tolerance();
+        let scenario = system.scenario();
         let mut damaged_copies = tolerance.damaged_copies;
-        let members = system.membership().map(|_| scenario.members()).unwrap_or_default();
+        let members = if system.has_membership() { scenario.members() } else { Members::default() };
         let founders = scenario.founders().len();
         let fewest = fewest_members(scenario, &members);
         // A minority of the first members may be a majority of later ones.
@@ -125,7 +120,7 @@ impl Plan {
             settings: ChaosSettings::Fixed,
         });
         let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
-            let cluster = ClusterInfo::new(system, setup, chaos, counts, tolerance, &budget);
+            let cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
             chaos::random_faults(chaos, &cluster, seed)
         });
         let mut generated = generated.unwrap_or_default();
@@ -159,7 +154,7 @@ impl Plan {
         }
     }
 
-    /// Completes the plan without the types of the system, so that this code is compiled only once.
+    /// Joins the listed faults and the random ones, and chooses the clocks.
     fn new(
         scenario: &Scenario,
         node_count: u8,
@@ -228,11 +223,8 @@ impl Plan {
     ///
     /// Some systems store their settings on the disk. If a disk is replaced and the settings of a node change in the
     /// same run, the system may forget which settings were in force, and claims nothing.
-    pub(crate) fn excused_properties<S: System>(
-        &self,
-        system: &S,
-        scenario: &Scenario,
-    ) -> Vec<&'static str> {
+    pub(crate) fn excused_properties(&self, system: &dyn ConfiguredSystem) -> Vec<&'static str> {
+        let scenario = system.scenario();
         let untolerated_kinds = &self.untolerated_kinds;
         let expect = &scenario.expect;
         let nodes_differ = !scenario.node_settings.is_empty();

@@ -73,7 +73,7 @@ impl<'r, S: System<Process: EncodableMachine>> Follower<'r, S> {
 impl<S: System<Process: EncodableMachine>> FollowedCluster for Follower<'_, S> {
     fn advance(&mut self, recordings: &[Recording]) {
         let recorded = RecordedCluster { processes: recordings, faults: &[], calls: &[], seed: 0 };
-        let (steps, _) = recorded_steps(&self.run, recorded);
+        let (steps, _) = recorded_steps(&self.run.view(), recorded);
         self.with_rerun(|rerun| {
             // No monitor can cancel this execution.
             let _ = rerun.execute_steps(steps);
@@ -104,9 +104,9 @@ impl<S: System<Process: EncodableMachine>> FollowedCluster for Follower<'_, S> {
             return FaultTargets::default();
         };
         let mut rng = self.run.fault_rng(fault);
-        let resolved = self.run.resolve_targets_of(kind, &mut rng);
+        let resolved = self.run.view().resolve_targets_of(kind, &mut rng);
         let peers = kind.message_filter().and_then(|only| only.peer.as_ref());
-        let peers = peers.map(|peers| self.run.resolve(peers, &mut rng).nodes);
+        let peers = peers.map(|peers| self.run.view().resolve(peers, &mut rng).nodes);
         FaultTargets::new(&resolved, peers, &self.run.cluster)
     }
 }

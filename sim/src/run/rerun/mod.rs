@@ -110,7 +110,7 @@ fn execute<S: System<Process: EncodableMachine>>(
     recorded: RecordedCluster<'_>,
 ) -> Result<Observed, Cancelled> {
     // A full recording lacks later inputs, so nothing can be judged after that time.
-    let (mut steps, judged_until) = recorded_steps(run, recorded);
+    let (mut steps, judged_until) = recorded_steps(&run.view(), recorded);
     let start = steps.first().map_or(LocalTime(0), |step| step.at);
     if let Some(until) = judged_until {
         steps.retain(|step| step.at < until);

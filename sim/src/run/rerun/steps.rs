@@ -2,8 +2,7 @@
 
 use super::{ClientCall, InjectedFault, RecordedCluster};
 use crate::cluster::client_of;
-use crate::run::Run;
-use crate::system::System;
+use crate::run::view::RunView;
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, LocalTime};
 use std::cmp::Reverse;
@@ -32,8 +31,8 @@ pub(super) struct TimedStep<'a> {
 }
 
 /// Returns all steps, and the time until which every recording is complete if one of them reached its size limit.
-pub(super) fn recorded_steps<'a, S: System>(
-    run: &Run<'_, S>,
+pub(super) fn recorded_steps<'a>(
+    run: &RunView<'_>,
     recorded: RecordedCluster<'a>,
 ) -> (Vec<TimedStep<'a>>, Option<LocalTime>) {
     let mut steps = match recorded.calls {
@@ -76,7 +75,7 @@ pub(super) fn recorded_steps<'a, S: System>(
 }
 
 /// Returns a step for each call that a client made.
-fn made_calls<'a, S: System>(run: &Run<'_, S>, calls: &'a [ClientCall]) -> Vec<TimedStep<'a>> {
+fn made_calls<'a>(run: &RunView<'_>, calls: &'a [ClientCall]) -> Vec<TimedStep<'a>> {
     let to_step = |ClientCall { at, id, to, call }: &'a ClientCall| {
         let process_index = run.cluster.process_index(*to)?;
         Some(TimedStep { at: *at, process_index, step: RecordedStep::Call(*id, call) })
@@ -90,10 +89,7 @@ fn made_calls<'a, S: System>(run: &Run<'_, S>, calls: &'a [ClientCall]) -> Vec<T
 ///
 /// For example, a client's call 1 arrived at 5 ms and its call 2 at 3 ms. The client made call 1 before call 2, so both
 /// get the time 3 ms.
-fn arrived_calls<'a, S: System>(
-    run: &Run<'_, S>,
-    recordings: &'a [Recording],
-) -> Vec<TimedStep<'a>> {
+fn arrived_calls<'a>(run: &RunView<'_>, recordings: &'a [Recording]) -> Vec<TimedStep<'a>> {
     let mut calls = Vec::new();
     for Recording { process, entries } in recordings {
         let Some(process_index) = run.cluster.process_index(*process) else { continue };
