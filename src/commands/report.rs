@@ -14,7 +14,7 @@ use interregnum_reports::terminal::TerminalStyle;
 use interregnum_reports::{documents, format_count};
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, BufReader};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The results that this command reads. Those of campaigns are read from their journals instead.
@@ -32,7 +32,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Comma
         return Err("only parts of one campaign can be merged; name one report at a time".into());
     };
     let path = find_results(path)?;
-    let stored = stored::read(|| fs::File::open(&path).map(BufReader::new));
+    let stored = stored::read(|| fs::File::open(&path));
     let stored = stored.map_err(|reason| format!("{}: {reason}", path.display()))?;
     let (files, verdict) = match &stored {
         StoredResults::Run(stored) => {

@@ -49,8 +49,7 @@ impl<W: Write> RunDocument<W> {
     pub fn write_run(&mut self, record: &RunRecord<'_>) -> io::Result<()> {
         self.writer.write_all(if self.has_runs { b",\n" } else { b"\n" })?;
         self.has_runs = true;
-        record.serialize(&mut serde_json::Serializer::new(&mut self.writer))?;
-        Ok(())
+        self.writer.write_all(&serde_json::to_vec(record)?)
     }
 
     /// Ends the document with the summaries of the scenarios and the verdict on all of them.
@@ -62,7 +61,7 @@ impl<W: Write> RunDocument<W> {
         for (index, summary) in results.summaries.iter().enumerate() {
             self.writer.write_all(if index > 0 { b",\n" } else { b"\n" })?;
             let scenario = ScenarioEntry { verdict: summary.verdict(), summary };
-            scenario.serialize(&mut serde_json::Serializer::new(&mut self.writer))?;
+            self.writer.write_all(&serde_json::to_vec(&scenario)?)?;
         }
         let interrupted = results.interrupted;
         let error = Value::from(results.error);

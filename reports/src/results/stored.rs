@@ -4,7 +4,7 @@ use crate::audit::AuditResults;
 use crate::json::{FORMAT_VERSION, StoredRunResults};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 
 /// Stored results.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,13 +61,22 @@ fn explain_missing_field(head: &DocumentHead, error: String) -> String {
 }
 
 fn parse<R: Read, T: DeserializeOwned>(open: impl Fn() -> io::Result<R>) -> Result<T, String> {
-    let reader = open().map_err(|error| error.to_string())?;
-    serde_json::from_reader(reader).map_err(|error| {
+    let mut reader = open().map_err(|error| error.to_string())?;
+    decode(&mut reader).map_err(|error| {
         format!(
             "{error}; expected a file written by `run --out` or `audit --out`: create it again if it is incomplete \
              or was changed"
         )
     })
+}
+
+/// Decodes a JSON document that contains results. The large decoders of results are compiled once for each type of reader,
+/// so all callers should use this one.
+///
+/// # Errors
+/// Returns an error if reading fails, or if the document does not have the form of `T`.
+pub fn decode<T: DeserializeOwned>(reader: &mut dyn Read) -> serde_json::Result<T> {
+    serde_json::from_reader(BufReader::new(reader))
 }
 
 pub use crate::compat::stored::*;

@@ -10,12 +10,14 @@ use interregnum_reports::documents::ReportFile;
 use interregnum_reports::explanation::Explanation;
 use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
+use interregnum_reports::stored;
 use interregnum_reports::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::run_checked;
 use interregnum_sim::campaign::shrink::{Effort, ShrinkError, ShrunkRun};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -54,12 +56,16 @@ pub(super) fn read_finding(out: &Path, id: &str) -> Option<FindingFile> {
 }
 
 pub(super) fn read_explanation(out: &Path, id: &str) -> Option<Explanation> {
-    serde_json::from_value(read::<serde_json::Value>(out, id)?.get_mut("explanation")?.take()).ok()
+    #[derive(Deserialize)]
+    struct Explained {
+        explanation: Explanation,
+    }
+    Some(read::<Explained>(out, id)?.explanation)
 }
 
 fn read<T: DeserializeOwned>(out: &Path, id: &str) -> Option<T> {
     let text = fs::read(out.join(FINDINGS_FOLDER).join(id).join(FINDING_FILE)).ok()?;
-    serde_json::from_slice(&text).ok()
+    stored::decode(&mut text.as_slice()).ok()
 }
 
 /// Stores a new finding at once. The original scenario is kept if a later campaign finds the same failure.

@@ -7,6 +7,7 @@ use super::findings::FINDINGS_FOLDER;
 use crate::files::write_error;
 use interregnum_core::Fingerprint;
 use interregnum_reports::fuzz::{CampaignResults, FurtherFinding};
+use interregnum_reports::stored;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
@@ -93,7 +94,7 @@ pub(super) fn read_findings(
     while reader.read_until(b'\n', &mut line)? > 0 && line.ends_with(b"\n") {
         complete_bytes += line.len() as u64;
         // Damaged lines are skipped.
-        if let Ok(further) = serde_json::from_slice(&line) {
+        if let Ok(further) = stored::decode(&mut line.as_slice()) {
             on_finding(further);
         }
         line.clear();

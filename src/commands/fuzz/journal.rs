@@ -8,6 +8,7 @@ use crate::output::report_folder::JOURNAL_FILE;
 use interregnum_core::Fingerprint;
 use interregnum_reports::format_count;
 use interregnum_reports::fuzz::{CampaignResults, Course};
+use interregnum_reports::stored;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fs::File;
@@ -129,8 +130,9 @@ fn read_lines(mut reader: impl BufRead) -> io::Result<JournalContent> {
         };
         return Ok(JournalContent { state: None, damage: Some(damage) });
     };
-    let (Ok(state), Ok(schedule)) = (serde_json::from_str(&text), serde_json::from_str(&text))
-    else {
+    let state = stored::decode(&mut text.as_bytes());
+    let schedule = stored::decode(&mut text.as_bytes());
+    let (Ok(state), Ok(schedule)) = (state, schedule) else {
         let damage = "another version wrote it in a format that this one cannot read".to_owned();
         return Ok(JournalContent { state: None, damage: Some(damage) });
     };
