@@ -132,7 +132,7 @@ fn claim_3_the_programs_train_a_model_together() {
 #[test]
 #[ignore = "takes a minute, so it runs every night"]
 fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
-    let text = include_str!("../../../scenarios/recovery/hour-of-training.json");
+    let text = include_str!("../../../tests/long/hour-of-training.json");
     let mut job = from_file(text);
     let with_faults = run(&job, 0);
     job.as_object_mut().expect("an object").remove("chaos");
