@@ -22,12 +22,13 @@ const PATENTS: &str = "docs/patents.md";
 /// The document that gives a first command for each system.
 const BUILT_IN_SYSTEMS: &str = "docs/built-in-systems.md";
 
-const DOCUMENTS: [&str; 29] = [
+const DOCUMENTS: [&str; 30] = [
     "README.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
     "SECURITY.md",
     "docs/alternatives.md",
+    "docs/build-profile.md",
     BUILT_IN_SYSTEMS,
     "docs/compatibility.md",
     "docs/running.md",
@@ -117,6 +118,45 @@ fn the_first_command_of_each_built_in_system_passes() {
         let command = section.split('`').find(|span| span.starts_with("interregnum run "));
         let (exit, output) = interregnum(&shlex::split(command.expect(section)).unwrap());
         assert_eq!(exit, Exit::Passed, "{output}");
+    }
+}
+
+#[test]
+fn the_four_uses_in_the_readme_work() {
+    let readme = read("README.md");
+    let rows = readme.lines().filter_map(|line| line.split_once("| `interregnum "));
+    let mut exit_codes = Vec::new();
+    for (_, arguments) in rows {
+        let folder = tempfile::tempdir().unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
+        for word in arguments.trim_end_matches("` |").split(' ') {
+            if word.starts_with("scenarios/") || word.starts_with("docs/") {
+                let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(word);
+                assert!(path.exists(), "{word}");
+                command.arg(path);
+            } else {
+                command.arg(word);
+            }
+        }
+        // A campaign takes a minute, so only its path and its options are checked.
+        if arguments.starts_with("fuzz ") {
+            command.arg("--help");
+        }
+        exit_codes.push(command.current_dir(&folder).output().unwrap().status.code().unwrap());
+    }
+    assert_eq!(exit_codes, [0, 1, 0, 0]);
+}
+
+#[test]
+fn all_guides_and_templates_have_the_same_build_profile() {
+    let page = read("docs/build-profile.md");
+    let (_, rest) = page.split_once("```toml\n").unwrap();
+    let (profile, _) = rest.split_once("```").unwrap();
+    assert!(read("template/Cargo.toml.template").contains(profile), "{profile}");
+    for guide in ["programs", "storage", "tokio", "your-own-protocol"] {
+        let text = read(&format!("docs/{guide}.md"));
+        assert!(text.contains("(build-profile.md)"), "{guide} does not name the profile");
+        assert!(!text.contains("[profile."), "{guide} has a profile of its own");
     }
 }
 
