@@ -1,7 +1,7 @@
 //! Shows a run without the type of its system.
 //!
-//! The methods of [`Run`] are compiled again for each system and for each test. So code that only reads a run, and is not on
-//! the way of each message, belongs to [`RunView`], which is compiled once.
+//! The methods of [`Run`] are compiled again for each system and for each test. So code that only reads a run, and does not
+//! run for each message, belongs to [`RunView`], which is compiled once.
 
 use super::Run;
 use super::configured_system::ConfiguredSystem;
