@@ -19,6 +19,8 @@ mod output;
 mod program;
 mod progress;
 mod signals;
+mod version;
+mod workload;
 
 #[expect(deprecated, reason = "programs may still use the former names")]
 pub use compat::{command, command_from, command_of};

@@ -1,5 +1,6 @@
 //! The program that runs a command, and the command lines that repeat its runs.
 
+use crate::version::{Subject, Version};
 use interregnum_core::Fingerprint;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
 use interregnum_sim::campaign::SimulatorFailure;
@@ -19,11 +20,6 @@ pub struct Program {
     /// The systems.
     pub registry: Registry,
 }
-
-/// The separator between the version of another crate and the version of the simulator that it uses.
-pub(crate) const SIMULATOR_SEPARATOR: &str = "/interregnum-";
-/// The separator between the version of the command and the hashes, which have the form `etcd=1a2b3c4d,client.py=5e6f7a8b`.
-pub(crate) const PROGRAMS_SEPARATOR: &str = "/programs-";
 
 /// This version of the simulator.
 const SIMULATOR_VERSION: &str =
@@ -52,15 +48,33 @@ impl Program {
             Some(_) if cfg!(debug_assertions) => "cargo run --",
             Some(_) => "cargo run --release --",
         };
-        let version = format!("{version}{SIMULATOR_SEPARATOR}{SIMULATOR_VERSION}");
+        let version = Version::of_crate(version, SIMULATOR_VERSION).to_string();
         Self { name: name.to_owned(), command: command.to_owned(), version, registry }
     }
 
-    /// Returns true if the version identifies all code of a run: a committed simulator, with only its own systems.
-    pub(crate) fn has_exact_version(&self) -> bool {
-        let has_marker = |marker| self.version.contains(marker);
-        // Real programs also depend on libraries, which have no hash in the version.
-        ![SIMULATOR_SEPARATOR, PROGRAMS_SEPARATOR, "-dirty", "+unknown"].into_iter().any(has_marker)
+    /// Returns the command whose only system runs a module or real programs, which `option` has named with `path`. Its
+    /// printed commands repeat that option, and its version has the hashes of the subject. So reports record those hashes,
+    /// and replays and campaigns notice a change.
+    pub(crate) fn for_subject(
+        &self,
+        option: &str,
+        path: &Path,
+        subject: Subject,
+        system: Box<dyn AnySystem>,
+    ) -> Self {
+        let mut version = self.version_parts();
+        version.subject = Some(subject);
+        Self {
+            name: self.name.clone(),
+            command: format!("{} {option} {}", self.command, shell_quoted(path)),
+            version: version.to_string(),
+            registry: Registry::new().with(system),
+        }
+    }
+
+    /// Reads the field `version`. Other crates fill in this struct, so it cannot keep the parts in a private field.
+    pub(crate) fn version_parts(&self) -> Version {
+        Version::parse(&self.version)
     }
 
     /// Returns true if the runs are those of real programs. One that ends in an error then has mostly met a limit of the

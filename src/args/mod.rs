@@ -19,7 +19,6 @@ pub(crate) use run::RunArgs;
 pub(crate) use scenario::ScenarioCommand;
 pub(crate) use setting_values::SettingValues;
 pub(crate) use shard::ShardChoice;
-pub(crate) use workload::{PROGRAMS_SYSTEM, WORKLOADS};
 
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;

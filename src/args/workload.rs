@@ -1,15 +1,11 @@
 //! The options with which real programs or a module run without a scenario file.
 
+use crate::workload::{DEFAULT_NODES, Nodes, WORKLOADS, WorkloadScenario};
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
-pub(crate) const WORKLOADS: [&str; 6] =
-    ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
-/// The name of the system of `--programs`, and of the folder of its built-in scenarios.
-pub(crate) const PROGRAMS_SYSTEM: &str = "programs";
 const LACKS_MODULES: bool = !cfg!(feature = "wasi");
 const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
-const DEFAULT_NODES: u8 = 3;
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WorkloadArgs {
@@ -34,9 +30,8 @@ impl WorkloadArgs {
         has_programs: bool,
     ) -> Result<(), &'static str> {
         let Some(workload) = &self.workload else { return Ok(()) };
-        let name = if has_module {
-            let ending = if self.durable { "-durable" } else { "" };
-            format!("wasi/{workload}-{}{ending}", self.nodes.unwrap_or(DEFAULT_NODES))
+        let nodes = if has_module {
+            Nodes::Module { count: self.nodes.unwrap_or(DEFAULT_NODES), is_durable: self.durable }
         } else if !has_programs {
             return Err(
                 "`--workload` needs a program to run; name it with `--programs FILE` or `--module node.wasm`\n",
@@ -46,9 +41,9 @@ impl WorkloadArgs {
                 "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes\n",
             );
         } else {
-            format!("{PROGRAMS_SYSTEM}/{workload}")
+            Nodes::Programs
         };
-        *paths = vec![name.into()];
+        *paths = vec![WorkloadScenario { workload, nodes }.name()];
         Ok(())
     }
 }

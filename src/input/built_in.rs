@@ -1,9 +1,8 @@
-//! The scenarios that are part of the command: the files of `scenarios/`, and one for each planted bug. A file on disk
-//! with the same name takes precedence.
+//! The scenarios that are part of the command: the files of `scenarios/`, one for each planted bug, and those of
+//! `--workload`. A file on disk with the same name takes precedence.
 
-use super::{module, programs};
 use crate::Program;
-use crate::args::PROGRAMS_SYSTEM;
+use crate::workload::{PROGRAMS_SYSTEM, WorkloadScenario};
 use interregnum_sim::scenario::nearest_name;
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -34,12 +33,12 @@ pub(crate) fn text(program: &Program, path: &Path) -> Option<Cow<'static, str>> 
         return bug.scenario.map(Cow::from);
     }
     let name = name_of(path)?;
-    let listed = SCENARIOS.iter().find(|(known, _)| Path::new(known) == name);
-    let text = listed
-        .map(|(_, text)| Cow::from(*text))
-        .or_else(|| module::scenario_text(name).map(Cow::from))
-        .or_else(|| programs::scenario_text(program, name).map(Cow::from))?;
-    has_system_of(program, &text).then_some(text)
+    if let Some(scenario) = WorkloadScenario::named(name) {
+        let system = program.registry.find(scenario.system())?;
+        return Some(scenario.text(system).into());
+    }
+    let (_, text) = SCENARIOS.iter().find(|(known, _)| Path::new(known) == name)?;
+    has_system_of(program, text).then_some(Cow::from(*text))
 }
 
 /// Returns the names of the built-in scenarios below a folder, such as `paxos` or `scenarios`.

@@ -97,13 +97,10 @@ pub(crate) fn find_scenario_files(
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
-        if [module::MODULE_SEPARATOR, crate::program::PROGRAMS_SEPARATOR]
-            .iter()
-            .any(|it| program.version.contains(it))
-        {
+        if program.version_parts().subject.is_some() {
             return format!(
                 "name a scenario file, or `--workload` with one of: {}",
-                crate::args::WORKLOADS.join(", ")
+                crate::workload::WORKLOADS.join(", ")
             );
         }
         return format!(

@@ -4,10 +4,11 @@ mod trace_printer;
 
 use crate::args::{ReplayArgs, TraceFormat};
 use crate::exit::{CommandError, CommandResult, Exit};
-use crate::input::{self, module::MODULE_SEPARATOR};
+use crate::input;
 use crate::io::Io;
-use crate::program::{Program, SIMULATOR_SEPARATOR, SOUND_OPTION};
+use crate::program::{Program, SOUND_OPTION};
 use crate::progress::RunProgress;
+use crate::version::Version;
 use interregnum_core::Fingerprint;
 use interregnum_reports::failure::Investigation;
 use interregnum_reports::{
@@ -138,8 +139,10 @@ fn reason_to_refuse(
     loaded: &LoadedScenario,
 ) -> Option<Vec<String>> {
     if let Some(run_version) = args.of.as_ref().filter(|version| **version != program.version) {
+        let old = Version::parse(run_version);
+        let change = program.version_parts().describe_change_since(&old, &program.name);
         return Some(vec![
-            format!("{}, so this would be another run", describe_change(program, run_version)),
+            format!("{change}, so this would be another run"),
             "build that version, or omit --of and --fingerprint to see the result of this one"
                 .to_owned(),
         ]);
@@ -166,29 +169,6 @@ fn reason_to_refuse(
         ),
         "restore the file, or omit --scenario and --fingerprint to run it as it is now".to_owned(),
     ])
-}
-
-/// Says whether the systems or the simulator differ from `run_version`.
-fn describe_change(program: &Program, run_version: &str) -> String {
-    let Program { name, version, .. } = program;
-    if let Some(change) = input::programs::describe_change(run_version, version) {
-        return change;
-    }
-    if let (Some((old, old_hash)), Some((new, hash))) =
-        (run_version.split_once(MODULE_SEPARATOR), version.split_once(MODULE_SEPARATOR))
-        && old == new
-    {
-        return format!("the module has changed: its hash was {old_hash}, now it is {hash}");
-    }
-    match (run_version.split_once(SIMULATOR_SEPARATOR), version.split_once(SIMULATOR_SEPARATOR)) {
-        (Some((_, old)), Some((_, new))) if old != new => format!(
-            "the simulator has changed: the run was made with interregnum {old}, this is {name} with interregnum {new}"
-        ),
-        (Some((old, _)), Some((new, _))) => format!(
-            "the system has changed, but not the simulator: the run was made by {name} {old}, this is {name} {new}"
-        ),
-        _ => format!("the run was made by version {run_version}, this is version {version}"),
-    }
 }
 
 /// Prints the result, and checks that it is the same run.
@@ -261,7 +241,8 @@ fn report_difference(
     let Outcome { fingerprint, seed, .. } = outcome;
     let message =
         format!("this is not the same run: its fingerprint is {fingerprint}, expected {expected}");
-    if program.has_exact_version() {
+    let version = program.version_parts();
+    if version.is_exact() {
         io.print_error_lines(&[
             format!("internal error: {message}"),
             format!(
@@ -270,11 +251,9 @@ fn report_difference(
         ]);
         return Exit::Internal;
     }
-    let version =
-        program.version.split_once(SIMULATOR_SEPARATOR).map_or(&*program.version, |(own, _)| own);
     let cause = format!(
-        "the code has changed since that run although {} is still version {version}, or {seed:#x} is not its seed",
-        program.name
+        "the code has changed since that run although {} is still version {}, or {seed:#x} is not its seed",
+        program.name, version.command
     );
     io.print_error_lines(&[message, cause]);
     Exit::Usage

@@ -9,6 +9,7 @@ use crate::exit::{CommandError, CommandResult, Exit};
 use crate::files::{path_error, write_new_file};
 use crate::input::{self, LoadError, built_in};
 use crate::io::Io;
+use crate::workload::{MODULE_SYSTEM, WorkloadScenario};
 use fields::{FaultFields, ScenarioFields, SystemFields};
 use format::format_scenarios;
 use interregnum_reports::listing::{self, CheckedFile, FileProblem, ListedScenario};
@@ -224,13 +225,11 @@ fn create_scenario(
         None => program.registry.iter().next().ok_or("this program has no system")?,
     };
     let schema = schema_line(path);
-    let (text, options) = match system.id() {
-        "wasi" => (input::module::first_scenario(&schema, "lin-kv", 3, false), " --module FILE"),
-        _ if let Some(text) = input::programs::first_scenario(program, &schema, "lin-kv") => {
-            (text, "")
-        }
-        _ => (first_scenario_text(&program.command, system, &schema), ""),
+    let text = match WorkloadScenario::first_for(system.id()) {
+        Some(scenario) => with_schema_line(&scenario.text(system), &schema),
+        None => first_scenario_text(&program.command, system, &schema),
     };
+    let options = if system.id() == MODULE_SYSTEM { " --module FILE" } else { "" };
     let exit = write_scenario(program, path, &text, options, io)?;
     if schema.is_empty() {
         let name = &program.command;

@@ -1,0 +1,181 @@
+//! The scenarios of `--workload`, in which a module or real programs serve a workload under random faults.
+//!
+//! Each is a built-in scenario with a name such as `programs/set` or `wasi/lin-kv-3-durable`. Results and the command lines of
+//! replays have only that name, so it must hold all options. Only this module writes and reads such names.
+
+use interregnum_core::Span;
+use interregnum_sim::registry::AnySystem;
+use interregnum_sim::scenario::{Duration, format_json};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+
+pub(crate) const WORKLOADS: [&str; 6] =
+    ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+/// The name of the system of `--module`.
+pub(crate) const MODULE_SYSTEM: &str = "wasi";
+/// The name of the system of `--programs`.
+pub(crate) const PROGRAMS_SYSTEM: &str = "programs";
+/// The number of nodes that run a module without `--nodes`.
+pub(crate) const DEFAULT_NODES: u8 = 3;
+const DURABLE_ENDING: &str = "-durable";
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct WorkloadScenario<'w> {
+    /// One of [`WORKLOADS`].
+    pub(crate) workload: &'w str,
+    pub(crate) nodes: Nodes,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Nodes {
+    Module {
+        count: u8,
+        is_durable: bool,
+    },
+    /// The file of `--programs` counts the nodes.
+    Programs,
+}
+
+/// The fields of the scenario's file, in their order. Users go on to edit that file, and a whole `Scenario` would fill it
+/// with defaults.
+#[derive(Serialize)]
+struct Fields {
+    version: u32,
+    title: String,
+    why: String,
+    system: &'static str,
+    cluster: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settings: Option<Value>,
+    workload: Value,
+    chaos: Value,
+}
+
+impl<'w> WorkloadScenario<'w> {
+    /// Returns the scenario that `scenario new` writes, if the system is one with workloads.
+    pub(crate) fn first_for(system: &str) -> Option<Self> {
+        let nodes = match system {
+            MODULE_SYSTEM => Nodes::Module { count: DEFAULT_NODES, is_durable: false },
+            PROGRAMS_SYSTEM => Nodes::Programs,
+            _ => return None,
+        };
+        Some(Self { workload: "lin-kv", nodes })
+    }
+
+    /// Undoes [`Self::name`].
+    pub(crate) fn named(name: &'w Path) -> Option<Self> {
+        let options = name.file_name()?.to_str()?;
+        let scenario = match name.parent()?.to_str()? {
+            MODULE_SYSTEM => {
+                let before_ending = options.strip_suffix(DURABLE_ENDING);
+                let is_durable = before_ending.is_some();
+                let (workload, count) = before_ending.unwrap_or(options).rsplit_once('-')?;
+                Self { workload, nodes: Nodes::Module { count: count.parse().ok()?, is_durable } }
+            }
+            PROGRAMS_SYSTEM => Self { workload: options, nodes: Nodes::Programs },
+            _ => return None,
+        };
+        WORKLOADS.contains(&scenario.workload).then_some(scenario)
+    }
+
+    pub(crate) fn name(self) -> PathBuf {
+        let mut name = format!("{}/{}", self.system(), self.workload);
+        if let Nodes::Module { count, is_durable } = self.nodes {
+            name += &format!("-{count}");
+            if is_durable {
+                name += DURABLE_ENDING;
+            }
+        }
+        name.into()
+    }
+
+    pub(crate) const fn system(self) -> &'static str {
+        match self.nodes {
+            Nodes::Module { .. } => MODULE_SYSTEM,
+            Nodes::Programs => PROGRAMS_SYSTEM,
+        }
+    }
+
+    /// Returns the text of the scenario's file. Replays compare its hash, so its fields must not change.
+    pub(crate) fn text(self, system: &dyn AnySystem) -> String {
+        let Self { workload, nodes } = self;
+        let fields = Fields {
+            version: 1,
+            title: nodes.title(workload),
+            why: format!("The seed chooses {}.", nodes.describe_faults()),
+            system: self.system(),
+            cluster: json!({ "nodes": nodes.count(system) }),
+            settings: nodes.settings(),
+            workload: json!({ "name": workload }),
+            chaos: json!({ "for": Duration(nodes.time_of_faults()) }),
+        };
+        let json = serde_json::to_string(&fields).unwrap_or_default();
+        format_json(json.as_bytes()).unwrap_or(json)
+    }
+}
+
+impl Nodes {
+    fn title(self, workload: &str) -> String {
+        match self {
+            Self::Module { .. } => format!("A module serves {workload} under random faults"),
+            Self::Programs => format!("Real programs serve {workload} under random faults"),
+        }
+    }
+
+    const fn describe_faults(self) -> &'static str {
+        match self {
+            Self::Module { is_durable: false, .. } => "partitions and delays",
+            Self::Module { .. } => "partitions, delays, crashes, power failures and slow disks",
+            Self::Programs => {
+                "crashes, power failures, pauses, slow disks and faults of the network"
+            }
+        }
+    }
+
+    fn count(self, system: &dyn AnySystem) -> u32 {
+        match self {
+            Self::Module { count, .. } => count.into(),
+            Self::Programs => system.node_kinds().iter().map(|kind| kind.nodes.len()).sum(),
+        }
+    }
+
+    fn settings(self) -> Option<Value> {
+        match self {
+            Self::Module { is_durable, .. } => Some(json!({ "durable": is_durable })),
+            Self::Programs => None,
+        }
+    }
+
+    const fn time_of_faults(self) -> Span {
+        match self {
+            Self::Module { .. } => Span::secs(10),
+            Self::Programs => Span::secs(20),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_holds_all_options() {
+        for (name, nodes) in [
+            ("programs/lin-kv", Nodes::Programs),
+            ("wasi/lin-kv-5", Nodes::Module { count: 5, is_durable: false }),
+            ("wasi/lin-kv-3-durable", Nodes::Module { count: 3, is_durable: true }),
+        ] {
+            let scenario = WorkloadScenario { workload: "lin-kv", nodes };
+            assert_eq!(scenario.name(), Path::new(name));
+            assert_eq!(WorkloadScenario::named(Path::new(name)), Some(scenario));
+        }
+    }
+
+    #[test]
+    fn other_names_are_no_scenarios() {
+        for name in ["set", "programs/set-3", "wasi/set", "wasi/set-256", "my/programs/set"] {
+            assert_eq!(WorkloadScenario::named(Path::new(name)), None, "{name}");
+        }
+    }
+}
