@@ -86,6 +86,7 @@
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | `programs` | what differs if nodes run real programs |
+//! | `frontend` | the differences between a Rust test and `interregnum --programs` |
 //! | [`store`] | an object store as a service |
 //! | `verdict` | runs the seeds, and decides if the test has passed |
 //! | `coverage`, `failures` | sum up what the runs have tested, and group their failures |
@@ -100,6 +101,7 @@ mod date;
 mod explanation;
 mod failures;
 mod faults;
+mod frontend;
 mod interrupts;
 mod kinds;
 mod programs;
@@ -114,6 +116,7 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
+pub use frontend::{Frontend, RustTest};
 pub use programs::{MAX_REDUCTION_RUNS, ProgramSupport};
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};

@@ -1,6 +1,7 @@
 //! Tests whose nodes run real programs: their defaults, and the methods on which `interregnum-linux` builds.
 
 use crate::condition::{Condition, Evaluation, evaluate};
+use crate::frontend::Frontend;
 use crate::simulation::Simulation;
 use crate::state_checks::with_memory;
 use interregnum_core::{Machine, NodeSet, Span};
@@ -13,7 +14,6 @@ use std::sync::Arc;
 /// These times suit servers whose timeouts are about a second.
 const CHAOS_TIME: Span = Span::secs(20);
 pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
-pub(crate) const MIN_CALM_TIME: Span = Span::secs(3);
 /// The most runs of a reduction with real programs. Each of them takes seconds.
 pub const MAX_REDUCTION_RUNS: u32 = 90;
 
@@ -39,7 +39,7 @@ pub(crate) struct ProgramNodes<M: Machine> {
 /// # Real programs
 ///
 /// `interregnum-linux` calls these methods.
-impl<M: Machine> Simulation<M> {
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Says that the nodes of a kind run real programs, or all nodes in a test without kinds. Several kinds may have a role.
     pub fn with_programs<P: ProgramSupport<M>>(
         mut self,

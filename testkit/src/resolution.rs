@@ -1,5 +1,6 @@
 //! Combines the calls that describe a test. Its methods only store their arguments, so that their order does not matter.
 
+use crate::frontend::Frontend;
 use crate::requests::Draft;
 use crate::simulation::Simulation;
 use crate::store;
@@ -30,7 +31,7 @@ pub(crate) struct Resolved {
     pub(crate) target_words: &'static [&'static str],
 }
 
-impl<M: Machine> Simulation<M> {
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     pub(crate) fn resolved(&self) -> &Resolved {
         self.resolved.get_or_init(|| Resolved {
             scenario: self.check_calls().and_then(|()| self.draft().finish()),
@@ -85,7 +86,7 @@ impl<M: Machine> Simulation<M> {
 
     fn all_classes(&self) -> Vec<&'static str> {
         let mut classes = Vec::new();
-        if !self.has_ordered_links {
+        if F::HAS_OLD_REPLIES && !self.has_ordered_links {
             classes.push(MessageFilter::OLD_REPLIES);
         }
         classes.extend(self.service_classes());

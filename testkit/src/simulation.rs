@@ -2,6 +2,7 @@
 
 use crate::condition::Condition;
 use crate::coverage::Closure;
+use crate::frontend::{Frontend, RustTest};
 use crate::programs::ProgramNodes;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
@@ -11,22 +12,20 @@ use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
-use interregnum_sim::check::{
-    Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
-};
+use interregnum_sim::check::{Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind};
 use interregnum_sim::cluster::OperatingSystem;
-use interregnum_sim::scenario::{MemberChange, suggest_name};
-use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Setup, Workload};
+use interregnum_sim::scenario::{MemberChange, Scenario, suggest_name};
+use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
+use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
-type NewCheck<M> =
-    Box<dyn Fn(&Simulation<M>, &Setup<'_, Simulation<M>>) -> Box<dyn Check<M>> + Send + Sync>;
+type NewCheck<M, F> = Box<dyn Fn(&Simulation<M, F>, &Scenario) -> Box<dyn Check<M>> + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
 type Role<M> = (&'static str, Arc<dyn Fn(&M) -> bool + Send + Sync>);
 
@@ -98,6 +97,7 @@ pub struct Turn {
 /// their calls, and the closure of [`Self::scenario`] sees only the calls before it.
 ///
 /// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
+/// Tests leave out the second type parameter, which is the [`Frontend`].
 ///
 /// ```
 /// use interregnum_testkit::prelude::*;
@@ -125,7 +125,8 @@ pub struct Turn {
 ///     .assert_holds(0..10);
 /// ```
 #[must_use = "`assert_holds` runs the test"]
-pub struct Simulation<M: Machine> {
+pub struct Simulation<M: Machine, F = RustTest> {
+    pub(crate) frontend: PhantomData<fn() -> F>,
     pub(crate) name: &'static str,
     pub(crate) config: NewConfig<M>,
     /// Empty if all nodes run the same machine.
@@ -158,7 +159,7 @@ pub struct Simulation<M: Machine> {
     pub(crate) properties: Vec<&'static Property>,
     /// The closures of invariants, by the ids of their properties.
     pub(crate) closures: BTreeMap<String, Closure>,
-    pub(crate) checks: Vec<NewCheck<M>>,
+    pub(crate) checks: Vec<NewCheck<M, F>>,
     /// The longest bound of a liveness property.
     pub(crate) calm_bound: Span,
     pub(crate) roles: Vec<Role<M>>,
@@ -175,7 +176,7 @@ pub struct Simulation<M: Machine> {
     pub(crate) bugs: OnceLock<&'static [PlantedBug]>,
 }
 
-impl<M: Machine> Debug for Simulation<M> {
+impl<M: Machine, F> Debug for Simulation<M, F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Simulation").field(&self.name).finish()
     }
@@ -214,9 +215,38 @@ impl<M: Machine> Simulation<M> {
         nodes: u8,
         config: impl Fn(NodeId, NodeSet) -> M::Config + Send + Sync + 'static,
     ) -> Self {
+        let config: NewConfig<M> = Box::new(move |node, founders, _| config(node, founders));
+        Self::with_defaults(name_of::<M>(), nodes, config)
+    }
+}
+
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
+    /// Begins the simulation of another [`Frontend`], whose kinds of nodes all run `M`. `interregnum-linux` calls this.
+    ///
+    /// # Panics
+    /// If the nodes of the kinds are not numbered in their order, from 0.
+    pub fn of_frontend(
+        kinds: Vec<NodeKind>,
+        config: impl Fn(NodeId, &NodeKinds) -> M::Config + Send + Sync + 'static,
+    ) -> Self {
+        let mut count = 0;
+        for node in kinds.iter().flat_map(|kind| kind.nodes.iter()) {
+            assert_eq!(
+                node,
+                NodeId(count),
+                "the nodes of the kinds must be numbered in their order"
+            );
+            count += 1;
+        }
+        let config: NewConfig<M> = Box::new(move |node, _, kinds| config(node, kinds));
+        Self { node_kinds: NodeKinds(kinds), ..Self::with_defaults(F::ID, count, config) }
+    }
+
+    fn with_defaults(name: &'static str, nodes: u8, config: NewConfig<M>) -> Self {
         Self {
-            name: name_of::<M>(),
-            config: Box::new(move |node, founders, _| config(node, founders)),
+            frontend: PhantomData,
+            name,
+            config,
             node_kinds: NodeKinds(Vec::new()),
             is_ready: None,
             kept_ready: 0,
@@ -298,12 +328,15 @@ impl<M: Machine> Simulation<M> {
     pub(crate) fn with_role(
         mut self,
         name: &'static str,
-        has_role: impl Fn(&M) -> bool + Copy + Send + Sync + 'static,
+        has_role: impl Fn(&M) -> bool + Send + Sync + 'static,
     ) -> Self {
         let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
         assert!(!is_kind, "two kinds or roles have the name `{name}`");
         self.roles.push((name, Arc::new(has_role)));
-        self.check(move || RoleTimeline::with_closure(name, has_role))
+        if F::SORTS_ROLES {
+            self.roles.sort_by_key(|(name, _)| *name);
+        }
+        self
     }
 
     #[track_caller]
@@ -345,7 +378,7 @@ impl<M: Machine> Simulation<M> {
 /// A closure for a property returns a [`Condition`]. Prefer `Option<bool>`, with `None` if the property does not apply: the
 /// test then fails unless the property applies in at least one run.
 /// A *memory* starts anew in each run. Properties must have different names.
-impl<M: Machine> Simulation<M> {
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Requires that `holds` is true after each step of a node. It sees the nodes that run, and a memory for earlier states.
     /// It also sees the state after a step in which the node has crashed; [`Cluster::crashed`] has the rule.
     ///
@@ -376,8 +409,8 @@ impl<M: Machine> Simulation<M> {
             Invariant,
             name,
             demand,
-            move |property, own, setup| {
-                let can_lose_power = own.can_lose_power(setup.scenario);
+            move |property, own, scenario| {
+                let can_lose_power = own.can_lose_power(scenario);
                 Box::new(StateInvariant::new(
                     property,
                     memory.clone(),
@@ -462,26 +495,6 @@ impl<M: Machine> Simulation<M> {
         })
     }
 
-    /// Requires that a client gets a result within this time after the faults.
-    pub fn serves_within(mut self, within: Span) -> Self {
-        self.calm_bound = self.calm_bound.max(within);
-        self.with_property(
-            Liveness,
-            "clients are served",
-            "after the faults",
-            move |property, _, _| Box::new(ClientsServed::new(property, within)),
-        )
-    }
-
-    /// Requires that each client gets a result within this time after the faults. The time includes the clients' pauses.
-    pub fn serves_all_within(mut self, within: Span) -> Self {
-        self.calm_bound = self.calm_bound.max(within);
-        let name = "all clients are served";
-        self.with_property(Liveness, name, "after the faults", move |property, own, setup| {
-            Box::new(ClientsServed::new(property, within).each_of(own.client_count(setup)))
-        })
-    }
-
     /// Lets the test go on after a failure, and report each different one. A failure is known if its description contains one
     /// of these texts, or its property has that name. It then does not fail the test, but each text must occur.
     pub fn known_failures(mut self, texts: impl IntoIterator<Item = &'static str>) -> Self {
@@ -543,13 +556,13 @@ impl<M: Machine> Simulation<M> {
         kind: PropertyKind,
         name: &str,
         demand: &'static str,
-        new_check: impl Fn(&'static Property, &Self, &Setup<'_, Self>) -> Box<dyn Check<M>>
+        new_check: impl Fn(&'static Property, &Self, &Scenario) -> Box<dyn Check<M>>
         + Send
         + Sync
         + 'static,
     ) -> Self {
         let property = Property::interned(kind, name, demand, demand);
-        self.checks.push(Box::new(move |own, setup| new_check(property, own, setup)));
+        self.checks.push(Box::new(move |own, scenario| new_check(property, own, scenario)));
         self.declare(property)
     }
 }
@@ -600,6 +613,36 @@ impl<M: Machine> Simulation<M> {
         new: impl Fn() -> W + Send + Sync + 'static,
     ) -> Self {
         Self { custom_workload: Some(Box::new(move || Box::new(new()))), ..self }
+    }
+
+    /// Requires that a client gets a result within this time after the faults.
+    pub fn serves_within(mut self, within: Span) -> Self {
+        self.calm_bound = self.calm_bound.max(within);
+        self.with_property(
+            Liveness,
+            "clients are served",
+            "after the faults",
+            move |property, _, _| Box::new(ClientsServed::new(property, within)),
+        )
+    }
+
+    /// Requires that each client gets a result within this time after the faults. The time includes the clients' pauses.
+    pub fn serves_all_within(mut self, within: Span) -> Self {
+        self.calm_bound = self.calm_bound.max(within);
+        let name = "all clients are served";
+        self.with_property(Liveness, name, "after the faults", move |property, own, scenario| {
+            Box::new(ClientsServed::new(property, within).each_of(own.client_count(scenario)))
+        })
+    }
+
+    pub(crate) fn client_count(&self, scenario: &Scenario) -> u32 {
+        if let Some(new_workload) = &self.custom_workload {
+            new_workload().clients()
+        } else if self.local_clients.is_some() {
+            self.first_kind(scenario).len()
+        } else {
+            self.clients.as_ref().map_or(0, |(count, _)| *count)
+        }
     }
 }
 

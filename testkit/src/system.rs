@@ -1,9 +1,10 @@
 //! A [`Simulation`] as a system of the simulator.
 
-use crate::clients::{LocalClients, Turns};
+use crate::frontend::Frontend;
 use crate::programs;
-use crate::simulation::Simulation;
+use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
+use interregnum_sim::check::RoleTimeline;
 use interregnum_sim::cluster::{OperatingSystem, Readiness, RealPrograms};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
@@ -11,16 +12,14 @@ use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
 use serde_json::Value;
 use std::sync::Arc;
 
-impl<M: Machine> System for Simulation<M> {
+impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     type Process = M;
-    type Settings = NoOptions;
-    type Load = NoOptions;
+    type Settings = F::Settings;
+    type Load = F::Load;
 
-    const ID: &'static str = "simulation";
-    const ABOUT: &'static str = "a protocol with its test";
-
-    const SEAMS: &'static [&'static str] =
-        &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
+    const ID: &'static str = F::ID;
+    const ABOUT: &'static str = F::ABOUT;
+    const SEAMS: &'static [&'static str] = F::SEAMS;
 
     fn seam(event: &Event<'_, M>) -> Option<&'static str> {
         match event {
@@ -43,7 +42,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn has_local_calls(&self) -> bool {
-        self.local_clients.is_some()
+        F::has_local_calls(self)
     }
 
     fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
@@ -76,7 +75,7 @@ impl<M: Machine> System for Simulation<M> {
 
     fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
         let is_ready = self.is_ready.or((self.kept_ready > 0).then_some(|_| true))?;
-        Some(Readiness::new(self.first_kind(setup), is_ready, self.kept_ready.into()))
+        Some(Readiness::new(self.first_kind(setup.scenario), is_ready, self.kept_ready.into()))
     }
 
     fn system_id(&self) -> &'static str {
@@ -84,7 +83,11 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn needs_clients(&self) -> bool {
-        self.clients.is_some() || self.local_clients.is_some() || self.custom_workload.is_some()
+        F::has_clients(self)
+    }
+
+    fn service(&self) -> Option<&'static Property> {
+        F::SERVICE
     }
 
     fn has_ordered_links(&self) -> bool {
@@ -92,7 +95,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 
     fn properties(&self) -> Vec<Property> {
-        self.properties.iter().map(|property| **property).collect()
+        self.properties.iter().copied().chain(F::PROPERTIES).copied().collect()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
@@ -106,7 +109,8 @@ impl<M: Machine> System for Simulation<M> {
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
         if self.kept_ready > 0
-            && (self.membership.is_some() || self.first_kind(setup).len() <= self.kept_ready.into())
+            && (self.membership.is_some()
+                || self.first_kind(setup.scenario).len() <= self.kept_ready.into())
         {
             let message = "`keeps_ready` needs fixed members, and a count below their number; with kinds, only the first counts";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
@@ -115,44 +119,23 @@ impl<M: Machine> System for Simulation<M> {
         if !self.allows_any_size && count != required {
             let mistake =
                 Mistake::new("cluster.nodes", format!("found `{count}`, expected {required}"));
-            return Err(vec![mistake.with_help("`Simulation::any_size` allows other numbers")]);
+            return Err(vec![mistake.with_help(help_with_size(&self.node_kinds, F::SOURCE))]);
         }
         Ok(Deployment::one_each(count, |node| (self.config)(node, founders, &self.node_kinds)))
     }
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
-        if let Some(new_workload) = &self.custom_workload {
-            return Ok(new_workload());
-        }
-        let Scenario { network, disks, .. } = setup.scenario;
-        let answer = network.delay.longest().times(2) + disks.sync.longest();
-        let settings = ClientSettings {
-            clients: self.client_count(setup),
-            staying: 0,
-            nodes: self.first_kind(setup).len().try_into().unwrap_or(u8::MAX),
-            pause: self.client_pause,
-            answer,
-            timeout: self.client_timeout.unwrap_or(if self.programs.is_some() {
-                programs::CLIENT_TIMEOUT
-            } else if self.local_clients.is_some() {
-                Span::secs(1)
-            } else {
-                answer.times(4)
-            }),
-        };
-        let remote_call = self.clients.as_ref().map(|(_, new_call)| new_call);
-        let new_call = self.local_clients.as_ref().or(remote_call).cloned();
-        let requests =
-            Turns::<M> { new_call, count: 0, retried: [self.is_refusal, self.is_uncertain] };
-        if self.local_clients.is_some() {
-            return Ok(Box::new(LocalClients::new(settings, requests)));
-        }
-        Ok(Box::new(RetryingClients::new(settings, requests)))
+        F::workload(self, setup)
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
         let mut checks: Vec<_> =
-            self.checks.iter().map(|new_check| new_check(self, setup)).collect();
+            self.checks.iter().map(|new_check| new_check(self, setup.scenario)).collect();
+        checks.extend(F::checks(self, setup));
+        for (name, has_role) in &self.roles {
+            let has_role = Arc::clone(has_role);
+            checks.push(Box::new(RoleTimeline::with_closure(name, move |it: &M| has_role(it))));
+        }
         checks.push(Box::new(Declared {
             properties: self.properties.clone(),
             calm_time: self.min_calm_time(),
@@ -164,19 +147,26 @@ impl<M: Machine> System for Simulation<M> {
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let mut tolerance = Tolerance::of(self.resolved().fault_kinds);
+        let has_default_faults = setup.scenario.chaos.as_ref().is_some_and(|it| it.kinds.is_none());
+        if F::TOLERATES_NAMED_FAULTS && !has_default_faults {
+            tolerance.kinds = ChaosKind::ALL;
+        }
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority of each kind may lose other data.
         use ChaosKind::*;
-        let kinds = self.node_kinds.0.iter().filter(|kind| !kind.is_service);
+        let kinds = self.node_kinds.0.iter().filter(|kind| !kind.is_service && !kind.is_client);
         let nodes =
             kinds.map(|kind| kind.nodes.len()).fold(setup.scenario.founders().len(), u32::min);
         let is_destructive = |kind: &ChaosKind| {
             [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
         };
-        let is_limited = tolerance.kinds.iter().any(is_destructive);
+        let is_limited = F::TOLERATES_NAMED_FAULTS || tolerance.kinds.iter().any(is_destructive);
         tolerance.damaged_copies =
             if is_limited { nodes.saturating_sub(1) / 2 } else { setup.scenario.founders().len() };
-        if setup.scenario.clocks.rate_ppm > 0 {
-            tolerance.clock_rate_ppm = setup.scenario.clocks.rate_ppm;
+        let rate_ppm = setup.scenario.clocks.rate_ppm;
+        if let Some(usual_ppm) = F::CLOCK_RATE_PPM {
+            tolerance.clock_rate_ppm = usual_ppm.max(rate_ppm);
+        } else if rate_ppm > 0 {
+            tolerance.clock_rate_ppm = rate_ppm;
         }
         tolerance
     }
@@ -189,8 +179,8 @@ impl<M: Machine> System for Simulation<M> {
         self.membership.is_some().then_some(self)
     }
 
-    fn calm_bound(&self, _: &Setup<'_, Self>) -> Span {
-        self.calm_bound.max(self.min_calm_time())
+    fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
+        self.calm_bound.max(self.min_calm_time()).max(F::calm_bound(setup))
     }
 
     fn target_words(&self) -> &'static [&'static str] {
@@ -216,7 +206,7 @@ impl<M: Machine> System for Simulation<M> {
     }
 }
 
-impl<M: Machine> Membership<M> for Simulation<M> {
+impl<M: Machine, F: Frontend<M>> Membership<M> for Simulation<M, F> {
     fn change_call(&self, request: ChangeRequest) -> Option<M::Call> {
         (self.membership.as_ref()?.change_call)(request)
     }
@@ -232,30 +222,17 @@ impl<M: Machine> Membership<M> for Simulation<M> {
     }
 }
 
-impl<M: Machine> Simulation<M> {
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
         if self.programs.is_some() {
-            return programs::MIN_CALM_TIME;
+            return F::MIN_CALM_TIME_OF_PROGRAMS;
         }
         Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })
     }
 
-    pub(crate) fn client_count(&self, setup: &Setup<'_, Self>) -> u32 {
-        if let Some(new_workload) = &self.custom_workload {
-            new_workload().clients()
-        } else if self.local_clients.is_some() {
-            self.first_kind(setup).len()
-        } else {
-            self.clients.as_ref().map_or(0, |(count, _)| *count)
-        }
-    }
-
-    fn first_kind(&self, setup: &Setup<'_, Self>) -> NodeSet {
-        self.node_kinds
-            .0
-            .first()
-            .map_or(NodeSet::first(setup.scenario.cluster.nodes), |kind| kind.nodes)
+    pub(crate) fn first_kind(&self, scenario: &Scenario) -> NodeSet {
+        self.node_kinds.0.first().map_or(NodeSet::first(scenario.cluster.nodes), |kind| kind.nodes)
     }
 
     /// Describes a bug for `audit`, with the test's own scenario.
@@ -275,6 +252,16 @@ impl<M: Machine> Simulation<M> {
             search: None,
         }
     }
+}
+
+/// Returns the help for a scenario with a wrong number of nodes.
+fn help_with_size(kinds: &NodeKinds, source: &str) -> String {
+    if kinds.0.is_empty() {
+        return "`Simulation::any_size` allows other numbers".to_owned();
+    }
+    let sizes =
+        Vec::from_iter(kinds.iter().map(|(name, nodes)| format!("{} `{name}`", nodes.len())));
+    format!("{source} has {}", sizes.join(" and "))
 }
 
 /// Lists the properties in each outcome, even assertions that the run has not reached. Keeps the run going for
@@ -299,7 +286,7 @@ impl<M: Machine> Check<M> for Declared {
     }
 
     fn settled(&self) -> bool {
-        self.is_settled
+        self.is_settled || self.calm_time == Span::ZERO
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -2,8 +2,8 @@
 //!
 //! | module | holds |
 //! | --- | --- |
-//! | `program`, `simulation` | what tests call |
-//! | `system` | what the command calls: the file of `--programs`, and its system |
+//! | `program`, `simulation` | the description of programs, and the `Simulation` that runs them |
+//! | `system` | the file of `--programs`, which the command turns into such a `Simulation` |
 //! | `template`, `location`, `installation` | turn the description of a program into the start of one life |
 //! | `machine` | the steps of a kernel, and the end of its program |
 //! | `client` | the requests and replies of a program that serves a workload |

@@ -20,7 +20,7 @@ use interregnum_sim::cluster::{
     Kernels, OperatingSystem, ProcessorTime, ProgramOutputs, RealPrograms,
 };
 use interregnum_sim::scenario::SocketFault;
-use interregnum_testkit::{Condition, NodeKinds, ProgramSupport, Simulation};
+use interregnum_testkit::{Condition, Frontend, NodeKinds, ProgramSupport, Simulation};
 use std::fmt::Debug;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -64,7 +64,7 @@ impl Process {
         let config = move |node: NodeId, founders| {
             Config::new(kind.at(node.index()), node, vec![(ONLY_KIND, founders)])
         };
-        installed.add_to(Simulation::new(count, config), None)
+        add_programs(Simulation::new(count, config), None, &installed.0)
     }
 
     /// Begins a test with several kinds of real programs. [`ProgramKinds`] adds the others. A test with clients on tokio
@@ -80,7 +80,7 @@ impl Process {
     ) -> Simulation<Mixed<Self>> {
         let installed = Kind::install(count, &programs);
         let test = Simulation::<Self>::of_kind(name, count, installed.configuration(name));
-        installed.add_to(test, Some(name))
+        add_programs(test, Some(name), &installed.0)
     }
 }
 
@@ -98,7 +98,7 @@ impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M
     fn program_kind(self, name: &'static str, count: u8, programs: impl ProgramOfEachNode) -> Self {
         let installed = Kind::install(count, &programs);
         let test = self.kind::<Process>(name, count, installed.configuration(name));
-        installed.add_to(test, Some(name))
+        add_programs(test, Some(name), &installed.0)
     }
 }
 
@@ -127,7 +127,7 @@ pub trait ProgramLines {
     fn durable_operations(self) -> Self;
 }
 
-impl<M: RunsPrograms> ProgramLines for Simulation<M> {
+impl<M: RunsPrograms, F: Frontend<M>> ProgramLines for Simulation<M, F> {
     fn line_invariant<T: Clone + Debug + Send + Sync + 'static, C: Condition>(
         self,
         name: &str,
@@ -184,20 +184,22 @@ impl Kind {
             Config::new(kind.at(index), node, kinds.iter().collect())
         }
     }
+}
 
-    fn add_to<M: RunsPrograms>(
-        &self,
-        test: Simulation<M>,
-        name: Option<&'static str>,
-    ) -> Simulation<M> {
-        let mut roles = Vec::new();
-        let mut bugs = Vec::new();
-        for version in self.0.iter().flat_map(Installation::versions) {
-            roles.extend(version.program.roles.iter().map(|role| role.name));
-            bugs.extend(version.occasion.planted_bug);
-        }
-        test.with_programs(Support::default(), name, roles).planted_bugs(bugs)
+/// Gives a simulation everything that follows from the programs of one kind of nodes. Rust tests and the command both call
+/// this, so it is the place for the checks that a [`Program`](super::Program) asks for.
+pub(super) fn add_programs<M: RunsPrograms, F: Frontend<M>>(
+    simulation: Simulation<M, F>,
+    kind: Option<&'static str>,
+    installations: &[Installation],
+) -> Simulation<M, F> {
+    let mut roles = Vec::new();
+    let mut bugs = Vec::new();
+    for version in installations.iter().flat_map(Installation::versions) {
+        roles.extend(version.program.roles.iter().map(|role| role.name));
+        bugs.extend(version.occasion.planted_bug);
     }
+    simulation.with_programs(Support::default(), kind, roles).planted_bugs(bugs)
 }
 
 /// The machine of a test whose nodes may be real programs.
@@ -259,7 +261,7 @@ impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Support {
+struct Support {
     processor_time: Mutex<ProcessorTime>,
 }
 

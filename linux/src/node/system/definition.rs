@@ -1,33 +1,30 @@
-//! The settings, faults and properties of the system `programs`.
+//! The system `programs`. It is a [`Simulation`], as a Rust test of programs is, so this file has only the differences.
 
 use super::kinds::InstalledKind;
 use crate::node::installation::Config;
 use crate::node::machine::Process;
-use crate::node::simulation::Support;
-use interregnum_sim::check::RoleTimeline;
-use interregnum_sim::check::common::PROGRAMS_RUN;
-use interregnum_sim::cluster::{OperatingSystem, RealPrograms};
+use crate::node::simulation::add_programs;
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Duration, Fault, SeamTrigger, SocketFault};
-use interregnum_sim::system::NodeKind;
-use interregnum_testkit::{DEFAULT_FAULT_KINDS, MAX_REDUCTION_RUNS, ProgramSupport};
+use interregnum_sim::scenario::{Duration, SeamTrigger};
+use interregnum_testkit::{Frontend, Simulation};
 use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, SERVED, checks};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
-use std::sync::{Arc, LazyLock};
+use std::slice;
 
-/// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse.
-const CLOCK_RATE_PPM: u32 = 1_000;
-const DRAWN_CLASSES: &[&str] = &[SocketFault::TcpReset.class()];
+type ProgramsSystem = Simulation<Process, Command>;
 
-pub(super) struct ProgramsSystem {
-    /// The servers, and last the clients.
-    kinds: Vec<InstalledKind>,
-    roles: Vec<&'static str>,
-    target_words: &'static [&'static str],
-    listed_classes: &'static [&'static str],
-    operating_system: Arc<dyn OperatingSystem<crate::Message>>,
+pub(super) fn system_of(kinds: &[InstalledKind]) -> ProgramsSystem {
+    let node_kinds = kinds.iter().map(|installed| installed.kind.clone()).collect();
+    let installed = kinds.to_vec();
+    let mut system = Simulation::of_frontend(node_kinds, move |node, all| {
+        let own = installed.iter().find(|it| it.kind.nodes.contains(node));
+        Config::new(&own.expect("each node has a kind").installation, node, all.iter().collect())
+    });
+    for InstalledKind { kind, installation } in kinds {
+        system = add_programs(system, Some(kind.name), slice::from_ref(installation));
+    }
+    system
 }
 
 /// The settings of a cluster of real programs. The programs themselves are named only by `--programs`.
@@ -45,79 +42,43 @@ impl Default for Settings {
     }
 }
 
-impl ProgramsSystem {
-    pub(super) fn new(kinds: Vec<InstalledKind>) -> Self {
-        let mut roles = Vec::new();
-        for version in kinds.iter().flat_map(|installed| installed.installation.versions()) {
-            roles.extend(version.program.roles.iter().map(|role| role.name));
-        }
-        roles.sort_unstable();
-        roles.dedup();
-        let names = kinds.iter().map(|installed| installed.kind.name);
-        let classes = SocketFault::ALL.iter().map(|fault| fault.class()).chain([Fault::SIGTERM]);
-        Self {
-            target_words: Vec::leak(names.chain(roles.iter().copied()).collect()),
-            listed_classes: Vec::leak(classes.collect()),
-            operating_system: <Support as ProgramSupport<Process>>::operating_system(),
-            kinds,
-            roles,
-        }
-    }
+/// The frontend of `interregnum --programs`. The scenario names a workload, and client programs perform its requests.
+pub(super) struct Command;
 
-    fn nodes(&self) -> NodeSet {
-        self.kinds.iter().flat_map(|installed| installed.kind.nodes.iter()).collect()
-    }
-
-    fn client_nodes(&self) -> NodeSet {
-        self.kinds.last().map_or(NodeSet::EMPTY, |clients| clients.kind.nodes)
-    }
-
-    fn callers(&self) -> Callers {
-        Callers::Local(self.client_nodes())
-    }
-}
-
-impl System for ProgramsSystem {
-    type Process = Process;
+impl Frontend<Process> for Command {
     type Settings = Settings;
     type Load = Load;
 
     const ID: &'static str = "programs";
     const ABOUT: &'static str = "unchanged Linux programs, named by `--programs`";
-    const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
+    const SOURCE: &'static str = "the file of `--programs`";
 
-    fn properties(&self) -> Vec<Property> {
-        [PROGRAMS_RUN].into_iter().chain(PROPERTIES).collect()
+    const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
+    const HAS_OLD_REPLIES: bool = false;
+    const SORTS_ROLES: bool = true;
+    const TOLERATES_NAMED_FAULTS: bool = true;
+    const CLOCK_RATE_PPM: Option<u32> = Some(1_000);
+    /// The checks of the workload keep the run going until the servers have recovered.
+    const MIN_CALM_TIME_OF_PROGRAMS: Span = Span::ZERO;
+    const PROPERTIES: &'static [Property] = &PROPERTIES;
+    const SERVICE: Option<&'static Property> = Some(&SERVED);
+
+    fn has_clients(_: &ProgramsSystem) -> bool {
+        true
     }
 
-    fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
-        let count = setup.scenario.cluster.nodes;
-        let kinds = Vec::from_iter(self.kinds.iter().map(|it| (it.kind.name, it.kind.nodes)));
-        if NodeSet::first(count) != self.nodes() {
-            let sizes = Vec::from_iter(
-                kinds.iter().map(|(name, nodes)| format!("{} `{name}`", nodes.len())),
-            );
-            let mistake = Mistake::new(
-                "cluster.nodes",
-                format!("found `{count}`, expected {}", self.nodes().len()),
-            );
-            return Err(vec![
-                mistake.with_help(format!("the file of `--programs` has {}", sizes.join(" and "))),
-            ]);
-        }
-        Ok(Deployment::one_each(count, |node| {
-            let own = self.kinds.iter().find(|installed| installed.kind.nodes.contains(node));
-            Config::new(&own.expect("each node has a kind").installation, node, kinds.clone())
-        }))
+    fn has_local_calls(_: &ProgramsSystem) -> bool {
+        true
     }
 
     fn workload(
-        &self,
-        setup: &Setup<'_, Self>,
+        system: &ProgramsSystem,
+        setup: &Setup<'_, ProgramsSystem>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
         setup.load.check(setup.scenario)?;
+        let clients = client_nodes(system);
         let needed = setup.load.name.min_clients();
-        if self.client_nodes().len() < needed {
+        if clients.len() < needed {
             let mistake = Mistake::new(
                 "workload.name",
                 format!("this workload needs at least {needed} clients"),
@@ -126,94 +87,79 @@ impl System for ProgramsSystem {
                 mistake.with_help("raise `client.count` in the file of `--programs`"),
             ]);
         }
-        Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
+        Ok(Box::new(Clients::new(setup.load.clone(), Callers::Local(clients))))
     }
 
-    fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
-        let mut all = vec![<Support as ProgramSupport<Process>>::check()];
-        all.extend(checks(setup.load, self.callers(), setup.settings.recovery.0));
-        for &role in &self.roles {
-            all.push(Box::new(RoleTimeline::with_closure(role, move |it: &Process| {
-                it.has_role(role)
-            })));
-        }
-        all
+    fn checks(
+        system: &ProgramsSystem,
+        setup: &Setup<'_, ProgramsSystem>,
+    ) -> Vec<Box<dyn Check<Process>>> {
+        checks(setup.load, Callers::Local(client_nodes(system)), setup.settings.recovery.0)
     }
 
-    /// A scenario that names its kinds of random faults says that the servers must survive them.
-    fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        let has_default_faults = setup.scenario.chaos.as_ref().is_some_and(|it| it.kinds.is_none());
-        let mut tolerance =
-            Tolerance::of(if has_default_faults { DEFAULT_FAULT_KINDS } else { ChaosKind::ALL });
-        tolerance.clock_rate_ppm = CLOCK_RATE_PPM.max(setup.scenario.clocks.rate_ppm);
-        let servers = self.kinds.iter().filter(|installed| !installed.kind.is_client);
-        let fewest = servers.map(|installed| installed.kind.nodes.len()).min().unwrap_or(0);
-        tolerance.damaged_copies = fewest.saturating_sub(1) / 2;
-        tolerance
-    }
-
-    fn core(&self, _: &Setup<'_, Self>, _: View<'_, Process>) -> SufficientSets {
-        SufficientSets { among: self.nodes(), at_least: self.nodes().len(), hub: false }
-    }
-
-    fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
+    fn calm_bound(setup: &Setup<'_, ProgramsSystem>) -> Span {
         setup.load.calm_bound(setup.settings.recovery.0)
     }
+}
 
-    fn service(&self) -> Option<&'static Property> {
-        Some(&SERVED)
+fn client_nodes(system: &ProgramsSystem) -> NodeSet {
+    let kinds = system.node_kinds();
+    kinds.iter().find(|kind| kind.is_client).map_or(NodeSet::EMPTY, |kind| kind.nodes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Programs;
+    use interregnum_sim::scenario::{MessageFilter, Scenario};
+    use interregnum_testkit::DEFAULT_FAULT_KINDS;
+    use serde_json::json;
+    use std::path::Path;
+
+    fn system() -> ProgramsSystem {
+        let lines = json!({ "begins": "up", "ends": "down" });
+        let servers = json!([
+            { "name": "db", "count": 3, "command": ["true"], "roles": { "primary": lines } },
+            { "name": "log", "count": 5, "command": ["true"], "roles": { "leader": lines }, "needs": 4 },
+        ]);
+        let client = json!({ "count": 1, "command": ["true"] });
+        let file = json!({ "version": 1, "servers": servers, "client": client }).to_string();
+        system_of(&Programs::read(file.as_bytes(), Path::new("/"), &[]).unwrap().kinds)
     }
 
-    fn has_local_calls(&self) -> bool {
-        true
+    #[test]
+    fn seeds_choose_among_the_released_targets_and_faults() {
+        let system = system();
+        assert_eq!(system.target_words(), ["db", "log", "client", "leader", "primary"]);
+        assert_eq!(Vec::from_iter(system.node_kinds().iter().map(|kind| kind.needed)), [3, 4, 1]);
+        assert!(!system.listed_classes().contains(&MessageFilter::OLD_REPLIES));
     }
 
-    fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<crate::Message>>> {
-        Some(Arc::clone(&self.operating_system))
-    }
-
-    fn real_programs(&self) -> Option<&dyn RealPrograms<Process>> {
-        static SUPPORT: LazyLock<Support> = LazyLock::new(Support::default);
-        Some(&*SUPPORT)
-    }
-
-    fn program_nodes(&self, _: &Setup<'_, Self>) -> NodeSet {
-        self.nodes()
-    }
-
-    fn node_kinds(&self) -> Vec<NodeKind> {
-        self.kinds.iter().map(|installed| installed.kind.clone()).collect()
-    }
-
-    fn target_words(&self) -> &'static [&'static str] {
-        self.target_words
-    }
-
-    fn resolve(&self, word: &str, _: Option<&Value>, view: View<'_, Process>) -> Vec<ProcessId> {
-        if let Some(installed) = self.kinds.iter().find(|installed| installed.kind.name == word) {
-            return installed.kind.nodes.iter().map(ProcessId::main).collect();
+    #[test]
+    fn servers_must_survive_the_faults_that_a_scenario_names() {
+        let system = system();
+        for (chaos, kinds) in [
+            (json!({ "for": "1s" }), DEFAULT_FAULT_KINDS),
+            (json!({ "for": "1s", "kinds": ["rot"] }), ChaosKind::ALL),
+            (json!(null), ChaosKind::ALL),
+        ] {
+            let mut scenario = Scenario::new("programs");
+            scenario.cluster.nodes = 9;
+            scenario.chaos = serde_json::from_value(chaos).unwrap();
+            let tolerance = system.tolerance(&Setup {
+                scenario: &scenario,
+                settings: &Settings::default(),
+                load: &Load::default(),
+                mutant: None,
+            });
+            for kind in ChaosKind::ALL {
+                assert_eq!(tolerance.kinds.contains(kind), kinds.contains(kind), "{kind:?}");
+            }
+            assert_eq!(tolerance.clock_rate_ppm, 1_000);
+            assert_eq!(
+                tolerance.damaged_copies, 1,
+                "a minority of `db`; the client does not count"
+            );
         }
-        let has_role = |id: &ProcessId| view.machine(*id).is_some_and(|it| it.has_role(word));
-        view.processes().filter(has_role).collect()
-    }
-
-    fn listed_classes(&self) -> &'static [&'static str] {
-        self.listed_classes
-    }
-
-    fn service_faults(&self) -> &'static [&'static str] {
-        DRAWN_CLASSES
-    }
-
-    fn seam(event: &Event<'_, Process>) -> Option<&'static str> {
-        match event {
-            Event::Sent { .. } => Some(SeamTrigger::SEND),
-            Event::Replied { .. } => Some(SeamTrigger::REPLY),
-            _ => None,
-        }
-    }
-
-    fn max_repeated_runs(&self, _: &str) -> u32 {
-        MAX_REDUCTION_RUNS
     }
 }

@@ -18,6 +18,7 @@ const ASSUMED_START_TIME: Span = Span::secs(3);
 const RESERVED_NAMES: [&str; 7] =
     ["all", "majority", "minority", CLIENT_KIND, "clients", FileTarget::WORD, "localhost"];
 
+#[derive(Clone)]
 pub(super) struct InstalledKind {
     pub(super) kind: NodeKind,
     pub(super) installation: Installation,

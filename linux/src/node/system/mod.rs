@@ -4,14 +4,14 @@
 //! | --- | --- |
 //! | `file` | the fields of the file |
 //! | `kinds`, `programs` | their checks, and the programs that they describe |
-//! | `definition` | the settings, faults and properties of the system |
+//! | `definition` | the settings, clients and defaults in which the command differs from a Rust test |
 
 mod definition;
 mod file;
 mod kinds;
 mod programs;
 
-use definition::ProgramsSystem;
+use definition::system_of;
 use file::ProgramsFile;
 use interregnum_core::Fingerprint;
 use interregnum_sim::registry::{AnySystem, register};
@@ -66,7 +66,7 @@ impl Programs {
     /// The name that stands for the content of the file itself in [`Self::hashes`].
     pub const FIELDS: &str = "fields";
 
-    /// Returns the names and hashes of the binaries, of the other real files that the file names, and of its own fields.
+    /// Returns the names and hashes of the binaries, of the other real files that the file names, and last of its own fields.
     #[must_use]
     pub fn hashes(&self) -> &[(String, Fingerprint)] {
         &self.hashes
@@ -74,8 +74,11 @@ impl Programs {
 
     /// Returns the system `programs`.
     #[must_use]
+    // `register` compiles the whole simulator for this system. An inline function is compiled only in the crate that calls
+    // it, so the tests of users do not wait for that.
+    #[inline]
     pub fn into_system(self) -> Box<dyn AnySystem> {
-        register(ProgramsSystem::new(self.kinds))
+        register(system_of(&self.kinds))
     }
 
     /// Returns the JSON schema of the file.

@@ -1,0 +1,132 @@
+//! The differences between the ways in which users run a [`Simulation`].
+
+use crate::clients::{LocalClients, Turns};
+use crate::programs;
+use crate::simulation::Simulation;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Scenario, SeamTrigger};
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use std::fmt::Debug;
+
+/// A way in which users describe and run a [`Simulation`]. Tests use [`RustTest`], and never need to name this trait.
+/// `interregnum-linux` implements it for `interregnum --programs`.
+///
+/// A frontend has only the fields of its scenarios, its clients, and the defaults on which its stored seeds depend. Any
+/// other feature belongs in [`Simulation`], so that all frontends get it. The default values are those of [`RustTest`].
+#[expect(unused_variables, reason = "default methods name their parameters")]
+pub trait Frontend<M: Machine>: Sized + 'static {
+    /// The type of `settings` in a scenario.
+    type Settings: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
+    /// The type of `workload` in a scenario.
+    type Load: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
+
+    /// The value of [`System::ID`].
+    const ID: &'static str;
+    /// The value of [`System::ABOUT`].
+    const ABOUT: &'static str;
+    /// The place where the user has described the nodes, as the subject of an error message.
+    const SOURCE: &'static str;
+
+    /// The value of [`System::SEAMS`].
+    const SEAMS: &'static [&'static str] =
+        &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
+    /// True if faults can deliver old replies on links that keep no order.
+    const HAS_OLD_REPLIES: bool = true;
+    /// True if roles are sorted by name, and not kept in the order of their description. A seed chooses a role by its place.
+    const SORTS_ROLES: bool = false;
+    /// True if a scenario can name any kind of fault, and thereby says that the nodes must survive it.
+    const TOLERATES_NAMED_FAULTS: bool = false;
+    /// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse. With
+    /// `None`, only the scenario sets a limit.
+    const CLOCK_RATE_PPM: Option<u32> = None;
+    /// The time for which healed real programs run at least, so that invariants see their recovery.
+    const MIN_CALM_TIME_OF_PROGRAMS: Span = Span::secs(3);
+    /// The properties of [`Self::checks`], under any settings.
+    const PROPERTIES: &'static [Property] = &[];
+    /// The result of [`System::service`].
+    const SERVICE: Option<&'static Property> = None;
+
+    /// Returns true if the simulation has clients.
+    fn has_clients(simulation: &Simulation<M, Self>) -> bool;
+
+    /// Returns true if the clients sit at their nodes.
+    fn has_local_calls(simulation: &Simulation<M, Self>) -> bool;
+
+    /// Returns the clients of a run.
+    ///
+    /// # Errors
+    /// Every mistake in the workload, with the JSON path of the field.
+    fn workload(
+        simulation: &Simulation<M, Self>,
+        setup: &Setup<'_, Simulation<M, Self>>,
+    ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>>;
+
+    /// Returns the checks that come with the scenario's workload.
+    fn checks(
+        simulation: &Simulation<M, Self>,
+        setup: &Setup<'_, Simulation<M, Self>>,
+    ) -> Vec<Box<dyn Check<M>>> {
+        Vec::new()
+    }
+
+    /// Returns the time after the faults that [`Self::checks`] need at most.
+    fn calm_bound(setup: &Setup<'_, Simulation<M, Self>>) -> Span {
+        Span::ZERO
+    }
+}
+
+/// The [`Frontend`] of a `#[test]`. Methods describe its clients, so its scenarios have no settings and name no workload.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct RustTest;
+
+impl<M: Machine> Frontend<M> for RustTest {
+    type Settings = NoOptions;
+    type Load = NoOptions;
+
+    const ID: &'static str = "simulation";
+    const ABOUT: &'static str = "a protocol with its test";
+    const SOURCE: &'static str = "the test";
+
+    fn has_clients(test: &Simulation<M>) -> bool {
+        test.clients.is_some() || test.local_clients.is_some() || test.custom_workload.is_some()
+    }
+
+    fn has_local_calls(test: &Simulation<M>) -> bool {
+        test.local_clients.is_some()
+    }
+
+    fn workload(
+        test: &Simulation<M>,
+        setup: &Setup<'_, Simulation<M>>,
+    ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
+        if let Some(new_workload) = &test.custom_workload {
+            return Ok(new_workload());
+        }
+        let Scenario { network, disks, .. } = setup.scenario;
+        let answer = network.delay.longest().times(2) + disks.sync.longest();
+        let settings = ClientSettings {
+            clients: test.client_count(setup.scenario),
+            staying: 0,
+            nodes: test.first_kind(setup.scenario).len().try_into().unwrap_or(u8::MAX),
+            pause: test.client_pause,
+            answer,
+            timeout: test.client_timeout.unwrap_or(if test.programs.is_some() {
+                programs::CLIENT_TIMEOUT
+            } else if test.local_clients.is_some() {
+                Span::secs(1)
+            } else {
+                answer.times(4)
+            }),
+        };
+        let remote_call = test.clients.as_ref().map(|(_, new_call)| new_call);
+        let new_call = test.local_clients.as_ref().or(remote_call).cloned();
+        let requests =
+            Turns::<M> { new_call, count: 0, retried: [test.is_refusal, test.is_uncertain] };
+        if test.local_clients.is_some() {
+            return Ok(Box::new(LocalClients::new(settings, requests)));
+        }
+        Ok(Box::new(RetryingClients::new(settings, requests)))
+    }
+}
