@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
-const LAYERS: [(&str, &[&str]); 16] = [
+const LAYERS: [(&str, &[&str]); 17] = [
     (
         "interregnum",
         &[
@@ -31,7 +31,7 @@ const LAYERS: [(&str, &[&str]); 16] = [
     (
         "interregnum-tokio",
         &[
-            "interregnum-linux",
+            "interregnum-net",
             "interregnum-testkit",
             "interregnum-sim",
             "interregnum-core",
@@ -41,6 +41,7 @@ const LAYERS: [(&str, &[&str]); 16] = [
     (
         "interregnum-linux",
         &[
+            "interregnum-net",
             "interregnum-workloads",
             "interregnum-testkit",
             "interregnum-files",
@@ -48,6 +49,7 @@ const LAYERS: [(&str, &[&str]); 16] = [
             "interregnum-core",
         ],
     ),
+    ("interregnum-net", &["interregnum-sim", "interregnum-core"]),
     (
         "interregnum-testkit",
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
