@@ -5,12 +5,15 @@ use super::files::Question;
 use super::io::ObjectId;
 use super::tasks::{Pid, Tid};
 use crate::Error;
-use crate::tracer::{Lost, Memory};
+use crate::tracer::{Lost, Memory, errno};
 use interregnum_core::LocalTime;
 use libc::c_int;
+use nix::errno::Errno;
 use syscalls::Sysno;
 
 /// Makes one attempt at a call. If it waits, it is called again with the same [`Call`] when the wait may be over.
+///
+/// A handler first names the arguments that it uses, as section 2 of the manual does. Its helpers get values, not positions.
 pub(super) type Handler = fn(&mut Kernel, &mut Call) -> Outcome;
 
 pub(super) type Outcome<T = usize> = Result<T, Stop>;
@@ -57,7 +60,7 @@ impl Call {
 #[derive(Debug)]
 pub(super) enum Stop {
     /// The call fails with this value of `errno`.
-    Code(c_int),
+    Code(Errno),
     /// The thread waits until one of the channels is woken, or until the deadline of the call.
     Wait(Vec<Channel>, OnSignal),
     /// The handler is called again at once, with the answer.
@@ -96,8 +99,10 @@ pub(super) enum Channel {
     Signals(Pid),
 }
 
-impl From<c_int> for Stop {
-    fn from(code: c_int) -> Self {
+/// The program sees this error. An error of the real computer must become [`Stop::Unsupported`] instead, because it would
+/// differ between runs.
+impl From<Errno> for Stop {
+    fn from(code: Errno) -> Self {
         Self::Code(code)
     }
 }
@@ -105,7 +110,7 @@ impl From<c_int> for Stop {
 impl From<Error> for Stop {
     fn from(error: Error) -> Self {
         match error {
-            Error::Code(code) => Self::Code(code),
+            Error::Code(code) => Self::Code(errno(code)),
             Error::Unsupported(what) => Self::Unsupported(what),
         }
     }

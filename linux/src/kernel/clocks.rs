@@ -1,96 +1,105 @@
 //! The calls that read clocks, and those that sleep.
 
 use super::Kernel;
-use super::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use super::call::{Call, Channel, OnSignal, Outcome, Stop};
 use super::time::{read_timespec, timespec, timeval};
 use interregnum_core::Span;
-use libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, EFAULT, EINVAL, TIMER_ABSTIME, c_int};
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::clock_gettime, clock_gettime),
-    (Sysno::clock_getres, clock_getres),
-    (Sysno::gettimeofday, gettimeofday),
-    (Sysno::time, time),
-    (Sysno::times, times),
-    (Sysno::getrusage, getrusage),
-    (Sysno::nanosleep, nanosleep),
-    (Sysno::clock_nanosleep, clock_nanosleep),
-    (Sysno::sched_yield, sched_yield),
-];
+use libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, TIMER_ABSTIME, c_int};
+use nix::errno::Errno;
 
 /// A sleep ends this much later at most, as on a busy computer. Go looks at its threads every 20 µs, and each look is a stop.
 const MAX_OVERSLEEP: Span = Span::millis(1);
 /// The unit of `times`.
 const CLOCK_TICK: Span = Span::millis(10);
 
-fn clock_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    call.memory.write(call.word(1), &timespec(kernel.read_clock(call.int(0))?))?;
+pub(super) fn clock_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clockid = call.int(0);
+    let tp = call.word(1);
+    call.memory.write(tp, &timespec(kernel.read_clock(clockid)?))?;
     Ok(0)
 }
 
-fn clock_getres(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.read_clock(call.int(0))?;
-    call.memory.write_optional(call.word(1), &timespec(Span::nanos(1)))?;
+pub(super) fn clock_getres(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clockid = call.int(0);
+    let res = call.word(1);
+    kernel.read_clock(clockid)?;
+    call.memory.write_optional(res, &timespec(Span::nanos(1)))?;
     Ok(0)
 }
 
-fn gettimeofday(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    call.memory.write_optional(call.word(0), &timeval(kernel.read_clock(CLOCK_REALTIME)?))?;
+pub(super) fn gettimeofday(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let tv = call.word(0);
+    let tz = call.word(1);
+    call.memory.write_optional(tv, &timeval(kernel.read_clock(CLOCK_REALTIME)?))?;
     let greenwich = [0_i32; 2];
-    call.memory.write_optional(call.word(1), &greenwich)?;
+    call.memory.write_optional(tz, &greenwich)?;
     Ok(0)
 }
 
-fn time(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(super) fn time(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let tloc = call.word(0);
     let [seconds, _] = timespec(kernel.read_clock(CLOCK_REALTIME)?);
-    call.memory.write_optional(call.word(0), &seconds)?;
+    call.memory.write_optional(tloc, &seconds)?;
     Ok(usize::try_from(seconds).unwrap_or(0))
 }
 
-fn times(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(super) fn times(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let buf = call.word(0);
     let in_ticks = |time: Span| time.as_nanos() / CLOCK_TICK.as_nanos();
-    call.memory.write_optional(call.word(0), &[in_ticks(kernel.time.busy()), 0, 0, 0])?;
+    call.memory.write_optional(buf, &[in_ticks(kernel.time.busy()), 0, 0, 0])?;
     Ok(usize::try_from(in_ticks(kernel.uptime())).unwrap_or(0))
 }
 
-fn getrusage(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let mut usage = [0; size_of::<libc::rusage>() / 8];
-    match call.int(0) {
+pub(super) fn getrusage(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let who = call.int(0);
+    let usage = call.word(1);
+    let mut words = [0; size_of::<libc::rusage>() / 8];
+    match who {
         libc::RUSAGE_SELF | libc::RUSAGE_THREAD => {
-            usage[..2].copy_from_slice(&timeval(kernel.time.busy()))
+            words[..2].copy_from_slice(&timeval(kernel.time.busy()))
         }
         libc::RUSAGE_CHILDREN => {}
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     }
-    call.memory.write(call.word(1), &usage)?;
+    call.memory.write(usage, &words)?;
     Ok(0)
 }
 
-fn nanosleep(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    sleep(kernel, call, CLOCK_MONOTONIC, 0)
+pub(super) fn nanosleep(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let duration = call.word(0);
+    let rem = call.word(1);
+    sleep(kernel, call, CLOCK_MONOTONIC, duration, rem)
 }
 
-fn clock_nanosleep(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let clock = call.int(0);
-    if call.int(1) & TIMER_ABSTIME == 0 {
-        return sleep(kernel, call, clock, 2);
+pub(super) fn clock_nanosleep(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clockid = call.int(0);
+    let flags = call.int(1);
+    let request = call.word(2);
+    let remain = call.word(3);
+    if flags & TIMER_ABSTIME == 0 {
+        return sleep(kernel, call, clockid, request, remain);
     }
-    let end = read_timespec(call.memory, call.word(2))?.ok_or(EFAULT)?;
-    if kernel.has_reached(call, clock, end)? {
+    let end = read_timespec(call.memory, request)?.ok_or(Errno::EFAULT)?;
+    if kernel.has_reached(call, clockid, end)? {
         return Ok(0);
     }
     Err(Stop::Wait(vec![Channel::WallClock], OnSignal::Fails))
 }
 
-/// `first` is the index of the argument with the time. The next one receives the rest of an interrupted sleep.
-fn sleep(kernel: &mut Kernel, call: &mut Call, clock: c_int, first: usize) -> Outcome {
+/// `duration` and `remain` are addresses. `remain` receives the rest of an interrupted sleep.
+fn sleep(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    clock: c_int,
+    duration: usize,
+    remain: usize,
+) -> Outcome {
     // Most second attempts end here, which saves a real call that reads the program's memory.
     if call.deadline.is_some_and(|deadline| deadline <= kernel.now()) {
         return Ok(0);
     }
     kernel.read_clock(clock)?;
-    let time = read_timespec(call.memory, call.word(first))?.ok_or(EFAULT)?;
+    let time = read_timespec(call.memory, duration)?.ok_or(Errno::EFAULT)?;
     let deadline = match call.deadline {
         Some(deadline) => deadline,
         None => kernel.now().after(time + kernel.rng.between(Span::ZERO, MAX_OVERSLEEP)),
@@ -105,12 +114,12 @@ fn sleep(kernel: &mut Kernel, call: &mut Call, clock: c_int, first: usize) -> Ou
         if rest == Span::ZERO {
             return Ok(0);
         }
-        call.memory.write_optional(call.word(first + 1), &timespec(rest))?;
+        call.memory.write_optional(remain, &timespec(rest))?;
     }
     Err(Stop::Wait(Vec::new(), OnSignal::Fails))
 }
 
-fn sched_yield(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(super) fn sched_yield(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if call.has_waited {
         return Ok(0);
     }

@@ -1,51 +1,38 @@
-//! Finds the handler of a call. A call without one ends the run.
+//! Applies the table of system calls, both to the seccomp filter and to the calls that the filter stops.
 
-use super::call::{Call, Handler, Outcome, Stop};
-use super::{Kernel, clocks, computer, files, io, shared_memory, tasks};
+use super::Kernel;
+use super::call::{Call, Outcome, Stop};
+use super::table::{Treatment, treatment};
+use crate::tracer::{Condition, Filter};
 use std::sync::LazyLock;
 use syscalls::Sysno;
 
-static HANDLERS: LazyLock<Vec<Option<Handler>>> = LazyLock::new(|| {
-    let mut handlers = vec![None; Sysno::table_size()];
-    for lists in [
-        &[clocks::CALLS, computer::CALLS, shared_memory::CALLS],
-        files::CALLS,
-        io::CALLS,
-        tasks::CALLS,
-    ] {
-        for (number, handler) in lists.concat() {
-            let earlier = handlers[index(number)].replace(handler);
-            assert!(earlier.is_none(), "`{number}` has two handlers");
+pub(super) static FILTER: LazyLock<Filter> = LazyLock::new(|| {
+    let mut passed: Vec<(Sysno, &[Condition])> = Vec::new();
+    for number in Sysno::iter() {
+        match treatment(number) {
+            Treatment::PassedOn => passed.push((number, &[])),
+            Treatment::PassedOnIf(conditions, _) => passed.push((number, conditions)),
+            _ => {}
         }
     }
-    handlers
+    Filter::passing(&passed)
 });
 
-const fn index(number: Sysno) -> usize {
-    number.id().unsigned_abs() as usize
+pub(super) fn attempt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    apply(&treatment(call.number), kernel, call)
 }
 
-pub(super) fn attempt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    match HANDLERS[index(call.number)] {
-        Some(handler) => handler(kernel, call),
-        None => Err(Stop::Unsupported(format!(
+fn apply(treatment: &Treatment, kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    match *treatment {
+        Treatment::Simulated(handler) | Treatment::Partial(handler) => handler(kernel, call),
+        Treatment::PassedOnIf(_, otherwise) => apply(otherwise, kernel, call),
+        Treatment::Ignored => Ok(0),
+        Treatment::Refused(error) => Err(error.into()),
+        // The filter never stops a call that is passed on.
+        Treatment::PassedOn | Treatment::Unsupported => Err(Stop::Unsupported(format!(
             "makes the system call `{}`, which is not simulated",
             call.number
         ))),
     }
-}
-
-/// Handles a call that changes nothing that a program could notice here.
-pub(super) const fn succeeds(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Ok(0)
-}
-
-/// Handles a call that programs try, and can do without.
-pub(super) const fn is_absent(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Err(Stop::Code(libc::ENOSYS))
-}
-
-/// Handles a call that only root may make.
-pub(super) const fn needs_root(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Err(Stop::Code(libc::EPERM))
 }

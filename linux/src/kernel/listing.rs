@@ -3,7 +3,7 @@
 use super::call::{Call, Outcome, Stop};
 use super::{Kernel, Output};
 use std::fmt::Write as _;
-use syscalls::{Errno, Sysno};
+use syscalls::Sysno;
 
 const MAX_SHOWN_BYTES: usize = 80;
 
@@ -32,9 +32,7 @@ impl Kernel {
         self.outputs.push(Output::Call(match outcome {
             Ok(value @ ..0x1_0000_0000) => format!("{call} = {value}"),
             Ok(address) => format!("{call} = {address:#x}"),
-            Err(Stop::Code(code)) => {
-                format!("{call} = {}", Errno::new(*code).name().unwrap_or("an error"))
-            }
+            Err(Stop::Code(code)) => format!("{call} = {code:?}"),
             Err(Stop::Wait(..)) => format!("{call} waits"),
             Err(Stop::Unsupported(_)) => format!("{call} is not simulated"),
             Err(Stop::Gone | Stop::Asks(_)) => call,

@@ -9,6 +9,7 @@ mod io;
 mod listing;
 mod scheduler;
 mod shared_memory;
+mod table;
 mod tasks;
 mod time;
 mod waits;

@@ -9,7 +9,7 @@ use crate::earlier;
 use crate::tracer::{Event, Lost, TICKS_PER_SECOND};
 use interregnum_core::{Activity, DiskError, LocalTime, Span};
 use interregnum_sim::cluster::rng::SeededRng;
-use libc::{EINTR, ENOSYS};
+use nix::errno::Errno;
 use std::collections::BTreeSet;
 use syscalls::Sysno;
 
@@ -166,7 +166,7 @@ impl Kernel {
         let thread = self.thread_mut(id);
         // A program that tries a call from a later Linux can do without it.
         let Some(number) = Sysno::new(number) else {
-            return thread.tracee.finish_call(Err(ENOSYS));
+            return thread.tracee.finish_call(Err(Errno::ENOSYS));
         };
         thread.call = Some(Call {
             number,
@@ -271,7 +271,7 @@ impl Kernel {
         } else if restarts {
             tracee.restart_call();
         } else {
-            tracee.finish_call(Err(EINTR));
+            tracee.finish_call(Err(Errno::EINTR));
         }
         self.deliver_signals(call.thread)?;
         self.wake_thread(call.thread);

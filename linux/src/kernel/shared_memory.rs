@@ -1,8 +1,9 @@
 //! The shared memory of System V, which PostgreSQL needs. A crash removes it, as the restart of a container does.
 
-use super::call::{Call, Handler, Outcome, Stop};
+use super::call::{Call, Outcome, Stop};
 use super::{Kernel, MEMORY_BYTES, USER};
 use libc::*;
+use nix::errno::Errno;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -10,13 +11,6 @@ use std::io;
 use std::mem::offset_of;
 use std::os::unix::fs::MetadataExt;
 use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::shmget, shmget),
-    (Sysno::shmat, shmat),
-    (Sysno::shmdt, shmdt),
-    (Sysno::shmctl, shmctl),
-];
 
 /// Each takes a real descriptor of the test's process.
 const MAX_SEGMENTS: usize = 32;
@@ -45,66 +39,73 @@ impl Segment {
     }
 }
 
-fn shmget(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(super) fn shmget(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let key = call.int(0);
-    let bytes = call.word(1);
-    let flags = call.int(2);
+    let size = call.word(1);
+    let shmflg = call.int(2);
     let segments = &mut kernel.segments;
     if key != IPC_PRIVATE {
         match segments.by_id.iter().find(|(_, segment)| segment.key == key) {
-            Some(_) if flags & IPC_CREAT != 0 && flags & IPC_EXCL != 0 => return Err(EEXIST.into()),
-            Some((_, segment)) if bytes > segment.bytes => return Err(EINVAL.into()),
+            Some(_) if shmflg & IPC_CREAT != 0 && shmflg & IPC_EXCL != 0 => {
+                return Err(Errno::EEXIST.into());
+            }
+            Some((_, segment)) if size > segment.bytes => return Err(Errno::EINVAL.into()),
             Some((id, _)) => return Ok(id.unsigned_abs() as usize),
-            None if flags & IPC_CREAT == 0 => return Err(ENOENT.into()),
+            None if shmflg & IPC_CREAT == 0 => return Err(Errno::ENOENT.into()),
             None => {}
         }
     }
-    if bytes == 0 || bytes as u64 > MEMORY_BYTES {
-        return Err(EINVAL.into());
+    if size == 0 || size as u64 > MEMORY_BYTES {
+        return Err(Errno::EINVAL.into());
     }
     if segments.by_id.len() >= MAX_SEGMENTS {
-        return Err(ENOSPC.into());
+        return Err(Errno::ENOSPC.into());
     }
     let refusal = |error| {
         Stop::Unsupported(format!("needs shared memory, which this computer refuses: {error}"))
     };
     segments.latest_id += 1;
-    segments.by_id.insert(segments.latest_id, Segment::new(key, bytes).map_err(refusal)?);
+    segments.by_id.insert(segments.latest_id, Segment::new(key, size).map_err(refusal)?);
     Ok(segments.latest_id.unsigned_abs() as usize)
 }
 
-fn shmat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let segment = kernel.segments.by_id.get(&call.int(0)).ok_or(EINVAL)?;
-    let address = call.word(1);
-    let is_writable = call.int(2) & SHM_RDONLY == 0;
+pub(super) fn shmat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let shmid = call.int(0);
+    let shmaddr = call.word(1);
+    let shmflg = call.int(2);
+    let segment = kernel.segments.by_id.get(&shmid).ok_or(Errno::EINVAL)?;
+    let is_writable = shmflg & SHM_RDONLY == 0;
     let access = if is_writable { PROT_READ | PROT_WRITE } else { PROT_READ };
-    let sharing = if address == 0 { MAP_SHARED } else { MAP_SHARED | MAP_FIXED_NOREPLACE };
+    let sharing = if shmaddr == 0 { MAP_SHARED } else { MAP_SHARED | MAP_FIXED_NOREPLACE };
     let [access, sharing] = [access, sharing].map(|flags| flags.unsigned_abs() as usize);
     let tracee = &mut kernel.threads.get_mut(&call.thread).expect("the thread exists").tracee;
     let mapped = tracee.map_file(
-        [address, segment.bytes, access, sharing, 0, 0],
+        [shmaddr, segment.bytes, access, sharing, 0, 0],
         &segment.file,
         is_writable,
     )?;
-    Ok(mapped.map_err(|_| EINVAL)?)
+    Ok(mapped.map_err(|_| Errno::EINVAL)?)
 }
 
-fn shmdt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let address = call.word(0);
+pub(super) fn shmdt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let shmaddr = call.word(0);
     let name = format!("/memfd:{FILE_NAME} ");
     let mut mappings = kernel.mappings(call.process).into_iter();
     let mapping = mappings
-        .find(|it| it.addresses.start == address && it.name.starts_with(&name))
-        .ok_or(EINVAL)?;
+        .find(|it| it.addresses.start == shmaddr && it.name.starts_with(&name))
+        .ok_or(Errno::EINVAL)?;
     Ok(kernel
         .thread_mut(call.thread)
         .tracee
-        .inject(Sysno::munmap, &[address, mapping.addresses.len()])??)
+        .inject(Sysno::munmap, &[shmaddr, mapping.addresses.len()])??)
 }
 
-fn shmctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let segment = kernel.segments.by_id.get(&call.int(0)).ok_or(EINVAL)?;
-    match call.int(1) {
+pub(super) fn shmctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let shmid = call.int(0);
+    let cmd = call.int(1);
+    let buf = call.word(2);
+    let segment = kernel.segments.by_id.get(&shmid).ok_or(Errno::EINVAL)?;
+    match cmd {
         IPC_STAT => {
             let mut attachments = 0_usize;
             for process in kernel.processes.keys() {
@@ -125,12 +126,12 @@ fn shmctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             );
             put(offset_of!(shmid_ds, shm_segsz), &segment.bytes.to_ne_bytes());
             put(offset_of!(shmid_ds, shm_nattch), &attachments.to_ne_bytes());
-            call.memory.write_bytes(call.word(2), &status)?;
+            call.memory.write_bytes(buf, &status)?;
         }
         // The mappings keep the memory.
-        IPC_RMID => drop(kernel.segments.by_id.remove(&call.int(0))),
+        IPC_RMID => drop(kernel.segments.by_id.remove(&shmid)),
         IPC_SET | SHM_LOCK | SHM_UNLOCK => {}
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     }
     Ok(0)
 }

@@ -9,6 +9,7 @@ use super::tasks::{Pid, Tid, TimerName};
 use crate::tracer::Memory;
 use interregnum_core::{LocalTime, Span, WallTime};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Once the node's clock is this far ahead, its threads wait for the simulator. It is less than a packet needs.
@@ -117,7 +118,7 @@ impl Kernel {
             | CLOCK_BOOTTIME_ALARM => Ok(self.uptime()),
             // A negative number names the processor time of a certain process or thread.
             CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID | ..0 => Ok(self.time.busy),
-            _ => Err(EINVAL.into()),
+            _ => Err(Errno::EINVAL.into()),
         }
     }
 
@@ -203,7 +204,7 @@ fn read_time(memory: Memory, address: usize, nanos_per_unit: u64) -> Outcome<Opt
     }
     let [seconds, fraction]: [u64; 2] = memory.read(address)?;
     if seconds.cast_signed() < 0 || fraction >= NANOS_PER_SECOND / nanos_per_unit {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let nanos = seconds.saturating_mul(NANOS_PER_SECOND).saturating_add(fraction * nanos_per_unit);
     Ok(Some(Span::nanos(nanos.min(MAX_NANOS))))

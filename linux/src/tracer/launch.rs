@@ -4,8 +4,9 @@ use super::process::TracedProcess;
 use super::raw::{self, Preparation};
 use super::thread::{Lost, Tracee, forbidden};
 use super::vdso::{self, PAGE_BYTES, SCRATCH_ADDRESS, Vdso};
-use super::{REMEDY, filter, flags, word};
+use super::{Filter, REMEDY, errno, flags, word};
 use libc::*;
+use nix::errno::Errno;
 use nix::sys::ptrace::{self, Options};
 use std::ffi::CString;
 use std::fs::File;
@@ -30,7 +31,8 @@ pub(crate) struct Image<'a> {
 pub(crate) fn launch(
     image: &Image<'_>,
     vdso: &Vdso,
-) -> Result<Result<(TracedProcess, Tracee), c_int>, Lost> {
+    filter: &Filter,
+) -> Result<Result<(TracedProcess, Tracee), Errno>, Lost> {
     let arguments = Vec::from_iter(image.arguments.iter().map(CString::as_c_str));
     let environment = Vec::from_iter(image.environment.iter().map(CString::as_c_str));
     // The size of the stack decides where mappings begin.
@@ -39,18 +41,20 @@ pub(crate) fn launch(
         raw::spawn(image.file.as_fd(), vdso.file.as_fd(), [&arguments, &environment], &limits);
     let id = match spawned {
         Ok(id) => id,
-        Err((Preparation::Execute, error)) => return refusal(error.into_raw()).map(Err),
+        Err((Preparation::Execute, error)) => return refusal(errno(error.into_raw())).map(Err),
         Err((Preparation::SetLimits, _)) => {
             let what = "needs a stack of 8 MiB and 16 GiB of addresses for data. Raise `ulimit -H -s` and `ulimit -H -d`";
             return Err(Lost(what.to_owned()));
         }
         Err((Preparation::FixAddresses, error)) => {
-            return Err(forbidden(Sysno::personality, error.into_raw()));
+            return Err(forbidden(Sysno::personality, errno(error.into_raw())));
         }
         Err((Preparation::TrapTimeStamps, error)) => {
-            return Err(forbidden(Sysno::prctl, error.into_raw()));
+            return Err(forbidden(Sysno::prctl, errno(error.into_raw())));
         }
-        Err((Preparation::Trace, error)) => return Err(forbidden(Sysno::ptrace, error.into_raw())),
+        Err((Preparation::Trace, error)) => {
+            return Err(forbidden(Sysno::ptrace, errno(error.into_raw())));
+        }
     };
     let process = TracedProcess::new(id);
     let mut tracee = Tracee::adopt(id, id)?;
@@ -60,9 +64,9 @@ pub(crate) fn launch(
         | Options::PTRACE_O_TRACESYSGOOD
         | Options::PTRACE_O_TRACECLONE
         | Options::PTRACE_O_TRACEFORK;
-    ptrace::setoptions(id, options)?;
+    ptrace::setoptions(id, options).map_err(Lost::after)?;
     tracee.map_vdso()?;
-    tracee.close_off()?;
+    tracee.close_off(filter)?;
     tracee
         .rewrite_auxiliary_vector(image)
         .map_err(|code| forbidden(Sysno::process_vm_readv, code))?;
@@ -70,11 +74,14 @@ pub(crate) fn launch(
 }
 
 /// Tells the errors that a program's file or arguments cause from those of the real computer.
-fn refusal(code: c_int) -> Result<c_int, Lost> {
-    if matches!(code, ENOEXEC | ENOENT | E2BIG | ELIBBAD | EINVAL) {
+fn refusal(code: Errno) -> Result<Errno, Lost> {
+    if matches!(
+        code,
+        Errno::ENOEXEC | Errno::ENOENT | Errno::E2BIG | Errno::ELIBBAD | Errno::EINVAL
+    ) {
         return Ok(code);
     }
-    let error = std::io::Error::from_raw_os_error(code);
+    let error = std::io::Error::from(code);
     Err(Lost(format!("cannot be started on this computer: {error}. {REMEDY}")))
 }
 
@@ -88,8 +95,8 @@ impl Tracee {
         // Until the vDSO is there, the first instructions of the program stand in for it.
         let entry = word(self.registers.rip);
         let pointer = std::ptr::without_provenance_mut(entry);
-        let original = ptrace::read(self.thread, pointer)?;
-        ptrace::write(self.thread, pointer, SYSCALL_AND_INT3)?;
+        let original = ptrace::read(self.thread, pointer).map_err(Lost::after)?;
+        ptrace::write(self.thread, pointer, SYSCALL_AND_INT3).map_err(Lost::after)?;
         for (offset, access) in [(0, PROT_EXEC), (PAGE_BYTES, PROT_WRITE)] {
             let access = flags(PROT_READ | access);
             let sharing = flags(MAP_SHARED | MAP_FIXED_NOREPLACE);
@@ -97,29 +104,29 @@ impl Tracee {
             self.inject_at(entry, Sysno::mmap, &arguments)?
                 .map_err(|code| forbidden(Sysno::mmap, code))?;
         }
-        Ok(ptrace::write(self.thread, pointer, original)?)
+        ptrace::write(self.thread, pointer, original).map_err(Lost::after)
     }
 
     /// Takes away the last descriptor, and lets all further calls stop.
-    fn close_off(&mut self) -> Result<(), Lost> {
+    fn close_off(&mut self, filter: &Filter) -> Result<(), Lost> {
         self.require(Sysno::close, &[0])?;
         self.put_scratch(&[0; 8])?;
         self.require(Sysno::rt_sigprocmask, &[flags(SIG_SETMASK), SCRATCH_ADDRESS, 0, 8])?;
         // Not all processors can trap `cpuid`. On the others, a program that finds and uses `rdrand` does not repeat.
         _ = self.inject(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0])?;
         self.start_ticks()?;
-        let instructions = filter::instructions();
+        let instructions = filter.instructions();
         let header = [
             instructions.len() / size_of::<sock_filter>(),
             SCRATCH_ADDRESS + size_of::<sock_fprog>(),
         ];
-        self.put_scratch(&[bytemuck::bytes_of(&header), &instructions].concat())?;
+        self.put_scratch(&[bytemuck::bytes_of(&header), instructions].concat())?;
         let mode = SECCOMP_SET_MODE_FILTER as usize;
         self.require(Sysno::seccomp, &[mode, 0, SCRATCH_ADDRESS]).map(drop)
     }
 
     /// Replaces the facts that Linux has put after the arguments and the environment.
-    fn rewrite_auxiliary_vector(&self, image: &Image<'_>) -> Result<(), c_int> {
+    fn rewrite_auxiliary_vector(&self, image: &Image<'_>) -> Result<(), Errno> {
         let memory = self.memory();
         let stack = word(self.registers.rsp);
         let argument_count: usize = memory.read(stack)?;

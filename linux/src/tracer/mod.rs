@@ -16,6 +16,7 @@ mod thread;
 mod usage;
 mod vdso;
 
+pub(crate) use filter::{Condition, Filter};
 pub(crate) use launch::{Image, STACK_BYTES, launch};
 pub(crate) use memory::Memory;
 pub(crate) use pinning::Pinning;
@@ -25,6 +26,8 @@ pub(crate) use stacks::Binaries;
 pub(crate) use thread::{Event, Lost, Tracee};
 pub(crate) use usage::Usage;
 pub(crate) use vdso::Vdso;
+
+use nix::errno::Errno;
 
 const REMEDY: &str = "Programs need `ptrace`, `seccomp`, `personality` and /proc. In Docker or Podman, allow them with \
     `--security-opt seccomp=unconfined`. `kernel.yama.ptrace_scope` must be 0 or 1, and no debugger or `strace -f` may follow \
@@ -39,4 +42,12 @@ const fn word(register: u64) -> usize {
 /// Returns flags as an argument of a call.
 const fn flags(flags: libc::c_int) -> usize {
     flags.cast_unsigned() as usize
+}
+
+/// Returns the error with this number. A number without a name becomes `EIO`, because `UnknownErrno` is 0, which means success.
+pub(crate) const fn errno(code: libc::c_int) -> Errno {
+    match Errno::from_raw(code) {
+        Errno::UnknownErrno => Errno::EIO,
+        known => known,
+    }
 }

@@ -99,7 +99,7 @@ impl Tracee {
         match self.inject(Sysno::clone, &[flags(sharing)])? {
             Ok(id) => Ok(Pid::from_raw(id.try_into().unwrap_or(pid_t::MAX))),
             Err(code) => {
-                let error = std::io::Error::from_raw_os_error(code);
+                let error = std::io::Error::from(code);
                 Err(Lost(format!(
                     "needs another thread or process, which this computer refuses: {error}"
                 )))

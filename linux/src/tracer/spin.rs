@@ -113,7 +113,7 @@ impl Tracee {
 
     /// Returns the other places in which a loop that computes may keep its progress.
     fn surroundings(&self) -> Result<Vec<u32>, Lost> {
-        let floats = ptrace::getregset::<NT_PRFPREG>(self.thread)?;
+        let floats = ptrace::getregset::<NT_PRFPREG>(self.thread).map_err(Lost::after)?;
         let top = super::word(self.registers.rsp).wrapping_sub(128);
         let mut words = self.memory().read_array(top, 2 * STACK_WORDS).unwrap_or_default();
         words.extend(floats.st_space);

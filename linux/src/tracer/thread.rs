@@ -5,13 +5,14 @@ use super::raw::{self, Until};
 use super::signal::SignalInfo;
 use super::spin::Suspicion;
 use super::vdso::{CALL_ADDRESS, SCRATCH_ADDRESS};
-use super::{Memory, word};
+use super::{Memory, errno, word};
 use libc::{SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSTOP, SIGTRAP, c_int, user_regs_struct};
+use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use std::fs::File;
 use std::os::fd::AsRawFd;
-use syscalls::{Errno, Sysno};
+use syscalls::Sysno;
 
 /// In `orig_rax`, this makes Linux skip the call at which a thread has stopped, and never restart it.
 const NO_CALL: u64 = u64::MAX;
@@ -21,17 +22,18 @@ const CALL_INSTRUCTION_BYTES: u64 = 2;
 #[derive(Debug)]
 pub(crate) struct Lost(pub(crate) String);
 
-impl From<Errno> for Lost {
-    fn from(error: Errno) -> Self {
+impl From<syscalls::Errno> for Lost {
+    fn from(error: syscalls::Errno) -> Self {
         Self(format!(
             "can no longer be traced: {error}. Something outside has killed it, perhaps for lack of memory"
         ))
     }
 }
 
-impl From<nix::Error> for Lost {
-    fn from(error: nix::Error) -> Self {
-        Errno::new(error as c_int).into()
+impl Lost {
+    /// Explains a failure of `ptrace`. It is no `From`, so that `?` cannot take a program's own error for a lost process.
+    pub(super) fn after(error: Errno) -> Self {
+        syscalls::Errno::new(error as c_int).into()
     }
 }
 
@@ -77,7 +79,7 @@ impl Tracee {
     /// Waits for the first stop of a new thread.
     pub(super) fn adopt(thread: Pid, group: Pid) -> Result<Self, Lost> {
         raw::wait(thread)?;
-        let registers = ptrace::getregs(thread)?;
+        let registers = ptrace::getregs(thread).map_err(Lost::after)?;
         Ok(Self {
             thread,
             group,
@@ -135,24 +137,24 @@ impl Tracee {
     }
 
     /// Lets the thread's call return this result or error.
-    pub(crate) fn finish_call(&mut self, result: Result<usize, c_int>) {
+    pub(crate) fn finish_call(&mut self, result: Result<usize, Errno>) {
         self.registers.rax = match result {
             Ok(value) => value as u64,
-            Err(code) => (-i64::from(code)).cast_unsigned(),
+            Err(code) => (-(code as i64)).cast_unsigned(),
         };
         self.registers.orig_rax = NO_CALL;
         self.has_changed = true;
     }
 
     /// Lets the real kernel carry out the thread's call, and returns the result. The call must still be finished.
-    pub(crate) fn carry_out(&mut self) -> Result<Result<usize, c_int>, Lost> {
+    pub(crate) fn carry_out(&mut self) -> Result<Result<usize, Errno>, Lost> {
         self.proceed(Until::EndOfCall, 0)?;
         Ok(self.result())
     }
 
-    fn result(&self) -> Result<usize, c_int> {
+    fn result(&self) -> Result<usize, Errno> {
         match c_int::try_from(self.registers.rax.wrapping_neg()) {
-            Ok(code @ 1..4096) => Err(code),
+            Ok(code @ 1..4096) => Err(errno(code)),
             _ => Ok(word(self.registers.rax)),
         }
     }
@@ -167,7 +169,7 @@ impl Tracee {
 
     pub(super) fn resume(&mut self, until: Until, signal: c_int) -> Result<(), Lost> {
         if std::mem::take(&mut self.has_changed) {
-            ptrace::setregs(self.thread, self.registers)?;
+            ptrace::setregs(self.thread, self.registers).map_err(Lost::after)?;
         }
         Ok(raw::resume(self.thread, until, signal)?)
     }
@@ -185,7 +187,7 @@ impl Tracee {
                 ));
             }
             if !libc::WIFSTOPPED(status) {
-                return Err(Errno::ESRCH.into());
+                return Err(Lost::after(Errno::ESRCH));
             }
             if thread == self.thread {
                 break status;
@@ -195,7 +197,7 @@ impl Tracee {
     }
 
     fn read_stop(&mut self, status: c_int) -> Result<TraceeStop, Lost> {
-        self.registers = ptrace::getregs(self.thread)?;
+        self.registers = ptrace::getregs(self.thread).map_err(Lost::after)?;
         let signal = libc::WSTOPSIG(status);
         let stop = match status >> 16 {
             libc::PTRACE_EVENT_SECCOMP => TraceeStop::Call,
@@ -225,7 +227,7 @@ impl Tracee {
         &mut self,
         number: Sysno,
         arguments: &[usize],
-    ) -> Result<Result<usize, c_int>, Lost> {
+    ) -> Result<Result<usize, Errno>, Lost> {
         self.inject_at(CALL_ADDRESS, number, arguments)
     }
 
@@ -234,7 +236,7 @@ impl Tracee {
         address: usize,
         number: Sysno,
         arguments: &[usize],
-    ) -> Result<Result<usize, c_int>, Lost> {
+    ) -> Result<Result<usize, Errno>, Lost> {
         let saved = self.registers;
         self.load_call(address, number, arguments);
         loop {
@@ -275,7 +277,7 @@ impl Tracee {
         mut arguments: [usize; 6],
         file: &File,
         is_writable: bool,
-    ) -> Result<Result<usize, c_int>, Lost> {
+    ) -> Result<Result<usize, Errno>, Lost> {
         self.put_scratch(
             format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd()).as_bytes(),
         )?;
@@ -288,8 +290,8 @@ impl Tracee {
     }
 }
 
-pub(super) fn forbidden(call: Sysno, code: c_int) -> Lost {
-    let error = std::io::Error::from_raw_os_error(code);
+pub(super) fn forbidden(call: Sysno, code: Errno) -> Lost {
+    let error = std::io::Error::from(code);
     Lost(format!(
         "cannot be traced, because the real call `{call}` fails: {error}. {}",
         super::REMEDY

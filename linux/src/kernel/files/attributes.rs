@@ -5,70 +5,30 @@ use super::paths::UserPath;
 use super::processes::Part;
 use super::transfers::device_of;
 use super::tree::Node;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, USER};
 use interregnum_core::WallTime;
 use interregnum_files::Attributes;
 use libc::*;
-use syscalls::Sysno;
+use nix::errno::Errno;
 
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::umask, umask),
-    (Sysno::chmod, |kernel, call| on(kernel, call, Subject::Path, chmod)),
-    (Sysno::fchmod, |kernel, call| on(kernel, call, Subject::Descriptor, chmod)),
-    (Sysno::fchmodat, |kernel, call| on(kernel, call, Subject::PathAt(0), chmod)),
-    (Sysno::fchmodat2, |kernel, call| on(kernel, call, Subject::PathAt(call.int(3)), chmod)),
-    (Sysno::chown, |kernel, call| on(kernel, call, Subject::Path, chown)),
-    (Sysno::lchown, |kernel, call| on(kernel, call, Subject::Link, chown)),
-    (Sysno::fchown, |kernel, call| on(kernel, call, Subject::Descriptor, chown)),
-    (Sysno::fchownat, |kernel, call| on(kernel, call, Subject::PathAt(call.int(4)), chown)),
-    (Sysno::utime, |kernel, call| on(kernel, call, Subject::Path, utime)),
-    (Sysno::utimes, |kernel, call| on(kernel, call, Subject::Path, utimes)),
-    (Sysno::futimesat, |kernel, call| on(kernel, call, Subject::PathAt(0), utimes)),
-    (Sysno::utimensat, utimensat),
-    (Sysno::getxattr, |kernel, call| on(kernel, call, Subject::Path, extended)),
-    (Sysno::setxattr, |kernel, call| on(kernel, call, Subject::Path, extended)),
-    (Sysno::listxattr, |kernel, call| on(kernel, call, Subject::Path, extended)),
-    (Sysno::removexattr, |kernel, call| on(kernel, call, Subject::Path, extended)),
-    (Sysno::lgetxattr, |kernel, call| on(kernel, call, Subject::Link, extended)),
-    (Sysno::lsetxattr, |kernel, call| on(kernel, call, Subject::Link, extended)),
-    (Sysno::llistxattr, |kernel, call| on(kernel, call, Subject::Link, extended)),
-    (Sysno::lremovexattr, |kernel, call| on(kernel, call, Subject::Link, extended)),
-    (Sysno::fgetxattr, |kernel, call| on(kernel, call, Subject::Descriptor, extended)),
-    (Sysno::fsetxattr, |kernel, call| on(kernel, call, Subject::Descriptor, extended)),
-    (Sysno::flistxattr, |kernel, call| on(kernel, call, Subject::Descriptor, extended)),
-    (Sysno::fremovexattr, |kernel, call| on(kernel, call, Subject::Descriptor, extended)),
-];
-
-/// The way in which the first arguments of a call name its file.
-#[derive(Clone, Copy)]
-enum Subject {
-    Path,
-    /// A path whose last symbolic link is not followed.
-    Link,
-    Descriptor,
-    /// A folder and a path, with these flags.
-    PathAt(c_int),
+/// Returns the file at a path. `flags` are those of `fchownat`.
+fn file_at(
+    kernel: &mut Kernel,
+    call: &Call,
+    dirfd: c_int,
+    pathname: usize,
+    flags: c_int,
+) -> Outcome<Node> {
+    if flags & !(AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    kernel.find(&UserPath::at(call, dirfd, pathname)?, flags)
 }
 
-/// Acts on a file. The last argument is the index of the call's first argument after those that name the file.
-type Action = fn(&mut Kernel, &Call, Node, usize) -> Outcome;
-
-fn on(kernel: &mut Kernel, call: &Call, subject: Subject, action: Action) -> Outcome {
-    let node = match subject {
-        Subject::Path => kernel.find(&UserPath::of(call, 0)?, 0)?,
-        Subject::Link => kernel.find(&UserPath::of(call, 0)?, AT_SYMLINK_NOFOLLOW)?,
-        Subject::Descriptor => {
-            kernel.usable_object(call)?;
-            kernel.node_of_descriptor(call.process, call.int(0))?
-        }
-        Subject::PathAt(flags) if flags & !(AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0 => {
-            return Err(EINVAL.into());
-        }
-        Subject::PathAt(flags) => kernel.find(&UserPath::at(call, 0)?, flags)?,
-    };
-    let next = if matches!(subject, Subject::PathAt(_)) { 2 } else { 1 };
-    action(kernel, call, node, next)
+fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> {
+    kernel.usable_object(call, fd)?;
+    kernel.node_of_descriptor(call.process, fd)
 }
 
 fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -> Outcome {
@@ -81,79 +41,175 @@ fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -
         }
         // No other user could notice the mode of a pipe or a socket.
         Node::Process(_, Part::Object(_)) => Ok(0),
-        Node::Real(_) => Err(EROFS.into()),
-        Node::Fixed(_) | Node::Process(..) => Err(EPERM.into()),
+        Node::Real(_) => Err(Errno::EROFS.into()),
+        Node::Fixed(_) | Node::Process(..) => Err(Errno::EPERM.into()),
     }
 }
 
-fn umask(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let mask = &mut kernel.process_mut(call.process).files.umask;
-    Ok(std::mem::replace(mask, call.int(0).cast_unsigned() & 0o777) as usize)
+pub(in crate::kernel) fn umask(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let mask = call.unsigned(0);
+    let current = &mut kernel.process_mut(call.process).files.umask;
+    Ok(std::mem::replace(current, mask & 0o777) as usize)
 }
 
-fn chmod(kernel: &mut Kernel, call: &Call, node: Node, next: usize) -> Outcome {
+pub(in crate::kernel) fn chmod(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let mode = call.unsigned(1);
+    let node = file_at(kernel, call, AT_FDCWD, pathname, 0)?;
+    set_mode(kernel, node, mode)
+}
+
+pub(in crate::kernel) fn fchmod(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let mode = call.unsigned(1);
+    let node = file_of(kernel, call, fd)?;
+    set_mode(kernel, node, mode)
+}
+
+pub(in crate::kernel) fn fchmodat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.unsigned(2);
+    let node = file_at(kernel, call, dirfd, pathname, 0)?;
+    set_mode(kernel, node, mode)
+}
+
+pub(in crate::kernel) fn fchmodat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.unsigned(2);
+    let flags = call.int(3);
+    let node = file_at(kernel, call, dirfd, pathname, flags)?;
+    set_mode(kernel, node, mode)
+}
+
+fn set_mode(kernel: &mut Kernel, node: Node, mode: u32) -> Outcome {
     if kernel.type_of(node) == S_IFLNK {
-        return Err(EOPNOTSUPP.into());
+        return Err(Errno::EOPNOTSUPP.into());
     }
     // The SDK of Antithesis for C++ writes nothing if this fails.
     if device_of(node) == Some(Device::Assertions) {
         return Ok(0);
     }
-    change(kernel, node, |attributes| attributes.mode = call.int(next).cast_unsigned() & 0o7777)
+    change(kernel, node, |attributes| attributes.mode = mode & 0o7777)
 }
 
-fn chown(kernel: &mut Kernel, call: &Call, node: Node, next: usize) -> Outcome {
+pub(in crate::kernel) fn chown(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let owner = call.int(1);
+    let group = call.int(2);
+    let node = file_at(kernel, call, AT_FDCWD, pathname, 0)?;
+    keep_owner(kernel, node, owner, group)
+}
+
+pub(in crate::kernel) fn lchown(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let owner = call.int(1);
+    let group = call.int(2);
+    let node = file_at(kernel, call, AT_FDCWD, pathname, AT_SYMLINK_NOFOLLOW)?;
+    keep_owner(kernel, node, owner, group)
+}
+
+pub(in crate::kernel) fn fchown(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let owner = call.int(1);
+    let group = call.int(2);
+    let node = file_of(kernel, call, fd)?;
+    keep_owner(kernel, node, owner, group)
+}
+
+pub(in crate::kernel) fn fchownat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let owner = call.int(2);
+    let group = call.int(3);
+    let flags = call.int(4);
+    let node = file_at(kernel, call, dirfd, pathname, flags)?;
+    keep_owner(kernel, node, owner, group)
+}
+
+fn keep_owner(kernel: &Kernel, node: Node, owner: c_int, group: c_int) -> Outcome {
     if let Node::Real(_) = node {
-        return Err(EROFS.into());
+        return Err(Errno::EROFS.into());
     }
-    for id in [call.int(next), call.int(next + 1)] {
+    for id in [owner, group] {
         if id != -1 && (id.cast_unsigned() != USER || kernel.status(node).owner != USER) {
-            return Err(EPERM.into());
+            return Err(Errno::EPERM.into());
         }
     }
     Ok(0)
 }
 
-fn extended(_: &mut Kernel, _: &Call, _: Node, _: usize) -> Outcome {
-    Err(EOPNOTSUPP.into())
+pub(in crate::kernel) fn xattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = call.word(0);
+    file_at(kernel, call, AT_FDCWD, path, 0)?;
+    Err(Errno::EOPNOTSUPP.into())
+}
+
+pub(in crate::kernel) fn lxattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = call.word(0);
+    file_at(kernel, call, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW)?;
+    Err(Errno::EOPNOTSUPP.into())
+}
+
+pub(in crate::kernel) fn fxattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    file_of(kernel, call, fd)?;
+    Err(Errno::EOPNOTSUPP.into())
 }
 
 /// The time of the last access and that of the last change, each in seconds and nanoseconds.
 type Times = [[i64; 2]; 2];
 
-fn read_times(
-    call: &Call,
-    index: usize,
-    read: fn(&Call, usize) -> Outcome<Times>,
-) -> Outcome<Times> {
-    match call.word(index) {
-        0 => Ok([[0, UTIME_NOW]; 2]),
-        address => read(call, address),
+/// A null address stands for these times.
+const BOTH_NOW: Times = [[0, UTIME_NOW]; 2];
+
+pub(in crate::kernel) fn utime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let filename = call.word(0);
+    let times = call.word(1);
+    let node = file_at(kernel, call, AT_FDCWD, filename, 0)?;
+    if times == 0 {
+        return set_times(kernel, node, BOTH_NOW);
     }
+    let [accessed, modified]: [i64; 2] = call.memory.read(times)?;
+    set_times(kernel, node, [[accessed, 0], [modified, 0]])
 }
 
-fn utime(kernel: &mut Kernel, call: &Call, node: Node, next: usize) -> Outcome {
-    let times = read_times(call, next, |call, address| {
-        Ok(call.memory.read::<[i64; 2]>(address)?.map(|seconds| [seconds, 0]))
-    })?;
-    set_times(kernel, node, times)
+pub(in crate::kernel) fn utimes(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let filename = call.word(0);
+    let times = call.word(1);
+    let node = file_at(kernel, call, AT_FDCWD, filename, 0)?;
+    set_times(kernel, node, read_timevals(call, times)?)
 }
 
-fn utimes(kernel: &mut Kernel, call: &Call, node: Node, next: usize) -> Outcome {
-    let times = read_times(call, next, |call, address| {
-        let times: Times = call.memory.read(address)?;
-        Ok(times.map(|[seconds, micros]| [seconds, micros.saturating_mul(1_000)]))
-    })?;
-    set_times(kernel, node, times)
+pub(in crate::kernel) fn futimesat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let times = call.word(2);
+    let node = file_at(kernel, call, dirfd, pathname, 0)?;
+    set_times(kernel, node, read_timevals(call, times)?)
 }
 
-fn utimensat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let subject =
-        if call.word(1) == 0 { Subject::Descriptor } else { Subject::PathAt(call.int(3)) };
-    on(kernel, call, subject, |kernel, call, node, _| {
-        let times = read_times(call, 2, |call, address| Ok(call.memory.read(address)?))?;
-        set_times(kernel, node, times)
-    })
+fn read_timevals(call: &Call, address: usize) -> Outcome<Times> {
+    if address == 0 {
+        return Ok(BOTH_NOW);
+    }
+    let times: Times = call.memory.read(address)?;
+    Ok(times.map(|[seconds, micros]| [seconds, micros.saturating_mul(1_000)]))
+}
+
+pub(in crate::kernel) fn utimensat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let times = call.word(2);
+    let flags = call.int(3);
+    let node = if pathname == 0 {
+        file_of(kernel, call, dirfd)?
+    } else {
+        file_at(kernel, call, dirfd, pathname, flags)?
+    };
+    let given = if times == 0 { BOTH_NOW } else { call.memory.read(times)? };
+    set_times(kernel, node, given)
 }
 
 fn set_times(kernel: &mut Kernel, node: Node, [accessed, modified]: Times) -> Outcome {
@@ -173,6 +229,6 @@ fn time(kernel: &Kernel, [seconds, nanos]: [i64; 2]) -> Outcome<Option<WallTime>
         0..1_000_000_000 => {
             Ok(Some(WallTime(seconds.saturating_mul(1_000_000_000).saturating_add(nanos))))
         }
-        _ => Err(EINVAL.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }

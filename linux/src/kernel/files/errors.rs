@@ -8,7 +8,7 @@ use crate::kernel::call::{Outcome, Stop};
 use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::FileId;
-use libc::{EIO, ENOSPC, c_int};
+use nix::errno::Errno;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,10 +30,10 @@ pub(crate) struct DiskFaults {
     pub(in crate::kernel) answers: Vec<(Question, Option<DiskError>)>,
 }
 
-pub(super) const fn code_of(error: DiskError) -> c_int {
+pub(super) const fn code_of(error: DiskError) -> Errno {
     match error {
-        DiskError::Io => EIO,
-        DiskError::Full => ENOSPC,
+        DiskError::Io => Errno::EIO,
+        DiskError::Full => Errno::ENOSPC,
     }
 }
 

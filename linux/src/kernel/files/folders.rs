@@ -3,41 +3,36 @@
 use super::paths::{MAX_PATH_BYTES, UserPath};
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use interregnum_files::{Name, index};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::getdents64, getdents64),
-    (Sysno::getcwd, getcwd),
-    (Sysno::chdir, chdir),
-    (Sysno::fchdir, fchdir),
-    (Sysno::chroot, |_, _| Err(EPERM.into())),
-];
+use nix::errno::Errno;
 
 /// The size of a `struct linux_dirent64` without its name.
 const HEADER_BYTES: usize = 19;
 
-fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
-    let folder = kernel.node_of(id).filter(|node| kernel.is_folder(*node)).ok_or(ENOTDIR)?;
+pub(in crate::kernel) fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let dirp = call.word(1);
+    let count = call.unsigned(2);
+    let id = kernel.usable_object(call, fd)?;
+    let folder = kernel.node_of(id).filter(|node| kernel.is_folder(*node)).ok_or(Errno::ENOTDIR)?;
     if kernel.status(folder).links == 0 {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     let file = kernel.open_file_mut(id);
     if file.position == 0 || file.listing.is_empty() {
         kernel.open_file_mut(id).listing = listing(kernel, folder);
     }
     let file = kernel.open_file_mut(id);
-    let room = call.int(2).cast_unsigned() as usize;
+    let room = count as usize;
     let mut bytes = Vec::new();
     let mut position = file.position;
     while let Some((name, inode, kind)) = file.listing.get(index(position)) {
         let size = (HEADER_BYTES + name.len() + 1).next_multiple_of(8);
         let end = bytes.len() + size;
         if end > room && bytes.is_empty() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         } else if end > room {
             break;
         }
@@ -50,7 +45,7 @@ fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         bytes.extend(&**name);
         bytes.resize(end, 0);
     }
-    call.memory.write_bytes(call.word(1), &bytes)?;
+    call.memory.write_bytes(dirp, &bytes)?;
     file.position = position;
     Ok(bytes.len())
 }
@@ -67,36 +62,40 @@ fn listing(kernel: &mut Kernel, folder: Node) -> Vec<(Name, u64, u32)> {
     listing
 }
 
-fn getcwd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn getcwd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let buf = call.word(0);
+    let size = call.word(1);
     let folder = kernel.working_folder(call.process)?;
     if kernel.status(folder).links == 0 {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     let mut path = kernel.path_of(folder);
     path.push(0);
     if path.len() > MAX_PATH_BYTES {
-        return Err(ENAMETOOLONG.into());
+        return Err(Errno::ENAMETOOLONG.into());
     }
-    if path.len() > call.word(1) {
-        return Err(ERANGE.into());
+    if path.len() > size {
+        return Err(Errno::ERANGE.into());
     }
-    call.memory.write_bytes(call.word(0), &path)?;
+    call.memory.write_bytes(buf, &path)?;
     Ok(path.len())
 }
 
-fn chdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let folder = kernel.find(&UserPath::of(call, 0)?, 0)?;
+pub(in crate::kernel) fn chdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = call.word(0);
+    let folder = kernel.find(&UserPath::of(call, path)?, 0)?;
     enter(kernel, call, folder)
 }
 
-fn fchdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let folder = kernel.node_of_descriptor(call.process, call.int(0))?;
+pub(in crate::kernel) fn fchdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let folder = kernel.node_of_descriptor(call.process, fd)?;
     enter(kernel, call, folder)
 }
 
 fn enter(kernel: &mut Kernel, call: &Call, folder: Node) -> Outcome {
     if !kernel.is_folder(folder) {
-        return Err(ENOTDIR.into());
+        return Err(Errno::ENOTDIR.into());
     }
     kernel.require_access(folder, X_OK)?;
     kernel.process_mut(call.process).files.working_folder = Some(folder);

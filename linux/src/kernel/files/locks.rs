@@ -2,16 +2,14 @@
 
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
 use crate::kernel::tasks::Pid;
 use bytemuck::{Pod, Zeroable};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[(Sysno::flock, flock)];
 
 const MAX_LOCKS_PER_FILE: usize = 10_000;
 /// The end of a range that covers all bytes that the file may ever have.
@@ -115,28 +113,33 @@ impl Locks {
 
 impl Kernel {
     /// Carries out a command of `fcntl` other than those for duplicates and flags, such as `F_SETLK`.
-    pub(in crate::kernel) fn control_file(&mut self, call: &mut Call, id: ObjectId) -> Outcome {
-        let command = call.int(1);
+    pub(in crate::kernel) fn control_file(
+        &mut self,
+        call: &mut Call,
+        id: ObjectId,
+        command: c_int,
+        address: usize,
+    ) -> Outcome {
         let owner = match command {
             F_GETLK | F_SETLK | F_SETLKW => Owner::Process(call.process),
             F_OFD_GETLK | F_OFD_SETLK | F_OFD_SETLKW => Owner::Object(id),
             // There are no leases, seals or hints.
-            _ => return Err(EINVAL.into()),
+            _ => return Err(Errno::EINVAL.into()),
         };
-        let request: Request = call.memory.read(call.word(2))?;
+        let request: Request = call.memory.read(address)?;
         let range = self.range_of(id, &request)?;
         if request.kind > NO_LOCK || (owner == Owner::Object(id) && request.process != 0) {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         let node = self.open_file_mut(id).node;
         let wanted = Lock { owner, range, is_exclusive: request.kind == WRITE_LOCK };
         if matches!(command, F_GETLK | F_OFD_GETLK) {
-            return self.describe_conflict(call, node, &wanted, request);
+            return self.describe_conflict(call, address, node, &wanted, request);
         }
         let description = self.description(id);
         match request.kind {
-            READ_LOCK if !description.is_readable() => Err(EBADF.into()),
-            WRITE_LOCK if !description.is_writable() => Err(EBADF.into()),
+            READ_LOCK if !description.is_readable() => Err(Errno::EBADF.into()),
+            WRITE_LOCK if !description.is_writable() => Err(Errno::EBADF.into()),
             NO_LOCK => {
                 self.unlock(node, owner, &wanted.range);
                 Ok(0)
@@ -152,18 +155,18 @@ impl Kernel {
             SEEK_SET => 0,
             SEEK_CUR => file.position,
             SEEK_END => self.status(node).size,
-            _ => return Err(EINVAL.into()),
+            _ => return Err(Errno::EINVAL.into()),
         };
-        let edge = base.checked_add_signed(request.start).ok_or(EINVAL)?;
+        let edge = base.checked_add_signed(request.start).ok_or(Errno::EINVAL)?;
         if edge >= NO_END {
-            return Err(EOVERFLOW.into());
+            return Err(Errno::EOVERFLOW.into());
         }
         let other_edge = match request.length {
             0 => NO_END,
-            length => edge.checked_add_signed(length).ok_or(EINVAL)?,
+            length => edge.checked_add_signed(length).ok_or(Errno::EINVAL)?,
         };
         if other_edge > NO_END {
-            return Err(EOVERFLOW.into());
+            return Err(Errno::EOVERFLOW.into());
         }
         Ok(edge.min(other_edge)..edge.max(other_edge))
     }
@@ -171,12 +174,13 @@ impl Kernel {
     fn describe_conflict(
         &self,
         call: &Call,
+        address: usize,
         node: Node,
         wanted: &Lock,
         mut answer: Request,
     ) -> Outcome {
         if answer.kind == NO_LOCK {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         answer.kind = NO_LOCK;
         if let Some(Lock { owner, range, is_exclusive }) =
@@ -189,7 +193,7 @@ impl Kernel {
                 if range.end == NO_END { 0 } else { (range.end - range.start).cast_signed() };
             answer.process = if let Owner::Process(process) = owner { process.0 } else { -1 };
         }
-        call.memory.write(call.word(2), &answer)?;
+        call.memory.write(address, &answer)?;
         Ok(0)
     }
 
@@ -198,10 +202,10 @@ impl Kernel {
             if may_wait {
                 return Err(Stop::Wait(vec![Channel::FileLocks], OnSignal::MayRestart));
             }
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         if self.files.locks.of(node).len() >= MAX_LOCKS_PER_FILE {
-            return Err(ENOLCK.into());
+            return Err(Errno::ENOLCK.into());
         }
         self.unlock(node, wanted.owner, &wanted.range);
         self.files.locks.add(node, wanted);
@@ -229,19 +233,21 @@ impl Kernel {
     }
 }
 
-fn flock(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let operation = call.int(1) & !LOCK_NB;
-    if !matches!(operation, LOCK_SH | LOCK_EX | LOCK_UN) {
-        return Err(EINVAL.into());
+pub(in crate::kernel) fn flock(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let operation = call.int(1);
+    let kind = operation & !LOCK_NB;
+    if !matches!(kind, LOCK_SH | LOCK_EX | LOCK_UN) {
+        return Err(Errno::EINVAL.into());
     }
-    let id = kernel.usable_object(call)?;
-    let node = kernel.node_of(id).ok_or(ENOLCK)?;
+    let id = kernel.usable_object(call, fd)?;
+    let node = kernel.node_of(id).ok_or(Errno::ENOLCK)?;
     let wanted =
-        Lock { owner: Owner::WholeFile(id), range: 0..NO_END, is_exclusive: operation == LOCK_EX };
+        Lock { owner: Owner::WholeFile(id), range: 0..NO_END, is_exclusive: kind == LOCK_EX };
     // As on Linux, a change of the kind gives up the old lock, even if the new one is refused.
     kernel.unlock(node, wanted.owner, &wanted.range);
-    if operation == LOCK_UN {
+    if kind == LOCK_UN {
         return Ok(0);
     }
-    kernel.lock(node, wanted, call.int(1) & LOCK_NB == 0)
+    kernel.lock(node, wanted, operation & LOCK_NB == 0)
 }

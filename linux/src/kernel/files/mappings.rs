@@ -8,9 +8,10 @@ use super::transfers::device_of;
 use super::tree::Node;
 use super::{Files, real_failure};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Outcome, Stop};
 use interregnum_files::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
 use libc::*;
+use nix::errno::Errno;
 use nix::fcntl::FallocateFlags;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::{Whence, lseek};
@@ -20,10 +21,6 @@ use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] =
-    &[(Sysno::mmap, mmap), (Sysno::mprotect, mprotect), (Sysno::msync, msync)];
 
 /// Each mirror takes a real descriptor, of which all runs together may have only about 1,024.
 const MAX_MIRRORS: usize = 128;
@@ -201,13 +198,13 @@ impl Kernel {
         Ok(())
     }
 
-    fn map_own_file(&mut self, call: &Call, file: FileId, may_write: bool) -> Outcome {
+    fn map_own_file(&mut self, call: &Call, file: FileId, prot: c_int, may_write: bool) -> Outcome {
         self.meet_damage(file, 0..MAX_FILE_BYTES);
         let mut mirror = match self.files.mirrors.remove(&file) {
             Some(mirror) => mirror,
             None => self.new_mirror(file)?,
         };
-        mirror.may_differ |= may_write && call.int(2) & PROT_WRITE != 0;
+        mirror.may_differ |= may_write && prot & PROT_WRITE != 0;
         let outcome = self.map_real_file(call, &mirror.file, may_write);
         self.files.mirrors.insert(file, mirror);
         outcome
@@ -227,50 +224,53 @@ impl Kernel {
     }
 }
 
-fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let length = call.word(1);
+    let prot = call.int(2);
     let flags = call.int(3);
+    let fd = call.int(4);
+    let offset = call.word(5);
     // An anonymous mapping gets here only if it asks for huge pages, of which the node has none.
     if flags & MAP_ANONYMOUS != 0 {
-        return Err(ENOMEM.into());
+        return Err(Errno::ENOMEM.into());
     }
-    if !call.word(5).is_multiple_of(PAGE_BYTES) {
-        return Err(EINVAL.into());
+    if !offset.is_multiple_of(PAGE_BYTES) {
+        return Err(Errno::EINVAL.into());
     }
-    let id = kernel.object_id(call.process, call.int(4))?;
+    let id = kernel.object_id(call.process, fd)?;
     let description = kernel.description(id);
     if description.flags & O_PATH != 0 {
-        return Err(EBADF.into());
+        return Err(Errno::EBADF.into());
     }
-    if call.word(1) == 0 || flags & MAP_HUGETLB != 0 {
-        return Err(EINVAL.into());
+    if length == 0 || flags & MAP_HUGETLB != 0 {
+        return Err(Errno::EINVAL.into());
     }
     // `MAP_SHARED_VALIDATE` includes this bit.
     let is_shared = flags & MAP_SHARED != 0;
-    let protection = call.int(2);
     if !description.is_readable()
-        || (is_shared && protection & PROT_WRITE != 0 && !description.is_writable())
+        || (is_shared && prot & PROT_WRITE != 0 && !description.is_writable())
     {
-        return Err(EACCES.into());
+        return Err(Errno::EACCES.into());
     }
     let may_write = is_shared && description.is_writable();
-    match kernel.node_of(id).ok_or(ENODEV)? {
+    match kernel.node_of(id).ok_or(Errno::ENODEV)? {
         node if device_of(node) == Some(Device::Zero) => {
-            let end = call.word(5).saturating_add(call.word(1)) as u64;
+            let end = offset.saturating_add(length) as u64;
             let zeros = new_memfd("zero", end.min(i64::MAX.cast_unsigned()))?;
             kernel.map_real_file(call, &zeros, true)
         }
-        node if kernel.type_of(node) != S_IFREG => Err(ENODEV.into()),
-        Node::Own(file) => kernel.map_own_file(call, file, may_write),
+        node if kernel.type_of(node) != S_IFREG => Err(Errno::ENODEV.into()),
+        Node::Own(file) => kernel.map_own_file(call, file, prot, may_write),
         Node::Real(real) => {
             let file = kernel.files.tree.real.entry(real).open()?;
             kernel.map_real_file(call, &file, false)
         }
-        Node::Fixed(_) | Node::Process(..) => Err(ENODEV.into()),
+        Node::Fixed(_) | Node::Process(..) => Err(Errno::ENODEV.into()),
     }
 }
 
 /// The call gets here only if it allows writing.
-fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let result = kernel.thread_mut(call.thread).tracee.carry_out()?;
     // Even a call that fails may have changed a part of its range.
     if kernel.files.mirrors.values().any(|mirror| !mirror.may_differ) {
@@ -285,25 +285,26 @@ fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(result?)
 }
 
-fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let addr = call.word(0);
+    let length = call.word(1);
+    let flags = call.int(2);
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    let start = call.word(0);
-    let flags = call.int(2);
     let are_flags_valid = flags & !(MS_ASYNC | MS_SYNC | MS_INVALIDATE) == 0
         && flags & (MS_ASYNC | MS_SYNC) != MS_ASYNC | MS_SYNC;
-    if !are_flags_valid || !start.is_multiple_of(PAGE_BYTES) {
-        return Err(EINVAL.into());
+    if !are_flags_valid || !addr.is_multiple_of(PAGE_BYTES) {
+        return Err(Errno::EINVAL.into());
     }
-    let end = start
-        .checked_add(call.word(1))
+    let end = addr
+        .checked_add(length)
         .and_then(|end| end.checked_next_multiple_of(PAGE_BYTES))
-        .ok_or(ENOMEM)?;
+        .ok_or(Errno::ENOMEM)?;
     let mut mapped_bytes = 0;
     let mut parts = Vec::new();
     for mapping in kernel.mappings(call.process) {
-        let part = start.max(mapping.addresses.start)..end.min(mapping.addresses.end);
+        let part = addr.max(mapping.addresses.start)..end.min(mapping.addresses.end);
         mapped_bytes += part.len();
         let Some(file) = mirrored_file(&mapping.name) else { continue };
         if part.is_empty() || !mapping.is_shared() || !kernel.files.store.exists(file) {
@@ -317,8 +318,8 @@ fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             parts.push((file, range));
         }
     }
-    if mapped_bytes < end - start {
-        return Err(ENOMEM.into());
+    if mapped_bytes < end - addr {
+        return Err(Errno::ENOMEM.into());
     }
     kernel.sync_files(call, None, parts, 0)
 }

@@ -1,22 +1,22 @@
 //! The files of a node: its own ones, the real ones that it may read, and those that the kernel makes up.
 
-mod attributes;
+pub(super) mod attributes;
 mod errors;
 mod fixed;
-mod folders;
+pub(super) mod folders;
 mod layout;
-mod locks;
-mod mappings;
-mod names;
-mod open;
+pub(super) mod locks;
+pub(super) mod mappings;
+pub(super) mod names;
+pub(super) mod open;
 mod paths;
 mod processes;
 mod real;
 mod regular;
 mod saving;
-mod status;
-mod syncs;
-mod transfers;
+pub(super) mod status;
+pub(super) mod syncs;
+pub(super) mod transfers;
 mod tree;
 
 pub(crate) use errors::Question;
@@ -26,7 +26,7 @@ pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
 
-use super::call::{Handler, Stop};
+use super::call::Stop;
 use super::tasks::Tid;
 use super::{Kernel, Output};
 use errors::DiskFaults;
@@ -34,23 +34,10 @@ use interregnum_core::{DiskImage, DiskPlace, Life};
 use interregnum_files::{Cache, FileId, Full, Loss, Store, losses};
 use locks::Locks;
 use mappings::Mirror;
+use nix::errno::Errno;
 use std::collections::BTreeMap;
 use syncs::SyncWait;
-use syscalls::Sysno;
 use tree::Tree;
-
-/// The handlers, in one list for each file.
-pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
-    attributes::CALLS,
-    folders::CALLS,
-    locks::CALLS,
-    mappings::CALLS,
-    names::CALLS,
-    open::CALLS,
-    status::CALLS,
-    syncs::CALLS,
-    transfers::CALLS,
-];
 
 pub(crate) struct Files {
     store: Store,
@@ -175,7 +162,7 @@ impl Kernel {
 
 impl From<Full> for Stop {
     fn from(_: Full) -> Self {
-        Self::Code(libc::ENOSPC)
+        Self::Code(Errno::ENOSPC)
     }
 }
 

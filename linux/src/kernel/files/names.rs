@@ -3,39 +3,12 @@
 use super::paths::{LastLink, MAX_PATH_BYTES, Place, UserPath};
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::tasks::Pid;
 use interregnum_core::FileOperation;
 use interregnum_files::{FileId, Kind};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::mkdir, |kernel, call| make(kernel, &UserPath::of(call, 0)?, Kind::Folder, call.int(1))),
-    (Sysno::mkdirat, |kernel, call| {
-        make(kernel, &UserPath::at(call, 0)?, Kind::Folder, call.int(2))
-    }),
-    (Sysno::mknod, |kernel, call| mknod(kernel, &UserPath::of(call, 0)?, call.int(1))),
-    (Sysno::mknodat, |kernel, call| mknod(kernel, &UserPath::at(call, 0)?, call.int(2))),
-    (Sysno::symlink, |kernel, call| symlink(kernel, call, &UserPath::of(call, 1)?)),
-    (Sysno::symlinkat, |kernel, call| symlink(kernel, call, &UserPath::at(call, 1)?)),
-    (Sysno::link, |kernel, call| link(kernel, &UserPath::of(call, 0)?, &UserPath::of(call, 1)?, 0)),
-    (Sysno::linkat, |kernel, call| {
-        link(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, call.int(4))
-    }),
-    (Sysno::unlink, |kernel, call| remove(kernel, &UserPath::of(call, 0)?, 0)),
-    (Sysno::rmdir, |kernel, call| remove(kernel, &UserPath::of(call, 0)?, AT_REMOVEDIR)),
-    (Sysno::unlinkat, |kernel, call| remove(kernel, &UserPath::at(call, 0)?, call.int(2))),
-    (Sysno::rename, |kernel, call| {
-        rename(kernel, &UserPath::of(call, 0)?, &UserPath::of(call, 1)?, 0)
-    }),
-    (Sysno::renameat, |kernel, call| {
-        rename(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, 0)
-    }),
-    (Sysno::renameat2, |kernel, call| {
-        rename(kernel, &UserPath::at(call, 0)?, &UserPath::at(call, 2)?, call.int(4))
-    }),
-];
+use nix::errno::Errno;
 
 impl Kernel {
     /// Creates a file at a place that is free.
@@ -47,7 +20,7 @@ impl Kernel {
         mode: c_int,
     ) -> Outcome<FileId> {
         if place.must_be_folder && kind != Kind::Folder {
-            return Err(ENOENT.into());
+            return Err(Errno::ENOENT.into());
         }
         let folder = self.changeable_folder(place)?;
         let mode = match kind {
@@ -62,31 +35,31 @@ impl Kernel {
         self.require_access(place.folder, W_OK)?;
         match place.folder {
             Node::Own(folder) if self.files.store.inode(folder).links > 0 => Ok(folder),
-            _ => Err(ENOENT.into()),
+            _ => Err(Errno::ENOENT.into()),
         }
     }
 
     /// Returns the file that a name stands for, if the name can be taken away.
     fn removable_file(&self, node: Node) -> Outcome<FileId> {
         match node {
-            Node::Own(file) if self.files.tree.is_pinned(file) => Err(EBUSY.into()),
+            Node::Own(file) if self.files.tree.is_pinned(file) => Err(Errno::EBUSY.into()),
             Node::Own(file) => Ok(file),
-            _ => Err(EROFS.into()),
+            _ => Err(Errno::EROFS.into()),
         }
     }
 
     /// Checks that a name can be removed, or replaced by a folder or by another kind of file.
     fn replaceable_file(&self, node: Node, is_for_folder: bool) -> Outcome<FileId> {
         match (self.is_folder(node), is_for_folder) {
-            (true, false) => return Err(EISDIR.into()),
-            (false, true) => return Err(ENOTDIR.into()),
+            (true, false) => return Err(Errno::EISDIR.into()),
+            (false, true) => return Err(Errno::ENOTDIR.into()),
             _ => {}
         }
         let file = self.removable_file(node)?;
         if self.files.store.inode(file).entries.is_empty() {
             Ok(file)
         } else {
-            Err(ENOTEMPTY.into())
+            Err(Errno::ENOTEMPTY.into())
         }
     }
 
@@ -100,8 +73,21 @@ impl Kernel {
 
     fn free_place(&mut self, path: &UserPath) -> Outcome<Place> {
         let place = self.locate(path, LastLink::Keep)?;
-        if place.node.is_none() { Ok(place) } else { Err(EEXIST.into()) }
+        if place.node.is_none() { Ok(place) } else { Err(Errno::EEXIST.into()) }
     }
+}
+
+pub(in crate::kernel) fn mkdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let mode = call.int(1);
+    make(kernel, &UserPath::of(call, pathname)?, Kind::Folder, mode)
+}
+
+pub(in crate::kernel) fn mkdirat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.int(2);
+    make(kernel, &UserPath::at(call, dirfd, pathname)?, Kind::Folder, mode)
 }
 
 fn make(kernel: &mut Kernel, path: &UserPath, kind: Kind, mode: c_int) -> Outcome {
@@ -110,63 +96,128 @@ fn make(kernel: &mut Kernel, path: &UserPath, kind: Kind, mode: c_int) -> Outcom
     Ok(0)
 }
 
-fn mknod(kernel: &mut Kernel, path: &UserPath, mode: c_int) -> Outcome {
+pub(in crate::kernel) fn mknod(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let mode = call.int(1);
+    make_node(kernel, &UserPath::of(call, pathname)?, mode)
+}
+
+pub(in crate::kernel) fn mknodat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.int(2);
+    make_node(kernel, &UserPath::at(call, dirfd, pathname)?, mode)
+}
+
+fn make_node(kernel: &mut Kernel, path: &UserPath, mode: c_int) -> Outcome {
     match mode.cast_unsigned() & S_IFMT {
         0 | S_IFREG => make(kernel, path, Kind::Regular, mode),
         S_IFSOCK => make(kernel, path, Kind::Socket, mode),
         S_IFIFO => make(kernel, path, Kind::Pipe, mode),
-        S_IFCHR | S_IFBLK | S_IFDIR => Err(EPERM.into()),
-        _ => Err(EINVAL.into()),
+        S_IFCHR | S_IFBLK | S_IFDIR => Err(Errno::EPERM.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }
 
-fn symlink(kernel: &mut Kernel, call: &Call, path: &UserPath) -> Outcome {
-    let target = call.memory.read_text(call.word(0), MAX_PATH_BYTES)?;
+pub(in crate::kernel) fn symlink(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let target = call.word(0);
+    let linkpath = call.word(1);
+    make_symlink(kernel, call, target, &UserPath::of(call, linkpath)?)
+}
+
+pub(in crate::kernel) fn symlinkat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let target = call.word(0);
+    let newdirfd = call.int(1);
+    let linkpath = call.word(2);
+    make_symlink(kernel, call, target, &UserPath::at(call, newdirfd, linkpath)?)
+}
+
+fn make_symlink(
+    kernel: &mut Kernel,
+    call: &Call,
+    target_address: usize,
+    path: &UserPath,
+) -> Outcome {
+    let target = call.memory.read_text(target_address, MAX_PATH_BYTES)?;
     if target.is_empty() {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     make(kernel, path, Kind::Link(target.into()), 0)
 }
 
-fn link(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
+pub(in crate::kernel) fn link(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let oldpath = call.word(0);
+    let newpath = call.word(1);
+    add_name(kernel, &UserPath::of(call, oldpath)?, &UserPath::of(call, newpath)?, 0)
+}
+
+pub(in crate::kernel) fn linkat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let olddirfd = call.int(0);
+    let oldpath = call.word(1);
+    let newdirfd = call.int(2);
+    let newpath = call.word(3);
+    let flags = call.int(4);
+    let old = UserPath::at(call, olddirfd, oldpath)?;
+    let new = UserPath::at(call, newdirfd, newpath)?;
+    add_name(kernel, &old, &new, flags)
+}
+
+fn add_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
     if flags & !(AT_SYMLINK_FOLLOW | AT_EMPTY_PATH) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let following = if flags & AT_SYMLINK_FOLLOW == 0 { AT_SYMLINK_NOFOLLOW } else { 0 };
     let node = kernel.find(old, flags | following)?;
     let place = kernel.free_place(new)?;
     if place.must_be_folder {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     let folder = kernel.changeable_folder(&place)?;
-    let Node::Own(file) = node else { return Err(EXDEV.into()) };
+    let Node::Own(file) = node else { return Err(Errno::EXDEV.into()) };
     if kernel.is_folder(node) {
-        return Err(EPERM.into());
+        return Err(Errno::EPERM.into());
     }
     if kernel.files.store.inode(file).links == 0 {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     kernel.require_disk_for_name(FileOperation::Grow, folder, &place.name)?;
     kernel.change_files(|files| files.store.link(file, folder, &place.name))?;
     Ok(0)
 }
 
+pub(in crate::kernel) fn unlink(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    remove(kernel, &UserPath::of(call, pathname)?, 0)
+}
+
+pub(in crate::kernel) fn rmdir(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    remove(kernel, &UserPath::of(call, pathname)?, AT_REMOVEDIR)
+}
+
+pub(in crate::kernel) fn unlinkat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let flags = call.int(2);
+    remove(kernel, &UserPath::at(call, dirfd, pathname)?, flags)
+}
+
 fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
     if flags & !AT_REMOVEDIR != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let is_for_folder = flags == AT_REMOVEDIR;
     let place = kernel.locate(path, LastLink::Keep)?;
     match &*place.name {
-        b"" if is_for_folder => return Err(EBUSY.into()),
-        b"." if is_for_folder => return Err(EINVAL.into()),
-        b".." if is_for_folder => return Err(ENOTEMPTY.into()),
-        _ if !place.has_plain_name() => return Err(EISDIR.into()),
+        b"" if is_for_folder => return Err(Errno::EBUSY.into()),
+        b"." if is_for_folder => return Err(Errno::EINVAL.into()),
+        b".." if is_for_folder => return Err(Errno::ENOTEMPTY.into()),
+        _ if !place.has_plain_name() => return Err(Errno::EISDIR.into()),
         _ => {}
     }
-    let node = place.node.ok_or(ENOENT)?;
+    let node = place.node.ok_or(Errno::ENOENT)?;
     if place.must_be_folder && !kernel.is_folder(node) {
-        return Err(ENOTDIR.into());
+        return Err(Errno::ENOTDIR.into());
     }
     let folder = kernel.changeable_folder(&place)?;
     let file = kernel.replaceable_file(node, is_for_folder)?;
@@ -176,41 +227,68 @@ fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
     Ok(0)
 }
 
-fn rename(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
+pub(in crate::kernel) fn rename(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let oldpath = call.word(0);
+    let newpath = call.word(1);
+    move_name(kernel, &UserPath::of(call, oldpath)?, &UserPath::of(call, newpath)?, 0)
+}
+
+pub(in crate::kernel) fn renameat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let olddirfd = call.int(0);
+    let oldpath = call.word(1);
+    let newdirfd = call.int(2);
+    let newpath = call.word(3);
+    let old = UserPath::at(call, olddirfd, oldpath)?;
+    let new = UserPath::at(call, newdirfd, newpath)?;
+    move_name(kernel, &old, &new, 0)
+}
+
+pub(in crate::kernel) fn renameat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let olddirfd = call.int(0);
+    let oldpath = call.word(1);
+    let newdirfd = call.int(2);
+    let newpath = call.word(3);
+    let flags = call.int(4);
+    let old = UserPath::at(call, olddirfd, oldpath)?;
+    let new = UserPath::at(call, newdirfd, newpath)?;
+    move_name(kernel, &old, &new, flags)
+}
+
+fn move_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -> Outcome {
     let keeps_target = flags.cast_unsigned() == RENAME_NOREPLACE;
     // Not all file systems of Linux can exchange two names.
     if flags != 0 && !keeps_target {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let from = kernel.locate(old, LastLink::Keep)?;
     let to = kernel.locate(new, LastLink::Keep)?;
     if !from.has_plain_name() {
-        return Err(EBUSY.into());
+        return Err(Errno::EBUSY.into());
     }
     if !to.has_plain_name() {
-        return Err(if keeps_target { EEXIST } else { EBUSY }.into());
+        return Err(if keeps_target { Errno::EEXIST } else { Errno::EBUSY }.into());
     }
-    let node = from.node.ok_or(ENOENT)?;
+    let node = from.node.ok_or(Errno::ENOENT)?;
     if kernel.status(to.folder).links == 0 {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     if keeps_target && to.node.is_some() {
-        return Err(EEXIST.into());
+        return Err(Errno::EEXIST.into());
     }
     let is_folder = kernel.is_folder(node);
     if !is_folder && (from.must_be_folder || to.must_be_folder) {
-        return Err(ENOTDIR.into());
+        return Err(Errno::ENOTDIR.into());
     }
     let old_folder = kernel.changeable_folder(&from)?;
     let new_folder = kernel.changeable_folder(&to)?;
     let file = kernel.removable_file(node)?;
     if kernel.is_within(new_folder, file) {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let replaced = match to.node {
         Some(target) if target == node => return Ok(0),
         Some(Node::Own(target)) if kernel.is_within(old_folder, target) => {
-            return Err(ENOTEMPTY.into());
+            return Err(Errno::ENOTEMPTY.into());
         }
         Some(target) => Some(kernel.replaceable_file(target, is_folder)?),
         None => None,

@@ -4,26 +4,12 @@ use super::paths::{LastLink, Place, UserPath};
 use super::processes::Part;
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::io::{Object, ObjectId};
 use crate::kernel::tasks::Pid;
 use interregnum_files::{FileId, Kind, Name};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::open, |kernel, call| {
-        open(kernel, call, &UserPath::of(call, 0)?, call.int(1), call.int(2))
-    }),
-    (Sysno::openat, |kernel, call| {
-        open(kernel, call, &UserPath::at(call, 0)?, call.int(2), call.int(3))
-    }),
-    (Sysno::creat, |kernel, call| {
-        open(kernel, call, &UserPath::of(call, 0)?, O_CREAT | O_WRONLY | O_TRUNC, call.int(1))
-    }),
-    (Sysno::openat2, |_, _| Err(ENOSYS.into())),
-    (Sysno::memfd_create, memfd_create),
-];
+use nix::errno::Errno;
 
 /// The flags that count beside `O_PATH`.
 const PATH_FLAGS: c_int = O_PATH | O_CLOEXEC | O_DIRECTORY | O_NOFOLLOW;
@@ -50,24 +36,46 @@ pub(in crate::kernel) struct Executable {
     pub(in crate::kernel) file: std::fs::File,
 }
 
-fn open(
+pub(in crate::kernel) fn open(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let flags = call.int(1);
+    let mode = call.int(2);
+    open_path(kernel, call, &UserPath::of(call, pathname)?, flags, mode)
+}
+
+pub(in crate::kernel) fn openat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let flags = call.int(2);
+    let mode = call.int(3);
+    open_path(kernel, call, &UserPath::at(call, dirfd, pathname)?, flags, mode)
+}
+
+pub(in crate::kernel) fn creat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let mode = call.int(1);
+    open_path(kernel, call, &UserPath::of(call, pathname)?, O_CREAT | O_WRONLY | O_TRUNC, mode)
+}
+
+fn open_path(
     kernel: &mut Kernel,
     call: &Call,
     path: &UserPath,
     mut flags: c_int,
     mode: c_int,
 ) -> Outcome {
-    if call.has_waited {
-        return kernel.await_other_end(call, kernel.object_of_call(call)?, flags);
+    // Only the `open` of a named pipe waits.
+    if let Some(end) = kernel.held_object(call) {
+        return kernel.await_other_end(call, end, flags);
     }
     if flags & O_PATH != 0 {
         flags &= PATH_FLAGS;
     }
     if flags & O_TMPFILE == O_TMPFILE {
-        return Err(EOPNOTSUPP.into());
+        return Err(Errno::EOPNOTSUPP.into());
     }
     if flags & (O_CREAT | O_DIRECTORY) == O_CREAT | O_DIRECTORY {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     kernel.free_descriptor(path.process, 0)?;
     let is_exclusive = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
@@ -80,10 +88,10 @@ fn open(
     };
     let place = kernel.locate(path, last_link)?;
     if flags & O_CREAT != 0 && place.must_be_folder && place.has_plain_name() {
-        return Err(EISDIR.into());
+        return Err(Errno::EISDIR.into());
     }
     let node = match place.node {
-        Some(_) if is_exclusive => return Err(EEXIST.into()),
+        Some(_) if is_exclusive => return Err(Errno::EEXIST.into()),
         Some(Node::Process(owner, Part::Object(number))) if flags & O_DIRECTORY == 0 => {
             return reopen(kernel, path.process, kernel.object_id(owner, number)?, flags);
         }
@@ -94,7 +102,7 @@ fn open(
         None if flags & O_CREAT != 0 => {
             Node::Own(kernel.create(path.process, &place, Kind::Regular, mode)?)
         }
-        None => return Err(ENOENT.into()),
+        None => return Err(Errno::ENOENT.into()),
     };
     match node {
         Node::Own(file) if kernel.type_of(node) == S_IFIFO && flags & O_PATH == 0 => {
@@ -107,7 +115,7 @@ fn open(
 /// Opens a pipe through `/proc`.
 fn reopen(kernel: &mut Kernel, process: Pid, id: ObjectId, flags: c_int) -> Outcome {
     if kernel.type_and_inode(id).0 != S_IFIFO {
-        return Err(ENXIO.into());
+        return Err(Errno::ENXIO.into());
     }
     kernel.reopen_pipe(process, id, flags)
 }
@@ -116,7 +124,7 @@ fn reopen(kernel: &mut Kernel, process: Pid, id: ObjectId, flags: c_int) -> Outc
 fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outcome<()> {
     let kind = kernel.type_of(node);
     if kind != S_IFDIR && (place.must_be_folder || flags & O_DIRECTORY != 0) {
-        return Err(ENOTDIR.into());
+        return Err(Errno::ENOTDIR.into());
     }
     if flags & O_PATH != 0 {
         return Ok(());
@@ -130,9 +138,9 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
         wanted |= W_OK;
     }
     match kind {
-        S_IFLNK => return Err(ELOOP.into()),
-        S_IFSOCK => return Err(ENXIO.into()),
-        S_IFDIR if wanted & W_OK != 0 || flags & O_CREAT != 0 => return Err(EISDIR.into()),
+        S_IFLNK => return Err(Errno::ELOOP.into()),
+        S_IFSOCK => return Err(Errno::ENXIO.into()),
+        S_IFDIR if wanted & W_OK != 0 || flags & O_CREAT != 0 => return Err(Errno::EISDIR.into()),
         _ => kernel.require_access(node, wanted)?,
     }
     match node {
@@ -143,13 +151,14 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
     }
 }
 
-fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let flags = call.int(1).cast_unsigned();
+pub(in crate::kernel) fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let name = call.word(0);
+    let flags = call.unsigned(1);
     if flags & !(MFD_CLOEXEC | MFD_ALLOW_SEALING) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let name = match call.memory.read_text(call.word(0), MAX_MEMFD_NAME_BYTES) {
-        Err(ENAMETOOLONG) => return Err(EINVAL.into()),
+    let name = match call.memory.read_text(name, MAX_MEMFD_NAME_BYTES) {
+        Err(Errno::ENAMETOOLONG) => return Err(Errno::EINVAL.into()),
         name => [b"memfd:".to_vec(), name?].concat(),
     };
     let file = kernel.change_files(|files| files.store.create_unnamed(&name, 0o777))?;
@@ -183,10 +192,10 @@ impl Kernel {
         }
     }
 
-    /// Returns the object of the first argument, for a call that `O_PATH` does not allow.
-    pub(super) fn usable_object(&self, call: &Call) -> Outcome<ObjectId> {
-        let id = self.object_id(call.process, call.int(0))?;
-        if self.description(id).flags & O_PATH == 0 { Ok(id) } else { Err(EBADF.into()) }
+    /// Returns the object of a descriptor, for a call that `O_PATH` does not allow.
+    pub(super) fn usable_object(&self, call: &Call, fd: c_int) -> Outcome<ObjectId> {
+        let id = self.object_id(call.process, fd)?;
+        if self.description(id).flags & O_PATH == 0 { Ok(id) } else { Err(Errno::EBADF.into()) }
     }
 
     /// Returns `None` if the object is no file.
@@ -223,10 +232,10 @@ impl Kernel {
         let node = self.find(&UserPath { process, folder, text: path.to_vec() }, flags)?;
         self.require_access(node, X_OK)?;
         let file = match node {
-            _ if self.type_of(node) != S_IFREG => return Err(EACCES.into()),
+            _ if self.type_of(node) != S_IFREG => return Err(Errno::EACCES.into()),
             Node::Own(file) => self.change_files(|files| files.real_copy(file))?,
             Node::Real(id) => self.files.tree.real.entry(id).open()?,
-            Node::Fixed(_) | Node::Process(..) => return Err(EACCES.into()),
+            Node::Fixed(_) | Node::Process(..) => return Err(Errno::EACCES.into()),
         };
         Ok(Executable { path: String::from_utf8_lossy(&self.path_of(node)).into_owned(), file })
     }
@@ -240,7 +249,7 @@ impl Kernel {
         let path = UserPath { process, folder: AT_FDCWD, text: path.to_vec() };
         let place = self.locate(&path, LastLink::Keep)?;
         if place.node.is_some() {
-            return Err(EADDRINUSE.into());
+            return Err(Errno::EADDRINUSE.into());
         }
         Ok(self.create(process, &place, Kind::Socket, 0o777)?.0)
     }
@@ -257,7 +266,7 @@ impl Kernel {
                 self.require_access(node, W_OK)?;
                 Ok(file.0)
             }
-            _ => Err(ECONNREFUSED.into()),
+            _ => Err(Errno::ECONNREFUSED.into()),
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::kernel::call::{Call, Outcome};
 use crate::kernel::io::Object;
 use crate::kernel::tasks::Pid;
 use libc::*;
+use nix::errno::Errno;
 
 /// It includes the final zero.
 pub(super) const MAX_PATH_BYTES: usize = 4096;
@@ -35,15 +36,15 @@ pub(super) struct UserPath {
 }
 
 impl UserPath {
-    /// Reads a path that is relative to the working folder from an argument.
-    pub(super) fn of(call: &Call, index: usize) -> Outcome<Self> {
-        let text = call.memory.read_text(call.word(index), MAX_PATH_BYTES)?;
+    /// Reads a path that is relative to the working folder.
+    pub(super) fn of(call: &Call, address: usize) -> Outcome<Self> {
+        let text = call.memory.read_text(address, MAX_PATH_BYTES)?;
         Ok(Self { process: call.process, folder: AT_FDCWD, text })
     }
 
-    /// Reads the descriptor of a folder from an argument, and the path from the next one.
-    pub(super) fn at(call: &Call, index: usize) -> Outcome<Self> {
-        Ok(Self { folder: call.int(index), ..Self::of(call, index + 1)? })
+    /// Reads a path that is relative to the descriptor `folder`.
+    pub(super) fn at(call: &Call, folder: c_int, address: usize) -> Outcome<Self> {
+        Ok(Self { folder, ..Self::of(call, address)? })
     }
 }
 
@@ -80,9 +81,9 @@ impl Kernel {
         }
         let follows = flags & AT_SYMLINK_NOFOLLOW == 0 || path.text.ends_with(b"/");
         let place = self.locate(path, if follows { LastLink::Follow } else { LastLink::Keep })?;
-        let node = place.node.ok_or(ENOENT)?;
+        let node = place.node.ok_or(Errno::ENOENT)?;
         if place.must_be_folder && !self.is_folder(node) {
-            return Err(ENOTDIR.into());
+            return Err(Errno::ENOTDIR.into());
         }
         Ok(node)
     }
@@ -90,7 +91,7 @@ impl Kernel {
     /// Follows a path up to its last name, which need not exist.
     pub(super) fn locate(&mut self, path: &UserPath, last_link: LastLink) -> Outcome<Place> {
         let start = match path.text.first() {
-            None => return Err(ENOENT.into()),
+            None => return Err(Errno::ENOENT.into()),
             Some(b'/') => Node::ROOT,
             Some(_) => self.start_of(path)?,
         };
@@ -107,7 +108,7 @@ impl Kernel {
     pub(super) fn working_folder(&self, process: Pid) -> Outcome<Node> {
         let home = Node::Own(self.files.tree.home);
         let folder = self.process(process).files.working_folder.unwrap_or(home);
-        if self.exists(folder) { Ok(folder) } else { Err(ENOENT.into()) }
+        if self.exists(folder) { Ok(folder) } else { Err(Errno::ENOENT.into()) }
     }
 
     /// Returns the file of a descriptor. Another object, such as a pipe, is represented by its entry in `/proc`.
@@ -131,7 +132,7 @@ impl Kernel {
             Place { folder: start, name: Vec::new(), node: Some(start), must_be_folder: false };
         let mut names = text.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
         while let Some(name) = names.next() {
-            let folder = place.node.ok_or(ENOENT)?;
+            let folder = place.node.ok_or(Errno::ENOENT)?;
             let node = self.step(folder, name)?;
             place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
             let Some(node) = node else { continue };
@@ -146,7 +147,7 @@ impl Kernel {
             } else if let Some(target) = self.link_target(process, node) {
                 *link_count += 1;
                 if *link_count > MAX_LINKS {
-                    return Err(ELOOP.into());
+                    return Err(Errno::ELOOP.into());
                 }
                 place = self.walk(process, folder, &target, treatment, link_count)?;
             }
@@ -157,13 +158,13 @@ impl Kernel {
 
     fn step(&mut self, folder: Node, name: &[u8]) -> Outcome<Option<Node>> {
         if !self.is_folder(folder) {
-            return Err(ENOTDIR.into());
+            return Err(Errno::ENOTDIR.into());
         }
         self.require_access(folder, X_OK)?;
         match name {
             b"." => Ok(Some(folder)),
             b".." => Ok(self.parent_of(folder)),
-            _ if name.len() > MAX_NAME_BYTES => Err(ENAMETOOLONG.into()),
+            _ if name.len() > MAX_NAME_BYTES => Err(Errno::ENAMETOOLONG.into()),
             _ => Ok(self.find_child(folder, name)),
         }
     }

@@ -5,7 +5,8 @@ use super::tree::Node;
 use crate::kernel::call::Outcome;
 use interregnum_core::WallTime;
 use interregnum_files::{FIRST_TIME, Name, number_of};
-use libc::{EACCES, O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
+use libc::{O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
+use nix::errno::Errno;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
@@ -53,7 +54,7 @@ impl RealEntry {
         let opened =
             File::options().read(true).custom_flags(O_NOFOLLOW | O_NONBLOCK).open(&self.real_path);
         opened.map_err(|error| match error.kind() {
-            io::ErrorKind::PermissionDenied => EACCES.into(),
+            io::ErrorKind::PermissionDenied => Errno::EACCES.into(),
             _ => real_failure(&format!("open `{}`", self.real_path.display()), error),
         })
     }

@@ -4,36 +4,14 @@ use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
 use super::tree::Node;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, USER};
 use interregnum_core::WallTime;
 use interregnum_files::{
     CAPACITY_BYTES, FIRST_TIME, FileId, Kind, MAX_FILES, SECTOR_BYTES, number_of,
 };
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::stat, |kernel, call| stat_at(kernel, call, &UserPath::of(call, 0)?, 1, 0)),
-    (Sysno::lstat, |kernel, call| {
-        stat_at(kernel, call, &UserPath::of(call, 0)?, 1, AT_SYMLINK_NOFOLLOW)
-    }),
-    (Sysno::newfstatat, |kernel, call| {
-        stat_at(kernel, call, &optional_path(call, 3)?, 2, call.int(3))
-    }),
-    (Sysno::fstat, fstat),
-    (Sysno::statx, statx),
-    (Sysno::access, |kernel, call| access(kernel, &UserPath::of(call, 0)?, call.int(1), 0)),
-    (Sysno::faccessat, |kernel, call| access(kernel, &UserPath::at(call, 0)?, call.int(2), 0)),
-    (Sysno::faccessat2, |kernel, call| {
-        access(kernel, &UserPath::at(call, 0)?, call.int(2), call.int(3))
-    }),
-    (Sysno::readlink, |kernel, call| readlink(kernel, call, &UserPath::of(call, 0)?, 1)),
-    (Sysno::readlinkat, |kernel, call| readlink(kernel, call, &UserPath::at(call, 0)?, 2)),
-    (Sysno::statfs, statfs),
-    (Sysno::fstatfs, fstatfs),
-    (Sysno::name_to_handle_at, |_, _| Err(EOPNOTSUPP.into())),
-];
+use nix::errno::Errno;
 
 const BLOCK_BYTES: u64 = 4096;
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
@@ -100,13 +78,13 @@ impl Kernel {
         let mode = self.mode_of(node);
         let granted = match node {
             Node::Own(id) if wanted & W_OK != 0 && self.files.tree.read_only.contains(&id) => {
-                return Err(EROFS.into());
+                return Err(Errno::EROFS.into());
             }
-            Node::Real(_) if wanted & W_OK != 0 => return Err(EROFS.into()),
+            Node::Real(_) if wanted & W_OK != 0 => return Err(Errno::EROFS.into()),
             Node::Own(_) | Node::Process(..) => mode >> 6,
             Node::Real(_) | Node::Fixed(_) => mode,
         };
-        if wanted.cast_unsigned() & !granted == 0 { Ok(()) } else { Err(EACCES.into()) }
+        if wanted.cast_unsigned() & !granted == 0 { Ok(()) } else { Err(Errno::EACCES.into()) }
     }
 
     pub(super) fn status(&self, node: Node) -> Status {
@@ -229,83 +207,155 @@ fn time_words(time: WallTime) -> [u64; 2] {
         .map(i64::cast_unsigned)
 }
 
-fn write_words(call: &Call, index: usize, words: &[u64]) -> Outcome {
-    call.memory.write_bytes(call.word(index), bytemuck::cast_slice(words))?;
+fn write_words(call: &Call, address: usize, words: &[u64]) -> Outcome {
+    call.memory.write_bytes(address, bytemuck::cast_slice(words))?;
     Ok(0)
 }
 
-/// Reads the first two arguments. With `AT_EMPTY_PATH` among the flags, the path may be null.
-fn optional_path(call: &Call, flags_index: usize) -> Outcome<UserPath> {
-    if call.word(1) == 0 && call.int(flags_index) & AT_EMPTY_PATH != 0 {
-        return Ok(UserPath { process: call.process, folder: call.int(0), text: Vec::new() });
+/// Reads a path. With `AT_EMPTY_PATH` among the flags, the path may be null.
+fn optional_path(call: &Call, dirfd: c_int, pathname: usize, flags: c_int) -> Outcome<UserPath> {
+    if pathname == 0 && flags & AT_EMPTY_PATH != 0 {
+        return Ok(UserPath { process: call.process, folder: dirfd, text: Vec::new() });
     }
-    UserPath::at(call, 0)
+    UserPath::at(call, dirfd, pathname)
+}
+
+pub(in crate::kernel) fn stat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let statbuf = call.word(1);
+    stat_at(kernel, call, &UserPath::of(call, pathname)?, statbuf, 0)
+}
+
+pub(in crate::kernel) fn lstat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let statbuf = call.word(1);
+    stat_at(kernel, call, &UserPath::of(call, pathname)?, statbuf, AT_SYMLINK_NOFOLLOW)
+}
+
+pub(in crate::kernel) fn newfstatat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let statbuf = call.word(2);
+    let flags = call.int(3);
+    stat_at(kernel, call, &optional_path(call, dirfd, pathname, flags)?, statbuf, flags)
 }
 
 fn stat_at(
     kernel: &mut Kernel,
     call: &Call,
     path: &UserPath,
-    result_index: usize,
+    statbuf: usize,
     flags: c_int,
 ) -> Outcome {
     if flags & !STAT_FLAGS != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let node = kernel.find(path, flags)?;
-    write_words(call, result_index, &kernel.status(node).as_stat())
+    write_words(call, statbuf, &kernel.status(node).as_stat())
 }
 
-fn fstat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let node = kernel.node_of_descriptor(call.process, call.int(0))?;
-    write_words(call, 1, &kernel.status(node).as_stat())
+pub(in crate::kernel) fn fstat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let statbuf = call.word(1);
+    let node = kernel.node_of_descriptor(call.process, fd)?;
+    write_words(call, statbuf, &kernel.status(node).as_stat())
 }
 
-fn statx(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let path = optional_path(call, 2)?;
+pub(in crate::kernel) fn statx(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
     let flags = call.int(2);
-    if flags & !STAT_FLAGS != 0 || call.int(3) & STATX__RESERVED != 0 {
-        return Err(EINVAL.into());
+    let mask = call.int(3);
+    let statxbuf = call.word(4);
+    let path = optional_path(call, dirfd, pathname, flags)?;
+    if flags & !STAT_FLAGS != 0 || mask & STATX__RESERVED != 0 {
+        return Err(Errno::EINVAL.into());
     }
     let node = kernel.find(&path, flags)?;
-    write_words(call, 4, &kernel.status(node).as_statx())
+    write_words(call, statxbuf, &kernel.status(node).as_statx())
 }
 
-fn access(kernel: &mut Kernel, path: &UserPath, wanted: c_int, flags: c_int) -> Outcome {
+pub(in crate::kernel) fn access(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let mode = call.int(1);
+    check_access(kernel, &UserPath::of(call, pathname)?, mode, 0)
+}
+
+pub(in crate::kernel) fn faccessat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.int(2);
+    check_access(kernel, &UserPath::at(call, dirfd, pathname)?, mode, 0)
+}
+
+pub(in crate::kernel) fn faccessat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let mode = call.int(2);
+    let flags = call.int(3);
+    check_access(kernel, &UserPath::at(call, dirfd, pathname)?, mode, flags)
+}
+
+fn check_access(kernel: &mut Kernel, path: &UserPath, wanted: c_int, flags: c_int) -> Outcome {
     if wanted & !(R_OK | W_OK | X_OK) != 0
         || flags & !(AT_EACCESS | AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0
     {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let node = kernel.find(path, flags)?;
     kernel.require_access(node, wanted)?;
     Ok(0)
 }
 
-fn readlink(kernel: &mut Kernel, call: &Call, path: &UserPath, buffer_index: usize) -> Outcome {
-    let room = usize::try_from(call.int(buffer_index + 1)).unwrap_or(0);
+pub(in crate::kernel) fn readlink(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let buf = call.word(1);
+    let bufsiz = call.int(2);
+    read_link(kernel, call, &UserPath::of(call, pathname)?, buf, bufsiz)
+}
+
+pub(in crate::kernel) fn readlinkat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let buf = call.word(2);
+    let bufsiz = call.int(3);
+    read_link(kernel, call, &UserPath::at(call, dirfd, pathname)?, buf, bufsiz)
+}
+
+fn read_link(
+    kernel: &mut Kernel,
+    call: &Call,
+    path: &UserPath,
+    buf: usize,
+    bufsiz: c_int,
+) -> Outcome {
+    let room = usize::try_from(bufsiz).unwrap_or(0);
     if room == 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let node = kernel.find(path, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH)?;
-    let error = if path.text.is_empty() { ENOENT } else { EINVAL };
+    let error = if path.text.is_empty() { Errno::ENOENT } else { Errno::EINVAL };
     let target = kernel.link_target(call.process, node).ok_or(error)?;
     let count = target.len().min(room);
-    call.memory.write_bytes(call.word(buffer_index), &target[..count])?;
+    call.memory.write_bytes(buf, &target[..count])?;
     Ok(count)
 }
 
-fn statfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.find(&UserPath::of(call, 0)?, 0)?;
-    describe_file_system(kernel, call)
+pub(in crate::kernel) fn statfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = call.word(0);
+    let buf = call.word(1);
+    kernel.find(&UserPath::of(call, path)?, 0)?;
+    describe_file_system(kernel, call, buf)
 }
 
-fn fstatfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.object_id(call.process, call.int(0))?;
-    describe_file_system(kernel, call)
+pub(in crate::kernel) fn fstatfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let buf = call.word(1);
+    kernel.object_id(call.process, fd)?;
+    describe_file_system(kernel, call, buf)
 }
 
-fn describe_file_system(kernel: &Kernel, call: &Call) -> Outcome {
+fn describe_file_system(kernel: &Kernel, call: &Call, buf: usize) -> Outcome {
     /// Without it, the C library looks for the flags in `/proc/mounts`.
     const FLAGS_ARE_VALID: u64 = 0x20;
     let store = &kernel.files.store;
@@ -315,5 +365,5 @@ fn describe_file_system(kernel: &Kernel, call: &Call) -> Outcome {
     words.extend([MAX_FILES as u64, store.free_files() as u64, OWN_DEVICE.into()]);
     words.extend([MAX_NAME_BYTES as u64, BLOCK_BYTES, FLAGS_ARE_VALID | ST_NOATIME]);
     words.resize(size_of::<statfs>() / 8, 0);
-    write_words(call, 1, &words)
+    write_words(call, buf, &words)
 }

@@ -2,23 +2,15 @@
 
 use super::errors::code_of;
 use super::tree::Node;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, DiskOutcome};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::fsync, fsync),
-    (Sysno::fdatasync, fsync),
-    (Sysno::sync, sync_all),
-    (Sysno::syncfs, sync_all),
-    (Sysno::sync_file_range, sync_file_range),
-];
 
 /// A sector, a change of names and a length each count as one. So this allows 8 GiB.
 const MAX_CHANGES_PER_LIFE: usize = 1 << 24;
@@ -127,45 +119,60 @@ impl Kernel {
     }
 }
 
-fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    let id = kernel.usable_object(call)?;
+    let id = kernel.usable_object(call, fd)?;
     match kernel.node_of(id) {
         Some(Node::Own(file)) => {
             kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
             kernel.sync_files(call, Some(id), vec![(file, 0..MAX_FILE_BYTES)], 0)
         }
         Some(Node::Real(_)) => Ok(0),
-        _ => Err(EINVAL.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }
 
-fn sync_all(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn sync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    if call.number == Sysno::syncfs {
-        kernel.usable_object(call)?;
+    let wait = SyncWait { ignores_errors: true, ..sync_all(kernel) };
+    kernel.wait_for_disk(call, wait)
+}
+
+pub(in crate::kernel) fn syncfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    if let Some(outcome) = kernel.resume_sync(call) {
+        return outcome;
     }
+    kernel.usable_object(call, fd)?;
+    let wait = sync_all(kernel);
+    kernel.wait_for_disk(call, wait)
+}
+
+fn sync_all(kernel: &mut Kernel) -> SyncWait {
     let pending = kernel.change_files(|files| {
         files.absorb_all_mappings();
         files.store.sync_all().into_iter().collect()
     });
-    let ignores_errors = call.number == Sysno::sync;
-    kernel.wait_for_disk(call, SyncWait { pending, ignores_errors, ..SyncWait::default() })
+    SyncWait { pending, ..SyncWait::default() }
 }
 
 /// It promises nothing, because it writes neither lengths nor the cache of the disk.
-fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
+pub(in crate::kernel) fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let offset = call.long(1);
+    let nbytes = call.long(2);
+    let flags = call.unsigned(3);
+    let id = kernel.usable_object(call, fd)?;
     let known_flags =
         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    let is_range =
-        call.long(1) >= 0 && call.long(2) >= 0 && call.long(1).checked_add(call.long(2)).is_some();
-    if !is_range || call.int(3).cast_unsigned() & !known_flags != 0 {
-        return Err(EINVAL.into());
+    let is_range = offset >= 0 && nbytes >= 0 && offset.checked_add(nbytes).is_some();
+    if !is_range || flags & !known_flags != 0 {
+        return Err(Errno::EINVAL.into());
     }
     if let Some(file) = kernel.own_regular_file(id) {
         let path = kernel.files.store.subject(file);
@@ -177,6 +184,6 @@ fn sync_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
     match kernel.node_of(id).map(|node| kernel.type_of(node)) {
         Some(S_IFREG | S_IFDIR) => Ok(0),
-        _ => Err(ESPIPE.into()),
+        _ => Err(Errno::ESPIPE.into()),
     }
 }

@@ -4,23 +4,14 @@ use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::UserPath;
 use super::tree::Node;
 use super::{real_failure, within_home};
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Kernel, Output};
 use interregnum_core::{Activity, DiskError, FileActivity, FileOperation};
 use interregnum_files::{FileId, MAX_FILE_BYTES, index};
 use libc::*;
+use nix::errno::Errno;
 use std::os::unix::fs::FileExt;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::lseek, lseek),
-    (Sysno::truncate, truncate),
-    (Sysno::ftruncate, ftruncate),
-    (Sysno::fallocate, fallocate),
-    (Sysno::fadvise64, fadvise),
-    (Sysno::readahead, readahead),
-];
 
 /// Linux also returns fewer random bytes than a large read asks for, if a signal arrives.
 const MAX_RANDOM_BYTES: usize = 1 << 20;
@@ -56,7 +47,7 @@ impl Kernel {
             None => {}
         }
         let bytes = match node {
-            _ if self.is_folder(node) => return Err(EISDIR.into()),
+            _ if self.is_folder(node) => return Err(Errno::EISDIR.into()),
             Node::Own(file) => self.read_own_file(file, start, room)?,
             Node::Real(real) => {
                 let entry = self.files.tree.real.entry(real);
@@ -85,7 +76,7 @@ impl Kernel {
         self.meet_damage(file, range.clone());
         let store = &self.files.store;
         if store.has_damage() && store.inode(file).content.is_unreadable(range) {
-            return Err(EIO.into());
+            return Err(Errno::EIO.into());
         }
         if self.net.tells_activities() {
             let path = within_home(&store.subject(file)).to_owned();
@@ -102,7 +93,7 @@ impl Kernel {
         let operation = if needs_space { FileOperation::Grow } else { FileOperation::Change };
         let error = self.fault_of_file(operation, file)?;
         if error == Some(DiskError::Io) {
-            return Err(EIO.into());
+            return Err(Errno::EIO.into());
         }
         self.files.store.is_full = error.is_some();
         let outcome = self.change_files(|files| files.write(file, start, bytes));
@@ -115,7 +106,9 @@ impl Kernel {
         if start == 0 || file.text.is_empty() {
             self.open_file_mut(id).text = match file.node {
                 Node::Fixed(index) => self.read_fixed_file(index).into(),
-                Node::Process(process, part) => self.read_part(process, part).ok_or(ESRCH)?,
+                Node::Process(process, part) => {
+                    self.read_part(process, part).ok_or(Errno::ESRCH)?
+                }
                 Node::Own(_) | Node::Real(_) => Vec::new(),
             };
         }
@@ -137,14 +130,14 @@ impl Kernel {
         }
         let Some(file) = self.own_regular_file(id) else {
             return match self.node_of(id).and_then(device_of) {
-                Some(Device::Full) => Err(ENOSPC.into()),
+                Some(Device::Full) => Err(Errno::ENOSPC.into()),
                 Some(Device::Assertions) => {
                     let thread = call.thread.0;
                     self.outputs.push(Output::Asserted { thread, bytes: bytes.to_vec() });
                     Ok(bytes.len())
                 }
                 Some(_) => Ok(bytes.len()),
-                None => Err(EBADF.into()),
+                None => Err(Errno::EBADF.into()),
             };
         };
         if bytes.is_empty() {
@@ -158,7 +151,7 @@ impl Kernel {
         }
         let fitting = index(MAX_FILE_BYTES.saturating_sub(start)).min(bytes.len());
         if fitting == 0 {
-            return Err(EFBIG.into());
+            return Err(Errno::EFBIG.into());
         }
         let count = self.write_own_file(file, start, &bytes[..fitting])?;
         if offset.is_none() {
@@ -178,7 +171,7 @@ impl Kernel {
 
     fn resize_file(&mut self, call: &Call, file: FileId, length: u64) -> Outcome {
         if length > MAX_FILE_BYTES {
-            return Err(EFBIG.into());
+            return Err(Errno::EFBIG.into());
         }
         self.require_disk_for_file(FileOperation::Change, file)?;
         self.change_files(|files| files.resize(file, length))?;
@@ -187,87 +180,97 @@ impl Kernel {
 }
 
 /// Returns an argument of the type `off_t` that must not be negative.
-fn unsigned(call: &Call, index: usize) -> Outcome<u64> {
-    Ok(u64::try_from(call.long(index)).map_err(|_| EINVAL)?)
+fn non_negative(value: i64) -> Outcome<u64> {
+    Ok(u64::try_from(value).map_err(|_| Errno::EINVAL)?)
 }
 
 /// Like a file system without support for holes, this reports the whole file as data.
-fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
+pub(in crate::kernel) fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
     let offset = call.long(1);
     let whence = call.int(2);
+    let id = kernel.usable_object(call, fd)?;
     if !(SEEK_SET..=SEEK_HOLE).contains(&whence) {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let node = kernel.node_of(id).ok_or(ESPIPE)?;
+    let node = kernel.node_of(id).ok_or(Errno::ESPIPE)?;
     if device_of(node).is_some() {
         return Ok(0);
     }
     let size = kernel.status(node).size;
     let file = kernel.open_file_mut(id);
     let target = match whence {
-        SEEK_DATA | SEEK_HOLE if offset.cast_unsigned() >= size => return Err(ENXIO.into()),
+        SEEK_DATA | SEEK_HOLE if offset.cast_unsigned() >= size => return Err(Errno::ENXIO.into()),
         SEEK_HOLE => Some(size),
         SEEK_CUR => file.position.checked_add_signed(offset),
         SEEK_END => size.checked_add_signed(offset),
         _ => u64::try_from(offset).ok(),
     };
-    file.position = target.filter(|position| i64::try_from(*position).is_ok()).ok_or(EINVAL)?;
+    file.position =
+        target.filter(|position| i64::try_from(*position).is_ok()).ok_or(Errno::EINVAL)?;
     Ok(index(file.position))
 }
 
-fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let path = call.word(0);
+    let length = call.long(1);
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    let length = unsigned(call, 1)?;
-    let node = kernel.find(&UserPath::of(call, 0)?, 0)?;
+    let length = non_negative(length)?;
+    let node = kernel.find(&UserPath::of(call, path)?, 0)?;
     match kernel.type_of(node) {
         S_IFREG => kernel.require_access(node, W_OK)?,
-        S_IFDIR => return Err(EISDIR.into()),
-        _ => return Err(EINVAL.into()),
+        S_IFDIR => return Err(Errno::EISDIR.into()),
+        _ => return Err(Errno::EINVAL.into()),
     }
-    let Node::Own(file) = node else { return Err(EACCES.into()) };
+    let Node::Own(file) = node else { return Err(Errno::EACCES.into()) };
     kernel.resize_file(call, file, length)
 }
 
-fn ftruncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn ftruncate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let length = call.long(1);
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    let length = unsigned(call, 1)?;
-    let id = kernel.usable_object(call)?;
+    let length = non_negative(length)?;
+    let id = kernel.usable_object(call, fd)?;
     match kernel.own_regular_file(id) {
         Some(file) if kernel.description(id).is_writable() => {
             kernel.resize_file(call, file, length)
         }
         // The SDK of Antithesis for Go writes nothing if this fails.
         _ if kernel.node_of(id).and_then(device_of) == Some(Device::Assertions) => Ok(0),
-        _ => Err(EINVAL.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }
 
-fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
-    let start = unsigned(call, 2)?;
-    let end = start + unsigned(call, 3)?;
+pub(in crate::kernel) fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let mode = call.int(1);
+    let offset = call.long(2);
+    let len = call.long(3);
+    let id = kernel.usable_object(call, fd)?;
+    let start = non_negative(offset)?;
+    let end = start + non_negative(len)?;
     if start == end {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let keeps_length = call.int(1) & FALLOC_FL_KEEP_SIZE != 0;
-    let action = call.int(1) & !FALLOC_FL_KEEP_SIZE;
+    let keeps_length = mode & FALLOC_FL_KEEP_SIZE != 0;
+    let action = mode & !FALLOC_FL_KEEP_SIZE;
     match action {
         0 | FALLOC_FL_ZERO_RANGE => {}
         FALLOC_FL_PUNCH_HOLE if keeps_length => {}
-        _ => return Err(EOPNOTSUPP.into()),
+        _ => return Err(Errno::EOPNOTSUPP.into()),
     }
     if !kernel.description(id).is_writable() {
-        return Err(EBADF.into());
+        return Err(Errno::EBADF.into());
     }
-    let error = if kernel.type_and_inode(id).0 == S_IFIFO { ESPIPE } else { ENODEV };
+    let error = if kernel.type_and_inode(id).0 == S_IFIFO { Errno::ESPIPE } else { Errno::ENODEV };
     let file = kernel.own_regular_file(id).ok_or(error)?;
     if end > MAX_FILE_BYTES {
-        return Err(EFBIG.into());
+        return Err(Errno::EFBIG.into());
     }
     let needs_space = action != FALLOC_FL_PUNCH_HOLE
         && kernel.files.store.inode(file).content.needs_space(start..end);
@@ -289,26 +292,30 @@ fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     })
 }
 
-fn fadvise(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
+pub(in crate::kernel) fn fadvise64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let len = call.long(2);
+    let advice = call.int(3);
+    let id = kernel.usable_object(call, fd)?;
     if kernel.type_and_inode(id).0 == S_IFIFO {
-        return Err(ESPIPE.into());
+        return Err(Errno::ESPIPE.into());
     }
-    unsigned(call, 2)?;
-    if (POSIX_FADV_NORMAL..=POSIX_FADV_NOREUSE).contains(&call.int(3)) {
+    non_negative(len)?;
+    if (POSIX_FADV_NORMAL..=POSIX_FADV_NOREUSE).contains(&advice) {
         Ok(0)
     } else {
-        Err(EINVAL.into())
+        Err(Errno::EINVAL.into())
     }
 }
 
-fn readahead(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.usable_object(call)?;
+pub(in crate::kernel) fn readahead(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let id = kernel.usable_object(call, fd)?;
     if !kernel.description(id).is_readable() {
-        return Err(EBADF.into());
+        return Err(Errno::EBADF.into());
     }
     match kernel.node_of(id) {
         Some(node) if kernel.type_of(node) == S_IFREG => Ok(0),
-        _ => Err(EINVAL.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }

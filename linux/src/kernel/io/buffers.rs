@@ -2,7 +2,8 @@
 
 use crate::kernel::call::Outcome;
 use crate::tracer::Memory;
-use libc::{EFAULT, EINVAL, UIO_MAXIOV};
+use libc::UIO_MAXIOV;
+use nix::errno::Errno;
 
 /// The most parts of a message, and the most messages of a call.
 pub(super) const MAX_PARTS: usize = UIO_MAXIOV as usize;
@@ -19,7 +20,7 @@ pub(super) struct Buffers {
 impl Buffers {
     pub(super) fn single(memory: Memory, address: usize, length: usize) -> Outcome<Self> {
         if length.cast_signed() < 0 {
-            return Err(EFAULT.into());
+            return Err(Errno::EFAULT.into());
         }
         Self::new(memory, vec![[address, length]])
     }
@@ -27,7 +28,7 @@ impl Buffers {
     /// Reads an array of `iovec`.
     pub(super) fn listed(memory: Memory, address: usize, count: usize) -> Outcome<Self> {
         if count > MAX_PARTS {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         Self::new(memory, memory.read_array(address, count)?)
     }
@@ -36,9 +37,9 @@ impl Buffers {
         let mut total = 0;
         for [address, length] in &mut parts {
             if length.cast_signed() < 0 {
-                return Err(EINVAL.into());
+                return Err(Errno::EINVAL.into());
             }
-            address.checked_add(*length).ok_or(EFAULT)?;
+            address.checked_add(*length).ok_or(Errno::EFAULT)?;
             *length = (*length).min(MAX_CALL_BYTES - total);
             total += *length;
         }

@@ -4,18 +4,9 @@ use super::readiness::partial_result;
 use super::transfers::{CHUNK_BYTES, Envelope, MAX_FILE_BYTES};
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Outcome, Stop};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::sendfile, sendfile),
-    (Sysno::copy_file_range, copy_file_range),
-    // Linux says this about objects that cannot splice. Go and Rust then use `read` and `write`.
-    (Sysno::splice, |_, _| Err(EINVAL.into())),
-    (Sysno::tee, |_, _| Err(EINVAL.into())),
-    (Sysno::vmsplice, |_, _| Err(EINVAL.into())),
-];
+use nix::errno::Errno;
 
 /// A file and a place in it.
 struct Cursor {
@@ -29,7 +20,7 @@ impl Cursor {
     fn new(kernel: &mut Kernel, call: &Call, id: ObjectId, address: usize) -> Outcome<Self> {
         let mut offset = *position_of(kernel, id)?;
         if address != 0 {
-            offset = u64::try_from(call.memory.read::<i64>(address)?).map_err(|_| EINVAL)?;
+            offset = u64::try_from(call.memory.read::<i64>(address)?).map_err(|_| Errno::EINVAL)?;
         }
         Ok(Self { id, address, offset })
     }
@@ -46,7 +37,7 @@ impl Cursor {
 pub(super) fn position_of(kernel: &mut Kernel, id: ObjectId) -> Outcome<&mut u64> {
     match kernel.object_mut(id) {
         Object::File(file) => Ok(&mut file.position),
-        _ => Err(EINVAL.into()),
+        _ => Err(Errno::EINVAL.into()),
     }
 }
 
@@ -54,22 +45,26 @@ fn require_access(kernel: &Kernel, input: ObjectId, output: ObjectId) -> Outcome
     if kernel.description(input).is_readable() && kernel.description(output).is_writable() {
         return Ok(());
     }
-    Err(EBADF.into())
+    Err(Errno::EBADF.into())
 }
 
-fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let output = kernel.object_of_call(call)?;
-    let input = kernel.object_id(call.process, call.int(1))?;
+pub(in crate::kernel) fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let out_fd = call.int(0);
+    let in_fd = call.int(1);
+    let offset = call.word(2);
+    let count = call.word(3);
+    let output = kernel.object_of_call(call, out_fd)?;
+    let input = kernel.object_id(call.process, in_fd)?;
     require_access(kernel, input, output)?;
-    let mut source = Cursor::new(kernel, call, input, call.word(2))?;
+    let mut source = Cursor::new(kernel, call, input, offset)?;
     if kernel.description(output).flags & O_APPEND != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     if let Object::File(_) = kernel.object(output) {
         let mut target = Cursor::new(kernel, call, output, 0)?;
-        return copy_between_files(kernel, call, &mut source, &mut target, call.word(3));
+        return copy_between_files(kernel, call, &mut source, &mut target, count);
     }
-    let length = call.word(3).min(MAX_FILE_BYTES);
+    let length = count.min(MAX_FILE_BYTES);
     while call.moved_bytes < length && !kernel.keeps_error_for_next_call(call, output) {
         let room = CHUNK_BYTES.min(length - call.moved_bytes);
         let bytes = match kernel.read_file(call, input, room, Some(source.offset)) {
@@ -77,42 +72,50 @@ fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             Ok(bytes) => bytes,
             Err(error) => return partial_result(call, error),
         };
-        let count = match kernel.offer(call, output, &bytes, &Envelope::default()) {
-            Ok(count) => count,
-            Err(Stop::Code(EAGAIN)) => return kernel.wait_for_object(call, output, 0, SO_SNDTIMEO),
+        let sent = match kernel.offer(call, output, &bytes, &Envelope::default()) {
+            Ok(sent) => sent,
+            Err(Stop::Code(Errno::EAGAIN)) => {
+                return kernel.wait_for_object(call, output, 0, SO_SNDTIMEO);
+            }
             Err(error) => return partial_result(call, error),
         };
-        source.advance(kernel, call, count)?;
-        call.moved_bytes += count;
+        source.advance(kernel, call, sent)?;
+        call.moved_bytes += sent;
     }
     Ok(call.moved_bytes)
 }
 
-fn copy_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let input = kernel.object_id(call.process, call.int(0))?;
-    let output = kernel.object_id(call.process, call.int(2))?;
+pub(in crate::kernel) fn copy_file_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd_in = call.int(0);
+    let off_in = call.word(1);
+    let fd_out = call.int(2);
+    let off_out = call.word(3);
+    let len = call.word(4);
+    let flags = call.int(5);
+    let input = kernel.object_id(call.process, fd_in)?;
+    let output = kernel.object_id(call.process, fd_out)?;
     if (kernel.description(input).flags | kernel.description(output).flags) & O_PATH != 0 {
-        return Err(EBADF.into());
+        return Err(Errno::EBADF.into());
     }
-    if call.int(5) != 0 {
-        return Err(EINVAL.into());
+    if flags != 0 {
+        return Err(Errno::EINVAL.into());
     }
     let input_file = kernel.regular_file(input)?;
     let output_file = kernel.regular_file(output)?;
-    let mut source = Cursor::new(kernel, call, input, call.word(1))?;
-    let mut target = Cursor::new(kernel, call, output, call.word(3))?;
+    let mut source = Cursor::new(kernel, call, input, off_in)?;
+    let mut target = Cursor::new(kernel, call, output, off_out)?;
     require_access(kernel, input, output)?;
     if kernel.description(output).flags & O_APPEND != 0 {
-        return Err(EBADF.into());
+        return Err(Errno::EBADF.into());
     }
-    let count = input_file.length.saturating_sub(source.offset).min(call.word(4) as u64);
+    let count = input_file.length.saturating_sub(source.offset).min(len as u64);
     let overlaps =
         input_file.is_same_as(output_file) && source.offset.abs_diff(target.offset) < count;
     // An attempt after a sync finds the file longer by the copy.
     if overlaps && !call.has_waited {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    copy_between_files(kernel, call, &mut source, &mut target, call.word(4))
+    copy_between_files(kernel, call, &mut source, &mut target, len)
 }
 
 /// Moves the cursors only when the write is complete, so that an attempt after a sync has the same arguments.

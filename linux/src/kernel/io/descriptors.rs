@@ -1,20 +1,12 @@
 //! The descriptors of a process, and the calls that duplicate and close them.
 
 use super::{Object, ObjectId};
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::tasks::Pid;
 use crate::kernel::{Kernel, Output};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::close, close),
-    (Sysno::close_range, close_range),
-    (Sysno::dup, dup),
-    (Sysno::dup2, dup2),
-    (Sysno::dup3, dup3),
-];
 
 #[derive(Clone, Default)]
 pub(in crate::kernel) struct DescriptorTable {
@@ -109,7 +101,7 @@ impl Kernel {
 
     /// Fails with `EBADF` if the descriptor is not open.
     pub(in crate::kernel) fn object_id(&self, process: Pid, number: c_int) -> Outcome<ObjectId> {
-        let descriptor = self.process(process).descriptors.open.get(&number).ok_or(EBADF)?;
+        let descriptor = self.process(process).descriptors.open.get(&number).ok_or(Errno::EBADF)?;
         Ok(descriptor.object)
     }
 
@@ -118,7 +110,7 @@ impl Kernel {
         process: Pid,
         number: c_int,
     ) -> Outcome<&mut Descriptor> {
-        Ok(self.process_mut(process).descriptors.open.get_mut(&number).ok_or(EBADF)?)
+        Ok(self.process_mut(process).descriptors.open.get_mut(&number).ok_or(Errno::EBADF)?)
     }
 
     /// Gives an open object another descriptor, as `open` does for `/dev/stderr`.
@@ -135,7 +127,11 @@ impl Kernel {
     /// Returns the first free descriptor from `lowest` on.
     pub(in crate::kernel) fn free_descriptor(&self, process: Pid, lowest: c_int) -> Outcome<c_int> {
         let number = self.process(process).descriptors.first_free(lowest);
-        if self.is_allowed_descriptor(process, number) { Ok(number) } else { Err(EMFILE.into()) }
+        if self.is_allowed_descriptor(process, number) {
+            Ok(number)
+        } else {
+            Err(Errno::EMFILE.into())
+        }
     }
 
     pub(super) fn is_allowed_descriptor(&self, process: Pid, number: c_int) -> bool {
@@ -217,13 +213,14 @@ impl Kernel {
     }
 }
 
-fn close(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.object_id(call.process, call.int(0))?;
-    kernel.close_descriptor(call.process, call.int(0));
+pub(in crate::kernel) fn close(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    kernel.object_id(call.process, fd)?;
+    kernel.close_descriptor(call.process, fd);
     Ok(0)
 }
 
-fn close_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn close_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let first = call.unsigned(0);
     let last = call.unsigned(1);
     let flags = call.unsigned(2);
@@ -231,7 +228,7 @@ fn close_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let is_alone = kernel.process(call.process).threads.len() == 1;
     let known = CLOSE_RANGE_CLOEXEC | if is_alone { CLOSE_RANGE_UNSHARE } else { 0 };
     if first > last || flags & !known != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let first = c_int::try_from(first).unwrap_or(c_int::MAX);
     let last = c_int::try_from(last).unwrap_or(c_int::MAX);
@@ -247,30 +244,42 @@ fn close_range(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(0)
 }
 
-fn dup(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.object_id(call.process, call.int(0))?;
+pub(in crate::kernel) fn dup(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let oldfd = call.int(0);
+    let id = kernel.object_id(call.process, oldfd)?;
     kernel.duplicate(call.process, id, false)
 }
 
-fn dup2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    if call.int(0) == call.int(1) {
-        kernel.object_id(call.process, call.int(0))?;
-        return Ok(call.unsigned(0) as usize);
+pub(in crate::kernel) fn dup2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let oldfd = call.int(0);
+    let newfd = call.int(1);
+    if oldfd == newfd {
+        kernel.object_id(call.process, oldfd)?;
+        return Ok(oldfd.cast_unsigned() as usize);
     }
-    replace(kernel, call, false)
+    replace(kernel, call, oldfd, newfd, false)
 }
 
-fn dup3(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    if call.int(2) & !O_CLOEXEC != 0 || call.int(0) == call.int(1) {
-        return Err(EINVAL.into());
+pub(in crate::kernel) fn dup3(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let oldfd = call.int(0);
+    let newfd = call.int(1);
+    let flags = call.int(2);
+    if flags & !O_CLOEXEC != 0 || oldfd == newfd {
+        return Err(Errno::EINVAL.into());
     }
-    replace(kernel, call, call.int(2) != 0)
+    replace(kernel, call, oldfd, newfd, flags != 0)
 }
 
-fn replace(kernel: &mut Kernel, call: &Call, closes_on_exec: bool) -> Outcome {
-    let object = kernel.object_id(call.process, call.int(0))?;
-    if !kernel.is_allowed_descriptor(call.process, call.int(1)) {
-        return Err(EBADF.into());
+fn replace(
+    kernel: &mut Kernel,
+    call: &Call,
+    oldfd: c_int,
+    newfd: c_int,
+    closes_on_exec: bool,
+) -> Outcome {
+    let object = kernel.object_id(call.process, oldfd)?;
+    if !kernel.is_allowed_descriptor(call.process, newfd) {
+        return Err(Errno::EBADF.into());
     }
-    Ok(kernel.set_descriptor(call.process, call.int(1), Descriptor { object, closes_on_exec }))
+    Ok(kernel.set_descriptor(call.process, newfd, Descriptor { object, closes_on_exec }))
 }

@@ -4,23 +4,14 @@ use super::poll::milliseconds;
 use super::readiness::FAILURES;
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::tasks::Tid;
 use crate::kernel::time::read_timespec;
 use bytemuck::{Pod, Zeroable};
 use interregnum_core::Span;
 use libc::*;
+use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::epoll_create, epoll_create),
-    (Sysno::epoll_create1, |kernel, call| open_epoll(kernel, call, call.int(0))),
-    (Sysno::epoll_ctl, epoll_ctl),
-    (Sysno::epoll_wait, |kernel, call| wait(kernel, call, milliseconds(call.int(3)))),
-    (Sysno::epoll_pwait, epoll_pwait),
-    (Sysno::epoll_pwait2, epoll_pwait2),
-];
 
 /// The most instances in a chain in which each watches the next.
 const MAX_CHAIN_LENGTH: usize = 5;
@@ -79,46 +70,51 @@ impl Epoll {
     }
 }
 
-fn epoll_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    if call.int(0) <= 0 {
-        return Err(EINVAL.into());
+pub(in crate::kernel) fn epoll_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let size = call.int(0);
+    if size <= 0 {
+        return Err(Errno::EINVAL.into());
     }
     open_epoll(kernel, call, 0)
 }
 
+pub(in crate::kernel) fn epoll_create1(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = call.int(0);
+    open_epoll(kernel, call, flags)
+}
+
 fn open_epoll(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
     if flags & !EPOLL_CLOEXEC != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     kernel.install(call.process, Object::Epoll(Epoll::default()), O_RDWR | flags)
 }
 
-fn epoll_ctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let operation = call.int(1);
-    let event: Event = if operation == EPOLL_CTL_DEL {
-        Event::zeroed()
-    } else {
-        call.memory.read(call.word(3))?
-    };
-    let id = kernel.object_id(call.process, call.int(0))?;
-    let target = kernel.object_id(call.process, call.int(2))?;
+pub(in crate::kernel) fn epoll_ctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let epfd = call.int(0);
+    let op = call.int(1);
+    let fd = call.int(2);
+    let event = call.word(3);
+    let event: Event =
+        if op == EPOLL_CTL_DEL { Event::zeroed() } else { call.memory.read(event)? };
+    let id = kernel.object_id(call.process, epfd)?;
+    let target = kernel.object_id(call.process, fd)?;
     if let Object::File(_) = kernel.object(target) {
-        return Err(EPERM.into());
+        return Err(Errno::EPERM.into());
     }
     if id == target || !kernel.is_epoll(id) {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let may_be_exclusive = operation == EPOLL_CTL_ADD
-        && !kernel.is_epoll(target)
-        && event.events & !EXCLUSIVE_FLAGS == 0;
+    let may_be_exclusive =
+        op == EPOLL_CTL_ADD && !kernel.is_epoll(target) && event.events & !EXCLUSIVE_FLAGS == 0;
     if event.events & EPOLLEXCLUSIVE != 0 && !may_be_exclusive {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let key = (target, call.int(2));
+    let key = (target, fd);
     let old = kernel.epoll_mut(id).watches.get(&key).copied();
-    let turn = match (operation, old) {
-        (EPOLL_CTL_ADD, Some(_)) => return Err(EEXIST.into()),
-        (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return Err(ENOENT.into()),
+    let turn = match (op, old) {
+        (EPOLL_CTL_ADD, Some(_)) => return Err(Errno::EEXIST.into()),
+        (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return Err(Errno::ENOENT.into()),
         (EPOLL_CTL_ADD, None) => {
             kernel.link_watch(id, key)?;
             None
@@ -128,7 +124,7 @@ fn epoll_ctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             kernel.remove_watch(id, key);
             return Ok(0);
         }
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     };
     let watch = Watch { wanted: event.events | FAILURES, data: event.data, turn };
     kernel.epoll_mut(id).watches.insert(key, watch);
@@ -139,30 +135,57 @@ fn epoll_ctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(0)
 }
 
-fn epoll_pwait(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.use_mask(call, call.word(4), call.word(5))?;
-    wait(kernel, call, milliseconds(call.int(3)))
+pub(in crate::kernel) fn epoll_wait(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let epfd = call.int(0);
+    let events = call.word(1);
+    let maxevents = call.int(2);
+    let timeout = call.int(3);
+    wait(kernel, call, epfd, events, maxevents, milliseconds(timeout))
 }
 
-fn epoll_pwait2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let timeout = read_timespec(call.memory, call.word(3))?;
-    kernel.use_mask(call, call.word(4), call.word(5))?;
-    wait(kernel, call, timeout)
+pub(in crate::kernel) fn epoll_pwait(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let epfd = call.int(0);
+    let events = call.word(1);
+    let maxevents = call.int(2);
+    let timeout = call.int(3);
+    let sigmask = call.word(4);
+    let sigsetsize = call.word(5);
+    kernel.use_mask(call, sigmask, sigsetsize)?;
+    wait(kernel, call, epfd, events, maxevents, milliseconds(timeout))
 }
 
-fn wait(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome {
-    let id = kernel.object_of_call(call)?;
-    let room = usize::try_from(call.int(2)).unwrap_or(0);
+pub(in crate::kernel) fn epoll_pwait2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let epfd = call.int(0);
+    let events = call.word(1);
+    let maxevents = call.int(2);
+    let timeout = call.word(3);
+    let sigmask = call.word(4);
+    let sigsetsize = call.word(5);
+    let timeout = read_timespec(call.memory, timeout)?;
+    kernel.use_mask(call, sigmask, sigsetsize)?;
+    wait(kernel, call, epfd, events, maxevents, timeout)
+}
+
+fn wait(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    epfd: c_int,
+    events: usize,
+    maxevents: c_int,
+    timeout: Option<Span>,
+) -> Outcome {
+    let id = kernel.object_of_call(call, epfd)?;
+    let room = usize::try_from(maxevents).unwrap_or(0);
     if !(1..=MAX_EVENTS).contains(&room) || !kernel.is_epoll(id) {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let ready = kernel.ready_watches(call.thread, id, room);
     if ready.is_empty() && !kernel.has_timed_out(call, timeout) {
         kernel.hold_object(call, id);
         return Err(Stop::Wait(vec![Channel::Object(id)], OnSignal::Fails));
     }
-    let events: Vec<Event> = ready.iter().map(|(_, event)| *event).collect();
-    call.memory.write_bytes(call.word(1), bytemuck::cast_slice(&events))?;
+    let reports: Vec<Event> = ready.iter().map(|(_, event)| *event).collect();
+    call.memory.write_bytes(events, bytemuck::cast_slice(&reports))?;
     let epoll = kernel.epoll_mut(id);
     for (key, _) in ready {
         epoll.remove_candidate(key);
@@ -174,7 +197,7 @@ fn wait(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome 
             epoll.add_candidate(key);
         }
     }
-    Ok(events.len())
+    Ok(reports.len())
 }
 
 impl Kernel {
@@ -235,7 +258,7 @@ impl Kernel {
             });
             let is_circle = below.iter().any(|level| level.contains(&id));
             if is_circle || above.len() + below.len() > MAX_CHAIN_LENGTH {
-                return Err(ELOOP.into());
+                return Err(Errno::ELOOP.into());
             }
             self.epoll_mut(id).nested.insert(key);
         }

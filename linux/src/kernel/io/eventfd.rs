@@ -2,14 +2,9 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::eventfd, |kernel, call| open_counter(kernel, call, 0)),
-    (Sysno::eventfd2, |kernel, call| open_counter(kernel, call, call.int(1))),
-];
+use nix::errno::Errno;
 
 const MAX_VALUE: u64 = u64::MAX - 1;
 
@@ -28,23 +23,35 @@ impl Counter {
     }
 }
 
-fn open_counter(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
+pub(in crate::kernel) fn eventfd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let initval = call.unsigned(0);
+    open_counter(kernel, call, initval, 0)
+}
+
+pub(in crate::kernel) fn eventfd2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let initval = call.unsigned(0);
+    let flags = call.int(1);
+    open_counter(kernel, call, initval, flags)
+}
+
+fn open_counter(kernel: &mut Kernel, call: &Call, initval: u32, flags: c_int) -> Outcome {
     if flags & !(EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let counter =
-        Counter { value: call.unsigned(0).into(), is_semaphore: flags & EFD_SEMAPHORE != 0 };
+    let counter = Counter { value: initval.into(), is_semaphore: flags & EFD_SEMAPHORE != 0 };
     kernel.install(call.process, Object::Counter(counter), O_RDWR | (flags & !EFD_SEMAPHORE))
 }
 
 impl Kernel {
     pub(super) fn read_counter(&mut self, id: ObjectId, room: usize) -> Outcome<Vec<u8>> {
-        let Object::Counter(counter) = self.object_mut(id) else { return Err(EINVAL.into()) };
+        let Object::Counter(counter) = self.object_mut(id) else {
+            return Err(Errno::EINVAL.into());
+        };
         if room < size_of::<u64>() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         if counter.value == 0 {
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         let taken = if counter.is_semaphore { 1 } else { counter.value };
         counter.value -= taken;
@@ -53,13 +60,15 @@ impl Kernel {
     }
 
     pub(super) fn write_counter(&mut self, id: ObjectId, bytes: &[u8]) -> Outcome {
-        let Object::Counter(counter) = self.object_mut(id) else { return Err(EINVAL.into()) };
-        let added = u64::from_ne_bytes(bytes.try_into().map_err(|_| EINVAL)?);
+        let Object::Counter(counter) = self.object_mut(id) else {
+            return Err(Errno::EINVAL.into());
+        };
+        let added = u64::from_ne_bytes(bytes.try_into().map_err(|_| Errno::EINVAL)?);
         if added > MAX_VALUE {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         if added > MAX_VALUE - counter.value {
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         counter.value += added;
         self.notify(id, EPOLLIN);

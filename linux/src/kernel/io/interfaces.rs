@@ -6,6 +6,7 @@ use crate::hosts::Interface;
 use crate::kernel::call::Outcome;
 use crate::tracer::Memory;
 use libc::*;
+use nix::errno::Errno;
 use std::mem::offset_of;
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -63,11 +64,11 @@ pub(super) fn answer(hosts: &Hosts, request: c_ulong, memory: Memory, address: u
         SIOCGIFHWADDR => {
             |_, link| [&link.hardware_type.to_ne_bytes()[..], &link.hardware_address].concat()
         }
-        _ => return Err(ENOTTY.into()),
+        _ => return Err(Errno::ENOTTY.into()),
     };
     let field: [u8; IFNAMSIZ] = memory.read(address)?;
     let name = field.split(|byte| *byte == 0).next().unwrap_or_default();
-    let interface = interfaces.iter().find(|it| it.name.as_bytes() == name).ok_or(ENODEV)?;
+    let interface = interfaces.iter().find(|it| it.name.as_bytes() == name).ok_or(Errno::ENODEV)?;
     memory
         .write_bytes(address + VALUE_OFFSET, &value_of(interface, &Link::of(interface, hosts)))?;
     Ok(0)
@@ -75,7 +76,7 @@ pub(super) fn answer(hosts: &Hosts, request: c_ulong, memory: Memory, address: u
 
 fn name_by_index(interfaces: &[Interface], memory: Memory, address: usize) -> Outcome {
     let index: u32 = memory.read(address.wrapping_add(VALUE_OFFSET))?;
-    let interface = interfaces.iter().find(|it| it.index == index).ok_or(ENODEV)?;
+    let interface = interfaces.iter().find(|it| it.index == index).ok_or(Errno::ENODEV)?;
     memory.write_bytes(address, &encode_name(interface))?;
     Ok(0)
 }

@@ -7,6 +7,7 @@ use crate::kernel::call::Outcome;
 use crate::kernel::{Kernel, Output};
 use crate::{Outbound, Protocol, decode_address, encode_address};
 use libc::*;
+use nix::errno::Errno;
 use std::net::SocketAddr;
 
 impl Kernel {
@@ -20,9 +21,9 @@ impl Kernel {
         let protocol = match (kind, protocol) {
             (SOCK_STREAM, 0 | IPPROTO_TCP) => Protocol::Tcp,
             (SOCK_DGRAM, 0 | IPPROTO_UDP) => Protocol::Udp,
-            (SOCK_STREAM | SOCK_DGRAM, _) => return Err(EPROTONOSUPPORT.into()),
-            (SOCK_RAW, _) => return Err(EPERM.into()),
-            _ => return Err(ESOCKTNOSUPPORT.into()),
+            (SOCK_STREAM | SOCK_DGRAM, _) => return Err(Errno::EPROTONOSUPPORT.into()),
+            (SOCK_RAW, _) => return Err(Errno::EPERM.into()),
+            _ => return Err(Errno::ESOCKTNOSUPPORT.into()),
         };
         let socket = self.net.open(protocol, family == AF_INET6, false)?;
         self.adopt_socket(socket, flags)
@@ -55,7 +56,7 @@ impl Kernel {
         envelope: &Envelope,
     ) -> Outcome {
         if envelope.flags & MSG_FASTOPEN != 0 {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
         let parts = [bytes];
         let mut message = Outbound::new(&parts);
@@ -91,7 +92,7 @@ impl Kernel {
         if self.net.hosts.node_at(ip).is_err() {
             let note = format!("it cannot reach {ip}, because no node has that address");
             self.outputs.push(Output::Note(note));
-            return Err(ENETUNREACH.into());
+            return Err(Errno::ENETUNREACH.into());
         }
         Ok(to)
     }

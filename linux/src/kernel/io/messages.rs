@@ -6,23 +6,14 @@ use super::readiness::partial_result;
 use super::sockets::{read_address, write_address};
 use super::transfers::{Delivery, Envelope};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Outcome, Stop};
 use crate::kernel::time::read_timespec;
 use crate::net::encode_control;
 use crate::tracer::Memory;
 use bytemuck::{Pod, Zeroable};
 use libc::*;
+use nix::errno::Errno;
 use std::mem::offset_of;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::sendto, sendto),
-    (Sysno::sendmsg, sendmsg),
-    (Sysno::sendmmsg, sendmmsg),
-    (Sysno::recvfrom, recvfrom),
-    (Sysno::recvmsg, recvmsg),
-    (Sysno::recvmmsg, recvmmsg),
-];
 
 /// The default of `optmem_max`.
 const MAX_CONTROL_BYTES: usize = 128 << 10;
@@ -45,14 +36,14 @@ struct Header {
 impl Header {
     fn buffers(&self, memory: Memory) -> Outcome<Buffers> {
         if self.part_count > MAX_PARTS {
-            return Err(EMSGSIZE.into());
+            return Err(Errno::EMSGSIZE.into());
         }
         Buffers::listed(memory, self.parts, self.part_count)
     }
 
     fn envelope(&self, memory: Memory, flags: c_int) -> Outcome<Envelope> {
         if self.control_length > MAX_CONTROL_BYTES {
-            return Err(ENOBUFS.into());
+            return Err(Errno::ENOBUFS.into());
         }
         Ok(Envelope {
             to: read_receiver(memory, self.name, self.name_length)?,
@@ -71,39 +62,57 @@ const fn receiving_flags(flags: c_int) -> c_int {
     if flags & MSG_ERRQUEUE == 0 { flags } else { flags | MSG_DONTWAIT }
 }
 
-fn sendto(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let buffers = Buffers::single(call.memory, call.word(1), call.word(2))?;
-    let to = read_receiver(call.memory, call.word(4), call.int(5))?;
-    kernel.send(call, id, &buffers, &Envelope { to, control: Vec::new(), flags: call.int(3) })
+pub(in crate::kernel) fn sendto(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let buf = call.word(1);
+    let len = call.word(2);
+    let flags = call.int(3);
+    let dest_addr = call.word(4);
+    let addrlen = call.int(5);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let buffers = Buffers::single(call.memory, buf, len)?;
+    let to = read_receiver(call.memory, dest_addr, addrlen)?;
+    kernel.send(call, id, &buffers, &Envelope { to, control: Vec::new(), flags })
 }
 
-fn sendmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let header: Header = call.memory.read(call.word(1))?;
+pub(in crate::kernel) fn sendmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let msg = call.word(1);
+    let flags = call.int(2);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let header: Header = call.memory.read(msg)?;
     let buffers = header.buffers(call.memory)?;
-    let envelope = header.envelope(call.memory, call.int(2))?;
+    let envelope = header.envelope(call.memory, flags)?;
     kernel.send(call, id, &buffers, &envelope)
 }
 
-fn recvfrom(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let buffers = Buffers::single(call.memory, call.word(1), call.word(2))?;
-    let delivery = kernel.receive(call, id, &buffers, receiving_flags(call.int(3)))?;
+pub(in crate::kernel) fn recvfrom(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let buf = call.word(1);
+    let len = call.word(2);
+    let flags = call.int(3);
+    let src_addr = call.word(4);
+    let addrlen = call.word(5);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let buffers = Buffers::single(call.memory, buf, len)?;
+    let delivery = kernel.receive(call, id, &buffers, receiving_flags(flags))?;
     kernel.discard_rights(delivery.rights);
-    if call.word(4) != 0 {
-        write_address(call.memory, &delivery.from, call.word(4), call.word(5))?;
+    if src_addr != 0 {
+        write_address(call.memory, &delivery.from, src_addr, addrlen)?;
     }
     Ok(delivery.count)
 }
 
-fn recvmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let flags = receiving_flags(call.int(2));
-    let header: Header = call.memory.read(call.word(1))?;
+pub(in crate::kernel) fn recvmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let msg = call.word(1);
+    let flags = call.int(2);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let flags = receiving_flags(flags);
+    let header: Header = call.memory.read(msg)?;
     let buffers = header.buffers(call.memory)?;
     let delivery = kernel.receive(call, id, &buffers, flags)?;
-    complete_header(kernel, call, call.word(1), header, delivery, flags)
+    complete_header(kernel, call, msg, header, delivery, flags)
 }
 
 /// Stores the sender, the control messages and the flags of a delivery in the header at `address`. Returns the count of bytes.
@@ -142,7 +151,7 @@ fn complete_header(
     call.memory.write_bytes(header.control, &control)?;
     header.control_length = control.len();
     if header.name != 0 {
-        let name_room = usize::try_from(header.name_length).map_err(|_| EINVAL)?;
+        let name_room = usize::try_from(header.name_length).map_err(|_| Errno::EINVAL)?;
         call.memory
             .write_bytes(header.name, &delivery.from[..name_room.min(delivery.from.len())])?;
         header.name_length = c_int::try_from(delivery.from.len()).unwrap_or(0);
@@ -170,12 +179,12 @@ fn install_rights(
 }
 
 /// Returns the address of the next `mmsghdr`, or `None` after the last. In these calls, `moved_bytes` counts messages.
-fn next_header(call: &Call) -> Option<usize> {
-    let count = MAX_PARTS.min(call.unsigned(2) as usize);
+fn next_header(call: &Call, msgvec: usize, vlen: u32) -> Option<usize> {
+    let count = MAX_PARTS.min(vlen as usize);
     if call.moved_bytes == count {
         return None;
     }
-    Some(call.word(1).wrapping_add(call.moved_bytes * size_of::<mmsghdr>()))
+    Some(msgvec.wrapping_add(call.moved_bytes * size_of::<mmsghdr>()))
 }
 
 fn store_length(call: &Call, header_address: usize, length: usize) -> Outcome<()> {
@@ -183,13 +192,17 @@ fn store_length(call: &Call, header_address: usize, length: usize) -> Outcome<()
     Ok(call.memory.write(header_address + offset_of!(mmsghdr, msg_len), &length)?)
 }
 
-fn sendmmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    while let Some(address) = next_header(call) {
-        let is_whole = match send_next(kernel, call, id, address) {
+pub(in crate::kernel) fn sendmmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let msgvec = call.word(1);
+    let vlen = call.unsigned(2);
+    let flags = call.int(3);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    while let Some(address) = next_header(call, msgvec, vlen) {
+        let is_whole = match send_next(kernel, call, id, address, flags) {
             Ok(is_whole) => is_whole,
-            Err(Stop::Code(EAGAIN)) => {
-                return kernel.wait_for_object(call, id, call.int(3), SO_SNDTIMEO);
+            Err(Stop::Code(Errno::EAGAIN)) => {
+                return kernel.wait_for_object(call, id, flags, SO_SNDTIMEO);
             }
             Err(error) => return partial_result(call, error),
         };
@@ -203,10 +216,16 @@ fn sendmmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 }
 
 /// Returns false if a stream has taken only a part of the message.
-fn send_next(kernel: &mut Kernel, call: &Call, id: ObjectId, address: usize) -> Outcome<bool> {
+fn send_next(
+    kernel: &mut Kernel,
+    call: &Call,
+    id: ObjectId,
+    address: usize,
+    flags: c_int,
+) -> Outcome<bool> {
     let header: Header = call.memory.read(address)?;
     let buffers = header.buffers(call.memory)?;
-    let envelope = header.envelope(call.memory, call.int(3))?;
+    let envelope = header.envelope(call.memory, flags)?;
     let mut count = kernel.send_part(call, id, &buffers, 0, &envelope)?;
     while count < buffers.length
         && let Ok(more) = kernel.send_part(call, id, &buffers, count, &envelope)
@@ -217,24 +236,33 @@ fn send_next(kernel: &mut Kernel, call: &Call, id: ObjectId, address: usize) -> 
     Ok(count == buffers.length)
 }
 
-fn recvmmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let timeout = read_timespec(call.memory, call.word(4))?;
-    let mut flags = receiving_flags(call.int(3));
+pub(in crate::kernel) fn recvmmsg(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let msgvec = call.word(1);
+    let vlen = call.unsigned(2);
+    let flags = call.int(3);
+    let timeout = call.word(4);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let timeout = read_timespec(call.memory, timeout)?;
+    let mut flags = receiving_flags(flags);
     if flags & MSG_WAITALL != 0 && kernel.is_stream(id) {
         let what = "uses `MSG_WAITALL` in `recvmmsg` on a stream, which is not simulated";
         return Err(Stop::Unsupported(what.to_owned()));
     }
-    while let Some(address) = next_header(call)
+    while let Some(address) = next_header(call, msgvec, vlen)
         && !kernel.keeps_error_for_next_call(call, id)
     {
         match receive_next(kernel, call, id, address, flags) {
             Ok(()) => call.moved_bytes += 1,
             // Linux looks at the timeout only after a message. This call also ends if none comes in that time.
-            Err(Stop::Code(EAGAIN)) if timeout.is_some() && kernel.has_timed_out(call, timeout) => {
-                return partial_result(call, EAGAIN.into());
+            Err(Stop::Code(Errno::EAGAIN))
+                if timeout.is_some() && kernel.has_timed_out(call, timeout) =>
+            {
+                return partial_result(call, Errno::EAGAIN.into());
             }
-            Err(Stop::Code(EAGAIN)) => return kernel.wait_for_object(call, id, flags, SO_RCVTIMEO),
+            Err(Stop::Code(Errno::EAGAIN)) => {
+                return kernel.wait_for_object(call, id, flags, SO_RCVTIMEO);
+            }
             Err(error) => return partial_result(call, error),
         }
         if flags & MSG_WAITFORONE != 0 {

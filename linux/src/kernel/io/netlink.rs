@@ -12,6 +12,7 @@ use crate::net::Options;
 use crate::{Error, Hosts, OptionName, Protocol};
 use bytemuck::{Pod, Zeroable};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::VecDeque;
 use std::net::IpAddr;
 
@@ -47,10 +48,10 @@ pub(in crate::kernel) struct Netlink {
 impl Netlink {
     pub(super) fn new(kind: c_int, protocol: c_int) -> Outcome<Self> {
         if !matches!(kind, SOCK_RAW | SOCK_DGRAM) {
-            return Err(ESOCKTNOSUPPORT.into());
+            return Err(Errno::ESOCKTNOSUPPORT.into());
         }
         if protocol != NETLINK_ROUTE {
-            return Err(EPROTONOSUPPORT.into());
+            return Err(Errno::EPROTONOSUPPORT.into());
         }
         let options = Options::new(Protocol::Udp, false);
         Ok(Self { options, kind, port: 0, replies: VecDeque::new() })
@@ -59,7 +60,7 @@ impl Netlink {
     /// A program may join groups, but gets no news of changes.
     pub(super) fn bind(&mut self, process: Pid, address: &[u8]) -> Outcome<()> {
         if address.len() < size_of::<sockaddr_nl>() || family_of(address) != Some(AF_NETLINK) {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         self.ensure_port(process);
         Ok(())
@@ -99,13 +100,15 @@ impl Kernel {
     /// Answers the first request of a datagram.
     pub(super) fn send_to_netlink(&mut self, process: Pid, id: ObjectId, bytes: &[u8]) -> Outcome {
         let hosts = self.net.hosts.clone();
-        let Object::Netlink(socket) = self.object_mut(id) else { return Err(ENOTSOCK.into()) };
+        let Object::Netlink(socket) = self.object_mut(id) else {
+            return Err(Errno::ENOTSOCK.into());
+        };
         socket.ensure_port(process);
         let Some((header, body)) = bytes.split_at_checked(HEADER_BYTES) else {
             return Ok(bytes.len());
         };
         if socket.replies.len() >= MAX_REPLIES {
-            return Err(ENOBUFS.into());
+            return Err(Errno::ENOBUFS.into());
         }
         let request: Header = bytemuck::pod_read_unaligned(header);
         let reply = Header { flags: IS_PART, port: socket.port, ..request };
@@ -114,7 +117,7 @@ impl Kernel {
             socket.replies.push_back(dump(&hosts, reply, family));
             socket.replies.push_back(encode(Header { kind: DONE, ..reply }, &[0; 4]));
         } else {
-            let body = [&(-EOPNOTSUPP).to_ne_bytes(), header].concat();
+            let body = [&(-(Errno::EOPNOTSUPP as c_int)).to_ne_bytes(), header].concat();
             socket.replies.push_back(encode(Header { kind: ERROR, flags: 0, ..reply }, &body));
         }
         self.notify(id, EPOLLIN);
@@ -127,8 +130,11 @@ impl Kernel {
         room: usize,
         flags: c_int,
     ) -> Outcome<Delivery> {
-        let Object::Netlink(socket) = self.object_mut(id) else { return Err(ENOTSOCK.into()) };
-        let delivery = Delivery::of_datagram(socket.replies.front().ok_or(EAGAIN)?, room, flags);
+        let Object::Netlink(socket) = self.object_mut(id) else {
+            return Err(Errno::ENOTSOCK.into());
+        };
+        let delivery =
+            Delivery::of_datagram(socket.replies.front().ok_or(Errno::EAGAIN)?, room, flags);
         if flags & MSG_PEEK == 0 {
             socket.replies.pop_front();
         }

@@ -11,6 +11,7 @@ use crate::kernel::files::OpenFile;
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
 use crate::kernel::{Kernel, Output};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most objects of a node, like `fs.file-max`.
@@ -96,7 +97,7 @@ impl Objects {
     }
 
     pub(super) fn require_room(&self) -> Outcome<()> {
-        if self.open.len() > MAX_OBJECTS { Err(ENFILE.into()) } else { Ok(()) }
+        if self.open.len() > MAX_OBJECTS { Err(Errno::ENFILE.into()) } else { Ok(()) }
     }
 }
 
@@ -178,13 +179,18 @@ impl Kernel {
         Vec::new()
     }
 
-    /// Returns the object of the descriptor in the first argument. As on Linux, a call that waits keeps its object, even if another
-    /// thread closes the descriptor or gives its number to another object.
-    pub(in crate::kernel) fn object_of_call(&self, call: &Call) -> Outcome<ObjectId> {
-        match self.objects.held.get(&call.thread) {
-            Some(id) if call.has_waited => Ok(*id),
-            _ => self.object_id(call.process, call.int(0)),
+    /// Returns the object of a call's descriptor. As on Linux, a call that waits keeps its object, even if another thread
+    /// closes the descriptor or gives its number to another object.
+    pub(in crate::kernel) fn object_of_call(&self, call: &Call, fd: c_int) -> Outcome<ObjectId> {
+        match self.held_object(call) {
+            Some(id) => Ok(id),
+            None => self.object_id(call.process, fd),
         }
+    }
+
+    /// Returns the object for which an earlier attempt at this call has waited.
+    pub(in crate::kernel) fn held_object(&self, call: &Call) -> Option<ObjectId> {
+        if call.has_waited { self.objects.held.get(&call.thread).copied() } else { None }
     }
 
     /// Keeps the object of a call open until [`Self::release_object_of`].

@@ -1,15 +1,12 @@
 //! The options of sockets of all families.
 
 use super::{Object, ObjectId};
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, Output};
 use crate::net::Options;
 use crate::{Error, Network, OptionName, Protocol};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] =
-    &[(Sysno::setsockopt, setsockopt), (Sysno::getsockopt, getsockopt)];
+use nix::errno::Errno;
 
 /// No option that the simulation knows has a longer value.
 const MAX_VALUE_BYTES: usize = 256;
@@ -26,38 +23,48 @@ const REFUSED: [OptionName; 6] = [
     (IPPROTO_TCP, TCP_ULP),
 ];
 
-fn setsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let name = (call.int(1), call.int(2));
-    let length = usize::try_from(call.int(4)).map_err(|_| EINVAL)?;
-    let value = call.memory.read_bytes(call.word(3), length.min(MAX_VALUE_BYTES))?;
+pub(in crate::kernel) fn setsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let level = call.int(1);
+    let optname = call.int(2);
+    let optval = call.word(3);
+    let optlen = call.int(4);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let name = (level, optname);
+    let length = usize::try_from(optlen).map_err(|_| Errno::EINVAL)?;
+    let value = call.memory.read_bytes(optval, length.min(MAX_VALUE_BYTES))?;
     let result = match kernel.object_mut(id) {
-        _ if REFUSED.contains(&name) => Err(ENOPROTOOPT.into()),
+        _ if REFUSED.contains(&name) => return Err(Errno::ENOPROTOOPT.into()),
         &mut Object::Internet(socket) => kernel.net.set_option(socket, name, &value),
         Object::Unix(socket) if name.0 == SOL_SOCKET => socket.options.set(name, &value),
         Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.options.set(name, &value),
-        Object::Netlink(_) => Err(ENOPROTOOPT.into()),
-        _ => Err(EOPNOTSUPP.into()),
+        Object::Netlink(_) => return Err(Errno::ENOPROTOOPT.into()),
+        _ => return Err(Errno::EOPNOTSUPP.into()),
     };
     kernel.without_unknown_option(result)?;
     Ok(0)
 }
 
-fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.socket_of_call(call)?;
-    let name = (call.int(1), call.int(2));
-    let room = usize::try_from(call.memory.read::<c_int>(call.word(4))?).map_err(|_| EINVAL)?;
+pub(in crate::kernel) fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let sockfd = call.int(0);
+    let level = call.int(1);
+    let optname = call.int(2);
+    let optval = call.word(3);
+    let optlen = call.word(4);
+    let id = kernel.socket_of_call(call, sockfd)?;
+    let name = (level, optname);
+    let room = usize::try_from(call.memory.read::<c_int>(optlen)?).map_err(|_| Errno::EINVAL)?;
     let result = match kernel.object_mut(id) {
         &mut Object::Internet(socket) => option_of_network(&mut kernel.net, socket, name),
         Object::Unix(socket) if name.0 == SOL_SOCKET => socket.option(name),
         Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.option(name),
-        Object::Netlink(_) => Err(ENOPROTOOPT.into()),
-        _ => Err(EOPNOTSUPP.into()),
+        Object::Netlink(_) => return Err(Errno::ENOPROTOOPT.into()),
+        _ => return Err(Errno::EOPNOTSUPP.into()),
     };
     let mut value = kernel.without_unknown_option(result)?;
     value.truncate(room);
-    call.memory.write_bytes(call.word(3), &value)?;
-    call.memory.write(call.word(4), &u32::try_from(value.len()).unwrap_or(0))?;
+    call.memory.write_bytes(optval, &value)?;
+    call.memory.write(optlen, &u32::try_from(value.len()).unwrap_or(0))?;
     Ok(0)
 }
 
@@ -86,7 +93,7 @@ impl Kernel {
     fn without_unknown_option<T>(&mut self, result: Result<T, Error>) -> Outcome<T> {
         if let Err(Error::Unsupported(what)) = result {
             self.outputs.push(Output::Note(format!("it {what}, and gets `ENOPROTOOPT`")));
-            return Err(ENOPROTOOPT.into());
+            return Err(Errno::ENOPROTOOPT.into());
         }
         Ok(result?)
     }

@@ -2,16 +2,11 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::tasks::Pid;
 use libc::*;
+use nix::errno::Errno;
 use std::collections::{BTreeSet, VecDeque};
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::pipe, |kernel, call| open_pipe(kernel, call, 0)),
-    (Sysno::pipe2, |kernel, call| open_pipe(kernel, call, call.int(1))),
-];
 
 const DEFAULT_BYTES: usize = 64 << 10;
 /// The default of `pipe-max-size`.
@@ -56,12 +51,23 @@ impl Pipe {
     }
 }
 
-fn open_pipe(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
+pub(in crate::kernel) fn pipe(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pipefd = call.word(0);
+    open_pipe(kernel, call, pipefd, 0)
+}
+
+pub(in crate::kernel) fn pipe2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pipefd = call.word(0);
+    let flags = call.int(1);
+    open_pipe(kernel, call, pipefd, flags)
+}
+
+fn open_pipe(kernel: &mut Kernel, call: &Call, pipefd: usize, flags: c_int) -> Outcome {
     if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let ends = kernel.create_pipe(flags);
-    kernel.install_pair(call, ends, flags, call.word(0))
+    kernel.install_pair(call, ends, flags, pipefd)
 }
 
 impl Kernel {
@@ -88,14 +94,14 @@ impl Kernel {
     ) -> Outcome {
         let access = flags & O_ACCMODE;
         if access == O_ACCMODE {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         self.objects.require_room()?;
         let name = ObjectId(NAMED_PIPES + inode);
         let has_readers =
             self.objects.pipes.get(&name).is_some_and(|pipe| !pipe.readers.is_empty());
         if access == O_WRONLY && flags & O_NONBLOCK != 0 && !has_readers {
-            return Err(ENXIO.into());
+            return Err(Errno::ENXIO.into());
         }
         let end = self.add_end_of_pipe(name, flags);
         let outcome = self.await_other_end(call, end, flags);
@@ -116,7 +122,7 @@ impl Kernel {
             return self.duplicate(process, id, closes_on_exec);
         };
         if flags & O_ACCMODE == O_ACCMODE {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         self.objects.require_room()?;
         let end = self.add_end_of_pipe(name, flags);
@@ -186,12 +192,12 @@ impl Kernel {
         }
         let pipe = self.pipe_mut(name);
         if pipe.readers.is_empty() {
-            return Err(EPIPE.into());
+            return Err(Errno::EPIPE.into());
         }
         let count = bytes.len().min(pipe.room());
         let is_atomic = bytes.len() <= PIPE_BUF;
         if count == 0 || (is_atomic && count < bytes.len()) {
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         pipe.bytes.extend(&bytes[..count]);
         self.notify_readers(name, EPOLLIN);
@@ -201,7 +207,7 @@ impl Kernel {
     pub(super) fn read_pipe(&mut self, name: ObjectId, room: usize) -> Outcome<Vec<u8>> {
         let pipe = self.pipe_mut(name);
         if pipe.bytes.is_empty() && !pipe.writers.is_empty() {
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         let was_full = pipe.room() < PIPE_BUF;
         let bytes = pipe.bytes.drain(..room.min(pipe.bytes.len())).collect();
@@ -227,20 +233,20 @@ impl Kernel {
     pub(super) fn size_of_pipe(&self, end: ObjectId) -> Outcome {
         match self.object(end) {
             Object::Pipe(name) => Ok(self.objects.pipes[name].capacity),
-            _ => Err(EBADF.into()),
+            _ => Err(Errno::EBADF.into()),
         }
     }
 
     pub(super) fn resize_pipe(&mut self, end: ObjectId, wanted: c_int) -> Outcome {
-        let Object::Pipe(name) = *self.object(end) else { return Err(EBADF.into()) };
-        let wanted = usize::try_from(wanted).map_err(|_| EINVAL)?;
+        let Object::Pipe(name) = *self.object(end) else { return Err(Errno::EBADF.into()) };
+        let wanted = usize::try_from(wanted).map_err(|_| Errno::EINVAL)?;
         let capacity = wanted.max(PIPE_BUF).next_power_of_two();
         let pipe = self.pipe_mut(name);
         if capacity > MAX_BYTES {
-            return Err(EPERM.into());
+            return Err(Errno::EPERM.into());
         }
         if capacity < pipe.bytes.len() {
-            return Err(EBUSY.into());
+            return Err(Errno::EBUSY.into());
         }
         pipe.capacity = capacity;
         self.notify_writers(name, EPOLLOUT);

@@ -2,19 +2,12 @@
 
 use super::readiness::FAILURES;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::time::{self, read_timespec, read_timeval};
 use bytemuck::{Pod, Zeroable};
 use interregnum_core::Span;
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::poll, |kernel, call| poll(kernel, call, milliseconds(call.int(2)))),
-    (Sysno::ppoll, ppoll),
-    (Sysno::select, select),
-    (Sysno::pselect6, pselect6),
-];
+use nix::errno::Errno;
 
 /// The events that count for each set of `select`.
 const SET_EVENTS: [c_int; 3] = [EPOLLIN | FAILURES, EPOLLOUT | EPOLLERR, EPOLLPRI];
@@ -34,20 +27,38 @@ pub(super) fn milliseconds(timeout: c_int) -> Option<Span> {
     u64::try_from(timeout).ok().map(Span::millis)
 }
 
-fn ppoll(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let timeout = read_timespec(call.memory, call.word(2))?;
-    kernel.use_mask(call, call.word(3), call.word(4))?;
-    let result = poll(kernel, call, timeout);
-    store_remaining_time(kernel, call, call.word(2), time::timespec);
+pub(in crate::kernel) fn ppoll(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fds = call.word(0);
+    let nfds = call.unsigned(1);
+    let tmo_p = call.word(2);
+    let sigmask = call.word(3);
+    let sigsetsize = call.word(4);
+    let timeout = read_timespec(call.memory, tmo_p)?;
+    kernel.use_mask(call, sigmask, sigsetsize)?;
+    let result = poll_list(kernel, call, fds, nfds, timeout);
+    store_remaining_time(kernel, call, tmo_p, time::timespec);
     result
 }
 
-fn poll(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome {
-    let count = call.unsigned(1) as usize;
+pub(in crate::kernel) fn poll(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fds = call.word(0);
+    let nfds = call.unsigned(1);
+    let timeout = call.int(2);
+    poll_list(kernel, call, fds, nfds, milliseconds(timeout))
+}
+
+fn poll_list(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    fds: usize,
+    nfds: u32,
+    timeout: Option<Span>,
+) -> Outcome {
+    let count = nfds as usize;
     if count > kernel.process(call.process).max_descriptors() {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let mut requests: Vec<Request> = call.memory.read_array(call.word(0), count)?;
+    let mut requests: Vec<Request> = call.memory.read_array(fds, count)?;
     let mut channels = Vec::new();
     let mut ready_count = 0;
     for request in &mut requests {
@@ -63,40 +74,57 @@ fn poll(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome 
         ready_count += usize::from(events != 0);
     }
     // A call that a signal interrupts has cleared the results, too.
-    call.memory.write_bytes(call.word(0), bytemuck::cast_slice(&requests))?;
+    call.memory.write_bytes(fds, bytemuck::cast_slice(&requests))?;
     if ready_count == 0 && must_wait(kernel, call, timeout) {
         return Err(Stop::Wait(channels, OnSignal::Fails));
     }
     Ok(ready_count)
 }
 
-fn select(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let timeout = read_timeval(call.memory, call.word(4))?;
-    let result = select_from_sets(kernel, call, timeout);
-    store_remaining_time(kernel, call, call.word(4), time::timeval);
+pub(in crate::kernel) fn select(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let nfds = call.int(0);
+    let readfds = call.word(1);
+    let writefds = call.word(2);
+    let exceptfds = call.word(3);
+    let timeout = call.word(4);
+    let limit = read_timeval(call.memory, timeout)?;
+    let result = select_from_sets(kernel, call, nfds, [readfds, writefds, exceptfds], limit);
+    store_remaining_time(kernel, call, timeout, time::timeval);
     result
 }
 
-fn pselect6(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let timeout = read_timespec(call.memory, call.word(4))?;
-    if call.word(5) != 0 {
-        let [mask, size] = call.memory.read(call.word(5))?;
+pub(in crate::kernel) fn pselect6(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let nfds = call.int(0);
+    let readfds = call.word(1);
+    let writefds = call.word(2);
+    let exceptfds = call.word(3);
+    let timeout = call.word(4);
+    let sigmask = call.word(5);
+    let limit = read_timespec(call.memory, timeout)?;
+    if sigmask != 0 {
+        let [mask, size] = call.memory.read(sigmask)?;
         kernel.use_mask(call, mask, size)?;
     }
-    let result = select_from_sets(kernel, call, timeout);
-    store_remaining_time(kernel, call, call.word(4), time::timespec);
+    let result = select_from_sets(kernel, call, nfds, [readfds, writefds, exceptfds], limit);
+    store_remaining_time(kernel, call, timeout, time::timespec);
     result
 }
 
-fn select_from_sets(kernel: &mut Kernel, call: &mut Call, timeout: Option<Span>) -> Outcome {
-    let count = usize::try_from(call.int(0)).map_err(|_| EINVAL)?;
+/// `sets` has the address of each set, in the order of [`SET_EVENTS`].
+fn select_from_sets(
+    kernel: &mut Kernel,
+    call: &mut Call,
+    nfds: c_int,
+    sets: [usize; 3],
+    timeout: Option<Span>,
+) -> Outcome {
+    let count = usize::try_from(nfds).map_err(|_| Errno::EINVAL)?;
     // Programs pass their limit of descriptors with smaller sets, because Linux reads no further than its table reaches.
     let table_size = kernel.end_of_descriptors(call.process).cast_unsigned() as usize;
     let count = count.min(table_size.next_power_of_two().max(WORD_BITS));
     let mut channels = Vec::new();
     let mut results = Vec::new();
-    for (index, events) in SET_EVENTS.into_iter().enumerate() {
-        let address = call.word(1 + index);
+    for (address, events) in sets.into_iter().zip(SET_EVENTS) {
         if address == 0 {
             continue;
         }

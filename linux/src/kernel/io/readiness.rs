@@ -5,6 +5,7 @@ use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::tasks::{Pid, SignalInfo, Tid};
 use libc::*;
+use nix::errno::Errno;
 use std::collections::BTreeSet;
 
 /// The events that are reported even if a program has not asked for them.
@@ -89,7 +90,7 @@ impl Kernel {
     ) -> Outcome {
         let timeout = self.options_of(id).and_then(|options| options.timeout(timeout_name));
         if !self.may_wait(id, flags) || self.has_timed_out(call, timeout) {
-            return partial_result(call, EAGAIN.into());
+            return partial_result(call, Errno::EAGAIN.into());
         }
         self.hold_object(call, id);
         let on_signal = if timeout.is_some() { OnSignal::Fails } else { OnSignal::MayRestart };

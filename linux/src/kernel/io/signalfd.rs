@@ -1,39 +1,56 @@
 //! `signalfd`, from which a thread reads its pending signals.
 
 use super::{Object, ObjectId};
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::tasks::{Pid, SignalInfo, SignalSet, Tid};
 use crate::kernel::{Kernel, USER};
 use libc::*;
+use nix::errno::Errno;
 use std::mem::offset_of;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::signalfd, |kernel, call| signalfd(kernel, call, 0)),
-    (Sysno::signalfd4, |kernel, call| signalfd(kernel, call, call.int(3))),
-];
 
 const RECORD_BYTES: usize = size_of::<signalfd_siginfo>();
 const UNREADABLE_SIGNALS: u64 = 1 << (SIGKILL - 1) | 1 << (SIGSTOP - 1);
 
-fn signalfd(kernel: &mut Kernel, call: &Call, flags: c_int) -> Outcome {
-    if call.word(2) != size_of::<u64>() {
-        return Err(EINVAL.into());
+pub(in crate::kernel) fn signalfd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let mask = call.word(1);
+    let sizemask = call.word(2);
+    watch_signals(kernel, call, fd, mask, sizemask, 0)
+}
+
+pub(in crate::kernel) fn signalfd4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let mask = call.word(1);
+    let sizemask = call.word(2);
+    let flags = call.int(3);
+    watch_signals(kernel, call, fd, mask, sizemask, flags)
+}
+
+fn watch_signals(
+    kernel: &mut Kernel,
+    call: &Call,
+    fd: c_int,
+    mask: usize,
+    sizemask: usize,
+    flags: c_int,
+) -> Outcome {
+    if sizemask != size_of::<u64>() {
+        return Err(Errno::EINVAL.into());
     }
-    let wanted = SignalSet(call.memory.read::<u64>(call.word(1))? & !UNREADABLE_SIGNALS);
+    let wanted = SignalSet(call.memory.read::<u64>(mask)? & !UNREADABLE_SIGNALS);
     if flags & !(SFD_CLOEXEC | SFD_NONBLOCK) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    if call.int(0) == -1 {
+    if fd == -1 {
         let id = kernel.create_object(Object::Signals(wanted), O_RDWR | flags);
         kernel.objects.signal_readers.insert(id);
         return kernel.install_reference(call.process, id, flags);
     }
-    let id = kernel.object_id(call.process, call.int(0))?;
-    let Object::Signals(set) = kernel.object_mut(id) else { return Err(EINVAL.into()) };
+    let id = kernel.object_id(call.process, fd)?;
+    let Object::Signals(set) = kernel.object_mut(id) else { return Err(Errno::EINVAL.into()) };
     *set = wanted;
     kernel.notify(id, EPOLLIN);
-    Ok(call.unsigned(0) as usize)
+    Ok(fd.cast_unsigned() as usize)
 }
 
 impl Kernel {
@@ -53,7 +70,7 @@ impl Kernel {
         room: usize,
     ) -> Outcome<Vec<u8>> {
         if room < RECORD_BYTES {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         let mut bytes = Vec::new();
         while bytes.len() + RECORD_BYTES <= room
@@ -61,7 +78,7 @@ impl Kernel {
         {
             bytes.extend(encode(info));
         }
-        if bytes.is_empty() { Err(EAGAIN.into()) } else { Ok(bytes) }
+        if bytes.is_empty() { Err(Errno::EAGAIN.into()) } else { Ok(bytes) }
     }
 }
 

@@ -2,17 +2,11 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::time::{self, Alarm, read_timespec};
 use interregnum_core::Span;
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::timerfd_create, timerfd_create),
-    (Sysno::timerfd_settime, timerfd_settime),
-    (Sysno::timerfd_gettime, timerfd_gettime),
-];
+use nix::errno::Errno;
 
 /// A timer for a time of the wall clock looks at that clock this often, because a fault may set it forward.
 const WALL_CHECK_INTERVAL: Span = Span::secs(1);
@@ -35,26 +29,30 @@ impl Timer {
     }
 }
 
-fn timerfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let clock = call.int(0);
+pub(in crate::kernel) fn timerfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clockid = call.int(0);
     let flags = call.int(1);
-    let is_known_clock = matches!(clock, CLOCK_REALTIME | CLOCK_MONOTONIC | CLOCK_BOOTTIME);
+    let is_known_clock = matches!(clockid, CLOCK_REALTIME | CLOCK_MONOTONIC | CLOCK_BOOTTIME);
     if !is_known_clock || flags & !(TFD_CLOEXEC | TFD_NONBLOCK) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let timer = Timer { clock, due: None, interval: Span::ZERO, expiry_count: 0 };
+    let timer = Timer { clock: clockid, due: None, interval: Span::ZERO, expiry_count: 0 };
     kernel.install(call.process, Object::Timer(timer), O_RDWR | flags)
 }
 
-fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
     let flags = call.int(1);
-    let interval = read_timespec(call.memory, call.word(2))?.ok_or(EFAULT)?;
-    let value = read_timespec(call.memory, call.word(2) + size_of::<timespec>())?.ok_or(EFAULT)?;
+    let new_value = call.word(2);
+    let old_value = call.word(3);
+    let interval = read_timespec(call.memory, new_value)?.ok_or(Errno::EFAULT)?;
+    let value =
+        read_timespec(call.memory, new_value + size_of::<timespec>())?.ok_or(Errno::EFAULT)?;
     // A kernel without `TFD_TIMER_CANCEL_ON_SET` refuses it, too.
     if flags & !TFD_TIMER_ABSTIME != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let id = kernel.object_id(call.process, call.int(0))?;
+    let id = kernel.object_id(call.process, fd)?;
     let old_setting = kernel.setting_of_timer(id)?;
     let clock = kernel.timer_mut(id)?.clock;
     let due = if value == Span::ZERO {
@@ -66,13 +64,15 @@ fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     };
     *kernel.timer_mut(id)? = Timer { clock, due, interval, expiry_count: 0 };
     kernel.update_timer(id)?;
-    call.memory.write_optional(call.word(3), &old_setting)?;
+    call.memory.write_optional(old_value, &old_setting)?;
     Ok(0)
 }
 
-fn timerfd_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.object_id(call.process, call.int(0))?;
-    call.memory.write(call.word(1), &kernel.setting_of_timer(id)?)?;
+pub(in crate::kernel) fn timerfd_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let fd = call.int(0);
+    let curr_value = call.word(1);
+    let id = kernel.object_id(call.process, fd)?;
+    call.memory.write(curr_value, &kernel.setting_of_timer(id)?)?;
     Ok(0)
 }
 
@@ -84,12 +84,12 @@ impl Kernel {
 
     pub(super) fn read_expiries(&mut self, id: ObjectId, room: usize) -> Outcome<Vec<u8>> {
         if room < size_of::<u64>() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         self.update_timer(id)?;
         let count = std::mem::take(&mut self.timer_mut(id)?.expiry_count);
         if count == 0 {
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         self.update_timer(id)?;
         Ok(count.to_ne_bytes().to_vec())
@@ -102,7 +102,7 @@ impl Kernel {
     fn timer_mut(&mut self, id: ObjectId) -> Outcome<&mut Timer> {
         match self.object_mut(id) {
             Object::Timer(timer) => Ok(timer),
-            _ => Err(EINVAL.into()),
+            _ => Err(Errno::EINVAL.into()),
         }
     }
 

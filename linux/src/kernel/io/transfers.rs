@@ -4,22 +4,10 @@ use super::buffers::Buffers;
 use super::readiness::partial_result;
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Outcome, Stop};
 use libc::*;
+use nix::errno::Errno;
 use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::read, read),
-    (Sysno::pread64, read),
-    (Sysno::readv, read),
-    (Sysno::preadv, read),
-    (Sysno::preadv2, read),
-    (Sysno::write, write),
-    (Sysno::pwrite64, write),
-    (Sysno::writev, write),
-    (Sysno::pwritev, write),
-    (Sysno::pwritev2, write),
-];
 
 /// The most bytes that one call moves to or from a file. A larger request gets a short count.
 pub(super) const MAX_FILE_BYTES: usize = 256 << 20;
@@ -80,31 +68,38 @@ struct Transfer {
 }
 
 impl Transfer {
+    /// All variants of `read` and `write` have their arguments in the same places. Some lack the offset or the flags.
     fn new(kernel: &Kernel, call: &Call, writes: bool) -> Outcome<Self> {
+        let fd = call.int(0);
+        // In a vectored call, these two are `iov` and `iovcnt`.
+        let buf = call.word(1);
+        let count = call.word(2);
+        let offset = call.long(3);
+        let flags = call.int(5);
         let has_flags = matches!(call.number, Sysno::preadv2 | Sysno::pwritev2);
         let offset = match call.number {
             Sysno::read | Sysno::readv | Sysno::write | Sysno::writev => None,
-            _ if has_flags && call.long(3) == -1 => None,
-            _ => Some(u64::try_from(call.long(3)).map_err(|_| EINVAL)?),
+            _ if has_flags && offset == -1 => None,
+            _ => Some(u64::try_from(offset).map_err(|_| Errno::EINVAL)?),
         };
-        let id = kernel.object_of_call(call)?;
+        let id = kernel.object_of_call(call, fd)?;
         let description = kernel.description(id);
         if offset.is_some() && !matches!(description.object, Object::File(_)) {
-            return Err(ESPIPE.into());
+            return Err(Errno::ESPIPE.into());
         }
         let is_allowed = if writes { description.is_writable() } else { description.is_readable() };
         if !is_allowed {
-            return Err(EBADF.into());
+            return Err(Errno::EBADF.into());
         }
         let buffers = match call.number {
             Sysno::read | Sysno::pread64 | Sysno::write | Sysno::pwrite64 => {
-                Buffers::single(call.memory, call.word(1), call.word(2))?
+                Buffers::single(call.memory, buf, count)?
             }
-            _ => Buffers::listed(call.memory, call.word(1), call.word(2))?,
+            _ => Buffers::listed(call.memory, buf, count)?,
         };
-        let flags = if has_flags { call.int(5) } else { 0 };
+        let flags = if has_flags { flags } else { 0 };
         if flags & !VECTOR_FLAGS != 0 {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
         Ok(Self { id, buffers, offset, flags })
     }
@@ -114,7 +109,7 @@ impl Transfer {
     }
 }
 
-fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let transfer = Transfer::new(kernel, call, false)?;
     let Transfer { id, ref buffers, offset, .. } = transfer;
     // Linux passes an empty `read` on to the object, but no empty vectored call.
@@ -135,7 +130,7 @@ fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(delivery.count)
 }
 
-fn write(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn write(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let transfer = Transfer::new(kernel, call, true)?;
     let Transfer { id, ref buffers, offset, flags } = transfer;
     if let Object::File(_) = kernel.object(id) {
@@ -165,7 +160,7 @@ impl Kernel {
             }
             match self.send_part(call, id, buffers, call.moved_bytes, envelope) {
                 Ok(count) => call.moved_bytes += count,
-                Err(Stop::Code(EAGAIN)) => {
+                Err(Stop::Code(Errno::EAGAIN)) => {
                     return self.wait_for_object(call, id, envelope.flags, SO_SNDTIMEO);
                 }
                 Err(error) => return partial_result(call, error),
@@ -216,10 +211,10 @@ impl Kernel {
             Object::Unix(_) => self.send_to_unix_socket(call.process, id, bytes, envelope),
             Object::Netlink(_) => self.send_to_netlink(call.process, id, bytes),
             Object::Counter(_) => self.write_counter(id, bytes),
-            _ => Err(EINVAL.into()),
+            _ => Err(Errno::EINVAL.into()),
         };
         let is_quiet = self.object(id).is_socket() && envelope.flags & MSG_NOSIGNAL != 0;
-        if matches!(result, Err(Stop::Code(EPIPE))) && self.is_stream(id) && !is_quiet {
+        if matches!(result, Err(Stop::Code(Errno::EPIPE))) && self.is_stream(id) && !is_quiet {
             self.raise(call, SIGPIPE);
         }
         result
@@ -240,7 +235,7 @@ impl Kernel {
             }
             let mut delivery = match self.receive_part(call, id, buffers, call.moved_bytes, flags) {
                 Ok(delivery) => delivery,
-                Err(Stop::Code(EAGAIN)) => {
+                Err(Stop::Code(Errno::EAGAIN)) => {
                     break self.wait_for_object(call, id, flags, SO_RCVTIMEO)?;
                 }
                 Err(error) => break partial_result(call, error)?,
@@ -287,11 +282,11 @@ impl Kernel {
             Object::Counter(_) => self.read_counter(id, room).map(Delivery::of),
             Object::Timer(_) => self.read_expiries(id, room).map(Delivery::of),
             Object::Signals(set) => self.read_signals(call.thread, set, room).map(Delivery::of),
-            Object::File(_) | Object::Console(_) | Object::Epoll(_) => Err(EINVAL.into()),
+            Object::File(_) | Object::Console(_) | Object::Epoll(_) => Err(Errno::EINVAL.into()),
         };
         let delivery = match result {
             // After a `shutdown`, a socket for datagrams reports its end only to a call that would wait.
-            Err(Stop::Code(EAGAIN))
+            Err(Stop::Code(Errno::EAGAIN))
                 if self.may_wait(id, flags)
                     && self.readiness(call.thread, id) & EPOLLRDHUP != 0 =>
             {

@@ -2,20 +2,10 @@
 
 use super::{Pid, Process, Tid, as_result};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
-use crate::kernel::dispatch::is_absent;
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::tracer::{Start, TracedProcess, Tracee};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::clone, |kernel, call| kernel.create_task(call, call.int(0))),
-    (Sysno::fork, |kernel, call| kernel.create_task(call, SIGCHLD)),
-    (Sysno::vfork, |kernel, call| kernel.create_task(call, CLONE_VM | CLONE_VFORK | SIGCHLD)),
-    (Sysno::clone3, is_absent),
-    (Sysno::pidfd_open, is_absent),
-    (Sysno::pidfd_send_signal, is_absent),
-];
+use nix::errno::Errno;
 
 /// The most that one node has at a time. A process that has ended counts until its parent has waited for it.
 const MAX_PROCESSES: usize = 256;
@@ -30,24 +20,52 @@ const OPTIONAL_FLAGS: c_int = CLONE_SETTLS
     | CLONE_SYSVSEM
     | CLONE_DETACHED;
 
+/// The arguments of `clone`. All except the flags are addresses.
+#[derive(Default)]
+struct Request {
+    flags: c_int,
+    stack: usize,
+    parent_tid: usize,
+    child_tid: usize,
+    tls: usize,
+}
+
+pub(in crate::kernel) fn clone(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = call.int(0);
+    let stack = call.word(1);
+    let parent_tid = call.word(2);
+    let child_tid = call.word(3);
+    let tls = call.word(4);
+    kernel.create_task(call, Request { flags, stack, parent_tid, child_tid, tls })
+}
+
+pub(in crate::kernel) fn fork(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    kernel.create_task(call, Request { flags: SIGCHLD, ..Request::default() })
+}
+
+pub(in crate::kernel) fn vfork(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let flags = CLONE_VM | CLONE_VFORK | SIGCHLD;
+    kernel.create_task(call, Request { flags, ..Request::default() })
+}
+
 impl Kernel {
-    fn create_task(&mut self, call: &Call, flags: c_int) -> Outcome {
+    fn create_task(&mut self, call: &Call, request: Request) -> Outcome {
+        let Request { flags, stack, parent_tid, child_tid, tls } = request;
         if let Some(child) = self.thread(call.thread).vfork_child {
             return self.wait_after_vfork(call, child);
         }
         // Programs try this flag, and can do without it.
         if flags & CLONE_PIDFD != 0 {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         if self.threads.len() >= MAX_THREADS {
             return Err(Stop::Unsupported(format!(
                 "starts more than {MAX_THREADS} threads, the limit of a node"
             )));
         }
-        let has_stack = call.number == Sysno::clone && call.word(1) != 0;
         let start = Start {
-            stack: if has_stack { Some(call.word(1)) } else { None },
-            thread_storage: if flags & CLONE_SETTLS == 0 { None } else { Some(call.word(4)) },
+            stack: if stack == 0 { None } else { Some(stack) },
+            thread_storage: if flags & CLONE_SETTLS == 0 { None } else { Some(tls) },
         };
         let id = self.latest_id + 1;
         let (process, tracee) = match flags & !OPTIONAL_FLAGS {
@@ -65,15 +83,15 @@ impl Kernel {
         self.latest_id = id;
         // Linux ignores wrong addresses here, too.
         if flags & CLONE_PARENT_SETTID != 0 {
-            _ = call.memory.write(call.word(2), &id);
+            _ = call.memory.write(parent_tid, &id);
         }
         if flags & CLONE_CHILD_SETTID != 0 {
-            _ = tracee.memory().write(call.word(3), &id);
+            _ = tracee.memory().write(child_tid, &id);
         }
         let creator = self.thread(call.thread);
         self.add_thread(Tid(id), process, tracee, creator.mask, creator.name);
         if flags & CLONE_CHILD_CLEARTID != 0 {
-            self.thread_mut(Tid(id)).end_futex = call.word(3);
+            self.thread_mut(Tid(id)).end_futex = child_tid;
         }
         if flags & CLONE_VFORK != 0 {
             self.thread_mut(call.thread).vfork_child = Some(process);

@@ -1,19 +1,12 @@
 //! The ends of threads and processes, and the calls that wait for children.
 
 use super::{INIT, Pid, Process, SignalInfo, Tid, as_result};
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::tracer::Tracee;
 use libc::*;
+use nix::errno::Errno;
 use std::collections::BTreeMap;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::exit, exit),
-    (Sysno::exit_group, exit_group),
-    (Sysno::wait4, wait4),
-    (Sysno::waitid, waitid),
-];
 
 /// A change of a child.
 #[derive(Clone, Copy)]
@@ -71,7 +64,7 @@ impl Wanted {
     }
 }
 
-fn exit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn exit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if kernel.process(call.process).threads.len() == 1 {
         return exit_group(kernel, call);
     }
@@ -85,17 +78,21 @@ fn exit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Err(Stop::Gone)
 }
 
-fn exit_group(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.end_process(call.process, Ending::Exited(call.int(0).to_le_bytes()[0]));
+pub(in crate::kernel) fn exit_group(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let status = call.int(0);
+    kernel.end_process(call.process, Ending::Exited(status.to_le_bytes()[0]));
     Err(Stop::Gone)
 }
 
-fn wait4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn wait4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pid = call.int(0);
+    let wstatus = call.word(1);
     let options = call.int(2);
+    let rusage = call.word(3);
     if options & !(WNOHANG | WUNTRACED | WCONTINUED | __WNOTHREAD | __WCLONE | __WALL) != 0 {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
-    let wanted = match call.int(0) {
+    let wanted = match pid {
         -1 => Wanted::Any,
         0 => Wanted::Group(kernel.process(call.process).group),
         child @ 1.. => Wanted::Child(Pid(child)),
@@ -104,25 +101,29 @@ fn wait4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let Some((child, news)) = kernel.take_child_news(call, wanted, options | WEXITED)? else {
         return Ok(0);
     };
-    call.memory.write_optional(call.word(1), &news.wait_status())?;
-    call.memory.write_optional(call.word(3), &[0_u8; size_of::<rusage>()])?;
+    call.memory.write_optional(wstatus, &news.wait_status())?;
+    call.memory.write_optional(rusage, &[0_u8; size_of::<rusage>()])?;
     Ok(as_result(child.0))
 }
 
-fn waitid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn waitid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let idtype = call.unsigned(0);
+    let id = call.int(1);
+    let infop = call.word(2);
     let options = call.int(3);
-    let wanted = match (call.unsigned(0), call.int(1)) {
-        _ if options & (WEXITED | WSTOPPED | WCONTINUED) == 0 => return Err(EINVAL.into()),
+    let rusage = call.word(4);
+    let wanted = match (idtype, id) {
+        _ if options & (WEXITED | WSTOPPED | WCONTINUED) == 0 => return Err(Errno::EINVAL.into()),
         (P_ALL, _) => Wanted::Any,
         (P_PID, child @ 1..) => Wanted::Child(Pid(child)),
         (P_PGID, 0) => Wanted::Group(kernel.process(call.process).group),
         (P_PGID, group @ 1..) => Wanted::Group(Pid(group)),
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     };
     let found = kernel.take_child_news(call, wanted, options)?;
     let info = found.map(|(child, news)| news.info(child).encode());
-    call.memory.write_optional(call.word(2), &info.unwrap_or_default())?;
-    call.memory.write_optional(call.word(4), &[0_u8; size_of::<rusage>()])?;
+    call.memory.write_optional(infop, &info.unwrap_or_default())?;
+    call.memory.write_optional(rusage, &[0_u8; size_of::<rusage>()])?;
     Ok(0)
 }
 
@@ -147,7 +148,7 @@ impl Kernel {
         if !processes.any(|(id, process)| {
             process.parent == call.process && wanted.includes(*id, process.group)
         }) {
-            return Err(ECHILD.into());
+            return Err(Errno::ECHILD.into());
         }
         if options & WNOHANG != 0 {
             return Ok(None);

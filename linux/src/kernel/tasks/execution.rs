@@ -1,19 +1,14 @@
 //! Starts programs. Each gets a new real process, so the first program of a node and a later one begin alike.
 
 use super::{Pid, Process, SignalSet, Tid};
-use crate::kernel::call::{Call, Channel, Handler, Outcome, Stop};
+use crate::kernel::call::{Call, Channel, Outcome, Stop};
 use crate::kernel::files::Executable;
-use crate::kernel::{Kernel, USER};
+use crate::kernel::{Kernel, USER, dispatch};
 use crate::tracer::{Image, Memory, launch};
-use libc::{AT_EMPTY_PATH, AT_FDCWD, E2BIG, EINVAL, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, c_int};
+use libc::{AT_EMPTY_PATH, AT_FDCWD, c_int};
+use nix::errno::Errno;
 use std::ffi::CString;
 use std::os::unix::fs::FileExt;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::execve, |kernel, call| execute(kernel, call, AT_FDCWD, 0, 0)),
-    (Sysno::execveat, |kernel, call| execute(kernel, call, call.int(0), 1, call.int(4))),
-];
 
 /// These limits are those of Linux.
 const MAX_ARGUMENT_BYTES: usize = 128 << 10;
@@ -29,23 +24,40 @@ struct Request {
     mask: SignalSet,
 }
 
-/// `first` is the index of the argument with the path.
+pub(in crate::kernel) fn execve(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pathname = call.word(0);
+    let argv = call.word(1);
+    let envp = call.word(2);
+    execute(kernel, call, AT_FDCWD, pathname, argv, envp, 0)
+}
+
+pub(in crate::kernel) fn execveat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let argv = call.word(2);
+    let envp = call.word(3);
+    let flags = call.int(4);
+    execute(kernel, call, dirfd, pathname, argv, envp, flags)
+}
+
 fn execute(
     kernel: &mut Kernel,
     call: &mut Call,
     folder: c_int,
-    first: usize,
+    pathname: usize,
+    argv: usize,
+    envp: usize,
     flags: c_int,
 ) -> Outcome {
     let request = Request {
         folder,
-        path: call.memory.read_text(call.word(first), libc::PATH_MAX as usize)?,
-        arguments: read_texts(call.memory, call.word(first + 1))?,
-        environment: read_texts(call.memory, call.word(first + 2))?,
+        path: call.memory.read_text(pathname, libc::PATH_MAX as usize)?,
+        arguments: read_texts(call.memory, argv)?,
+        environment: read_texts(call.memory, envp)?,
         mask: kernel.thread(call.thread).mask,
     };
     if request.path.is_empty() && flags & AT_EMPTY_PATH == 0 {
-        return Err(ENOENT.into());
+        return Err(Errno::ENOENT.into());
     }
     kernel.execute(call.process, request)?;
     Err(Stop::Gone)
@@ -63,13 +75,13 @@ fn read_texts(memory: Memory, list: usize) -> Outcome<Vec<Vec<u8>>> {
             return Ok(texts);
         }
         let text = match memory.read_text(address, MAX_ARGUMENT_BYTES) {
-            Err(ENAMETOOLONG) => break,
+            Err(Errno::ENAMETOOLONG) => break,
             other => other?,
         };
         total_bytes += 8 + text.len() + 1;
         texts.push(text);
     }
-    Err(E2BIG.into())
+    Err(Errno::E2BIG.into())
 }
 
 impl Kernel {
@@ -89,11 +101,11 @@ impl Kernel {
             mask: SignalSet::default(),
         };
         match self.execute(id, request) {
-            Err(Stop::Code(ENOENT)) => Err(format!(
+            Err(Stop::Code(Errno::ENOENT)) => Err(format!(
                 "cannot run `{path}`: the node sees no such file, or not its interpreter"
             )),
             Err(Stop::Code(code)) => {
-                Err(format!("cannot run `{path}`: {}", std::io::Error::from_raw_os_error(code)))
+                Err(format!("cannot run `{path}`: {}", std::io::Error::from(code)))
             }
             Err(Stop::Unsupported(what)) => Err(format!("runs `{path}`, which {what}")),
             _ => Ok(()),
@@ -111,7 +123,7 @@ impl Kernel {
             random_bytes: &random_bytes,
             user: USER,
         };
-        let (real, tracee) = launch(&image, &self.vdso)??;
+        let (real, tracee) = launch(&image, &self.vdso, &dispatch::FILTER)??;
         self.remove_all_threads(id);
         self.remove_timers(id, false);
         let process = self.process_mut(id);
@@ -137,14 +149,14 @@ impl Kernel {
             if start.starts_with(b"\x7fELF") {
                 return Ok(found);
             }
-            let mut words = interpreter(&start[..length]).ok_or(ENOEXEC)?;
+            let mut words = interpreter(&start[..length]).ok_or(Errno::ENOEXEC)?;
             let script = std::mem::replace(&mut request.path, words[0].clone());
             words.push(if request.folder == AT_FDCWD { script } else { found.path.into_bytes() });
             words.extend(request.arguments.drain(..).skip(1));
             request.arguments = words;
             request.folder = AT_FDCWD;
         }
-        Err(ELOOP.into())
+        Err(Errno::ELOOP.into())
     }
 }
 
@@ -167,6 +179,6 @@ fn thread_name(path: &[u8]) -> [u8; 16] {
     name
 }
 
-fn with_zeros(texts: &[Vec<u8>]) -> Result<Vec<CString>, c_int> {
-    texts.iter().map(|text| CString::new(text.clone()).map_err(|_| EINVAL)).collect()
+fn with_zeros(texts: &[Vec<u8>]) -> Result<Vec<CString>, Errno> {
+    texts.iter().map(|text| CString::new(text.clone()).map_err(|_| Errno::EINVAL)).collect()
 }

@@ -2,22 +2,11 @@
 
 use super::{Pid, Tid, as_result};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Channel, Handler, OnSignal, Outcome, Stop};
-use crate::kernel::dispatch::is_absent;
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::time::read_timespec;
 use libc::*;
+use nix::errno::Errno;
 use std::collections::BTreeMap;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::futex, futex),
-    (Sysno::set_tid_address, set_tid_address),
-    (Sysno::set_robust_list, set_robust_list),
-    (Sysno::get_robust_list, is_absent),
-    (Sysno::futex_waitv, is_absent),
-    (Sysno::futex_wait, is_absent),
-    (Sysno::futex_wake, is_absent),
-];
 
 /// Linux gives up on a list of robust mutexes after this many.
 const MAX_ROBUST_MUTEXES: usize = 2048;
@@ -41,45 +30,67 @@ pub(in crate::kernel) struct Futexes {
     count: u64,
 }
 
-fn futex(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let operation = call.int(1) & FUTEX_CMD_MASK;
+pub(in crate::kernel) fn futex(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let uaddr = call.word(0);
+    let futex_op = call.int(1);
+    let val = call.int(2);
+    // The operation decides whether the fourth argument is an address or a count.
+    let timeout = call.word(3);
+    let val2 = call.int(3);
+    let uaddr2 = call.word(4);
+    let val3 = call.unsigned(5);
+    let operation = futex_op & FUTEX_CMD_MASK;
     let has_bits = matches!(operation, FUTEX_WAIT_BITSET | FUTEX_WAKE_BITSET);
-    let bits = if has_bits { call.unsigned(5) } else { u32::MAX };
-    if bits == 0 || !call.word(0).is_multiple_of(4) {
-        return Err(EINVAL.into());
+    let bits = if has_bits { val3 } else { u32::MAX };
+    if bits == 0 || !uaddr.is_multiple_of(4) {
+        return Err(Errno::EINVAL.into());
     }
     match operation {
-        FUTEX_WAIT | FUTEX_WAIT_BITSET => kernel.wait_at_futex(call, has_bits, bits),
-        FUTEX_WAKE | FUTEX_WAKE_BITSET => {
-            let key = kernel.key_in(call, 0);
-            // Linux wakes one thread even for a count of 0.
-            Ok(kernel.wake_at(key, as_result(call.int(2).max(1)), bits))
+        FUTEX_WAIT | FUTEX_WAIT_BITSET => {
+            kernel.wait_at_futex(call, uaddr, futex_op, val.cast_unsigned(), timeout, bits)
         }
-        FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => kernel.requeue(call, operation == FUTEX_CMP_REQUEUE),
+        FUTEX_WAKE | FUTEX_WAKE_BITSET => {
+            let key = kernel.key_at(call.process, uaddr, futex_op);
+            // Linux wakes one thread even for a count of 0.
+            Ok(kernel.wake_at(key, as_result(val.max(1)), bits))
+        }
+        FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => {
+            if val < 0 || val2 < 0 {
+                return Err(Errno::EINVAL.into());
+            }
+            if operation == FUTEX_CMP_REQUEUE && call.memory.read::<u32>(uaddr)? != val3 {
+                return Err(Errno::EAGAIN.into());
+            }
+            let from = kernel.key_at(call.process, uaddr, futex_op);
+            let to = kernel.key_at(call.process, uaddr2, futex_op);
+            Ok(kernel.requeue(from, to, as_result(val), as_result(val2)))
+        }
         FUTEX_WAKE_OP => {
             Err(Stop::Unsupported("uses `FUTEX_WAKE_OP`, which is not simulated".to_owned()))
         }
         // C libraries ask before they use the locks that lend their priority.
-        _ => Err(ENOSYS.into()),
+        _ => Err(Errno::ENOSYS.into()),
     }
 }
 
-fn set_tid_address(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.thread_mut(call.thread).end_futex = call.word(0);
+pub(in crate::kernel) fn set_tid_address(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let tidptr = call.word(0);
+    kernel.thread_mut(call.thread).end_futex = tidptr;
     Ok(as_result(call.thread.0))
 }
 
-fn set_robust_list(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.thread_mut(call.thread).robust_list = call.word(0);
+pub(in crate::kernel) fn set_robust_list(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let head = call.word(0);
+    kernel.thread_mut(call.thread).robust_list = head;
     Ok(0)
 }
 
 impl Kernel {
-    fn key_in(&self, call: &Call, index: usize) -> Key {
-        if call.int(1) & FUTEX_PRIVATE_FLAG != 0 {
-            return Key::Private(self.process(call.process).memory_owner, call.word(index));
+    fn key_at(&self, process: Pid, address: usize, futex_op: c_int) -> Key {
+        if futex_op & FUTEX_PRIVATE_FLAG != 0 {
+            return Key::Private(self.process(process).memory_owner, address);
         }
-        self.shared_key(call.process, call.word(index))
+        self.shared_key(process, address)
     }
 
     fn shared_key(&self, process: Pid, address: usize) -> Key {
@@ -94,15 +105,24 @@ impl Kernel {
         Key::Private(self.process(process).memory_owner, address)
     }
 
-    fn wait_at_futex(&mut self, call: &mut Call, is_absolute: bool, bits: u32) -> Outcome {
+    fn wait_at_futex(
+        &mut self,
+        call: &mut Call,
+        address: usize,
+        futex_op: c_int,
+        expected: u32,
+        timeout_address: usize,
+        bits: u32,
+    ) -> Outcome {
         if call.has_waited && self.thread(call.thread).futex.is_none() {
             return Ok(0);
         }
-        let timeout = read_timespec(call.memory, call.word(3))?;
-        if !call.has_waited && call.memory.read::<u32>(call.word(0))? != call.unsigned(2) {
-            return Err(EAGAIN.into());
+        let timeout = read_timespec(call.memory, timeout_address)?;
+        if !call.has_waited && call.memory.read::<u32>(address)? != expected {
+            return Err(Errno::EAGAIN.into());
         }
-        let is_on_wall = call.int(1) & FUTEX_CLOCK_REALTIME != 0;
+        let is_absolute = futex_op & FUTEX_CMD_MASK == FUTEX_WAIT_BITSET;
+        let is_on_wall = futex_op & FUTEX_CLOCK_REALTIME != 0;
         let clock = if is_on_wall { CLOCK_REALTIME } else { CLOCK_MONOTONIC };
         let has_timed_out = match timeout {
             Some(end) if is_absolute => self.has_reached(call, clock, end)?,
@@ -110,10 +130,10 @@ impl Kernel {
         };
         if has_timed_out {
             self.leave_futex(call.thread);
-            return Err(ETIMEDOUT.into());
+            return Err(Errno::ETIMEDOUT.into());
         }
         if !call.has_waited {
-            self.enqueue(self.key_in(call, 0), call.thread, bits);
+            self.enqueue(self.key_at(call.process, address, futex_op), call.thread, bits);
         }
         match timeout {
             None => Err(Stop::Wait(Vec::new(), OnSignal::MayRestart)),
@@ -166,21 +186,13 @@ impl Kernel {
         self.wake_at(key, 1, u32::MAX);
     }
 
-    fn requeue(&mut self, call: &Call, compares: bool) -> Outcome {
-        if call.int(2) < 0 || call.int(3) < 0 {
-            return Err(EINVAL.into());
-        }
-        if compares && call.memory.read::<u32>(call.word(0))? != call.unsigned(5) {
-            return Err(EAGAIN.into());
-        }
-        let from = self.key_in(call, 0);
-        let to = self.key_in(call, 4);
-        let woken = self.wake_at(from, as_result(call.int(2)), u32::MAX);
-        let moved = self.dequeue(from, as_result(call.int(3)), u32::MAX);
+    fn requeue(&mut self, from: Key, to: Key, wake_count: usize, move_count: usize) -> usize {
+        let woken = self.wake_at(from, wake_count, u32::MAX);
+        let moved = self.dequeue(from, move_count, u32::MAX);
         for (thread, bits) in &moved {
             self.enqueue(to, *thread, *bits);
         }
-        Ok(woken + moved.len())
+        woken + moved.len()
     }
 
     /// Tells the next owner of each robust mutex of a thread that the thread has ended.

@@ -1,85 +1,78 @@
 //! The calls about the numbers, groups, user and name of a process.
 
 use super::{Pid, as_result};
-use crate::kernel::call::{Call, Handler, Outcome};
-use crate::kernel::dispatch::needs_root;
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, USER};
 use libc::*;
-use syscalls::Sysno;
+use nix::errno::Errno;
 
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::getpid, |_, call| Ok(as_result(call.process.0))),
-    (Sysno::gettid, |_, call| Ok(as_result(call.thread.0))),
-    (Sysno::getppid, |kernel, call| Ok(as_result(kernel.process(call.process).parent.0))),
-    (Sysno::getpgrp, |kernel, call| Ok(as_result(kernel.process(call.process).group.0))),
-    (Sysno::getpgid, getpgid),
-    (Sysno::getsid, |kernel, call| {
-        Ok(as_result(kernel.process(kernel.named_process(call)?).session.0))
-    }),
-    (Sysno::setpgid, setpgid),
-    (Sysno::setsid, setsid),
-    (Sysno::getuid, user),
-    (Sysno::geteuid, user),
-    (Sysno::getgid, user),
-    (Sysno::getegid, user),
-    (Sysno::setfsuid, user),
-    (Sysno::setfsgid, user),
-    (Sysno::getresuid, three_users),
-    (Sysno::getresgid, three_users),
-    (Sysno::getgroups, |_, _| Ok(0)),
-    (Sysno::setuid, |_, call| stay_the_user(call, 1)),
-    (Sysno::setgid, |_, call| stay_the_user(call, 1)),
-    (Sysno::setreuid, |_, call| stay_the_user(call, 2)),
-    (Sysno::setregid, |_, call| stay_the_user(call, 2)),
-    (Sysno::setresuid, |_, call| stay_the_user(call, 3)),
-    (Sysno::setresgid, |_, call| stay_the_user(call, 3)),
-    (Sysno::setgroups, needs_root),
-    (Sysno::capget, capget),
-    (Sysno::capset, capset),
-    (Sysno::prctl, prctl),
-];
+const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
 impl Kernel {
-    /// Returns the process that the first argument names, where 0 is the caller.
-    pub(super) fn named_process(&self, call: &Call) -> Outcome<Pid> {
-        match Pid(call.int(0)) {
+    /// Returns the process with this number, where 0 is the caller.
+    pub(super) fn named_process(&self, call: &Call, pid: c_int) -> Outcome<Pid> {
+        match Pid(pid) {
             Pid(0) => Ok(call.process),
             id if self.processes.contains_key(&id) => Ok(id),
-            _ => Err(ESRCH.into()),
+            _ => Err(Errno::ESRCH.into()),
         }
     }
 }
 
-fn getpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = if call.int(0) == 0 { call.process } else { Pid(call.int(0)) };
-    Ok(as_result(kernel.groups().get(&id).ok_or(ESRCH)?.0))
+pub(in crate::kernel) fn getpid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    Ok(as_result(call.process.0))
 }
 
-fn setpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let id = kernel.named_process(call)?;
-    let group = match call.int(1) {
+pub(in crate::kernel) fn gettid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    Ok(as_result(call.thread.0))
+}
+
+pub(in crate::kernel) fn getppid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    Ok(as_result(kernel.process(call.process).parent.0))
+}
+
+pub(in crate::kernel) fn getpgrp(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    Ok(as_result(kernel.process(call.process).group.0))
+}
+
+pub(in crate::kernel) fn getsid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pid = call.int(0);
+    Ok(as_result(kernel.process(kernel.named_process(call, pid)?).session.0))
+}
+
+pub(in crate::kernel) fn getpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pid = call.int(0);
+    let id = if pid == 0 { call.process } else { Pid(pid) };
+    Ok(as_result(kernel.groups().get(&id).ok_or(Errno::ESRCH)?.0))
+}
+
+pub(in crate::kernel) fn setpgid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pid = call.int(0);
+    let pgid = call.int(1);
+    let id = kernel.named_process(call, pid)?;
+    let group = match pgid {
         0 => id,
         group @ 1.. => Pid(group),
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     };
     let process = kernel.process(id);
     if id != call.process && process.parent != call.process {
-        return Err(ESRCH.into());
+        return Err(Errno::ESRCH.into());
     }
     let exists = kernel
         .processes
         .values()
         .any(|other| other.group == group && other.session == process.session);
     if process.session == id || (group != id && !exists) {
-        return Err(EPERM.into());
+        return Err(Errno::EPERM.into());
     }
     kernel.process_mut(id).group = group;
     Ok(0)
 }
 
-fn setsid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn setsid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if kernel.processes.values().any(|process| process.group == call.process) {
-        return Err(EPERM.into());
+        return Err(Errno::EPERM.into());
     }
     let process = kernel.process_mut(call.process);
     process.group = call.process;
@@ -87,74 +80,104 @@ fn setsid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(as_result(call.process.0))
 }
 
-const fn user(_: &mut Kernel, _: &mut Call) -> Outcome {
+pub(in crate::kernel) const fn getuid(_: &mut Kernel, _: &mut Call) -> Outcome {
     Ok(USER as usize)
 }
 
-fn three_users(_: &mut Kernel, call: &mut Call) -> Outcome {
-    for index in 0..3 {
-        call.memory.write(call.word(index), &USER)?;
+pub(in crate::kernel) fn getresuid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let ruid = call.word(0);
+    let euid = call.word(1);
+    let suid = call.word(2);
+    for address in [ruid, euid, suid] {
+        call.memory.write(address, &USER)?;
     }
     Ok(0)
 }
 
-/// `count` is the number of arguments.
-fn stay_the_user(call: &Call, count: usize) -> Outcome {
+/// The user has no supplementary groups.
+pub(in crate::kernel) fn getgroups(_: &mut Kernel, _: &mut Call) -> Outcome {
+    Ok(0)
+}
+
+pub(in crate::kernel) fn setuid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let uid = call.unsigned(0);
+    stay_the_user(&[uid])
+}
+
+pub(in crate::kernel) fn setreuid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let ruid = call.unsigned(0);
+    let euid = call.unsigned(1);
+    stay_the_user(&[ruid, euid])
+}
+
+pub(in crate::kernel) fn setresuid(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let ruid = call.unsigned(0);
+    let euid = call.unsigned(1);
+    let suid = call.unsigned(2);
+    stay_the_user(&[ruid, euid, suid])
+}
+
+/// Fails unless each id is that of the only user and group, or asks for no change.
+fn stay_the_user(ids: &[u32]) -> Outcome {
     const UNCHANGED: u32 = u32::MAX;
-    for index in 0..count {
-        if !matches!(call.unsigned(index), USER | UNCHANGED) {
-            return Err(EPERM.into());
+    for id in ids {
+        if !matches!(*id, USER | UNCHANGED) {
+            return Err(Errno::EPERM.into());
         }
     }
     Ok(0)
 }
 
-fn capget(_: &mut Kernel, call: &mut Call) -> Outcome {
-    const VERSION: u32 = 0x2008_0522;
-    if call.memory.read::<u32>(call.word(0))? != VERSION {
-        call.memory.write(call.word(0), &VERSION)?;
-        return if call.word(1) == 0 { Ok(0) } else { Err(EINVAL.into()) };
+pub(in crate::kernel) fn capget(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let hdrp = call.word(0);
+    let datap = call.word(1);
+    if call.memory.read::<u32>(hdrp)? != CAPABILITY_VERSION {
+        call.memory.write(hdrp, &CAPABILITY_VERSION)?;
+        return if datap == 0 { Ok(0) } else { Err(Errno::EINVAL.into()) };
     }
-    call.memory.write_optional(call.word(1), &[0_u32; 6])?;
+    call.memory.write_optional(datap, &[0_u32; 6])?;
     Ok(0)
 }
 
 /// A process has no capabilities, but may say that it drops them.
-fn capset(_: &mut Kernel, call: &mut Call) -> Outcome {
-    if call.memory.read::<[u32; 6]>(call.word(1))? == [0; 6] { Ok(0) } else { Err(EPERM.into()) }
+pub(in crate::kernel) fn capset(_: &mut Kernel, call: &mut Call) -> Outcome {
+    let datap = call.word(1);
+    if call.memory.read::<[u32; 6]>(datap)? == [0; 6] { Ok(0) } else { Err(Errno::EPERM.into()) }
 }
 
-fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    match call.int(0) {
+pub(in crate::kernel) fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let option = call.int(0);
+    let arg2 = call.word(1);
+    // `PR_SET_PDEATHSIG` takes the same argument as an `int`.
+    let signal = call.int(1);
+    match option {
         PR_SET_NAME => {
             let mut name = [0; 16];
             for (index, place) in name[..15].iter_mut().enumerate() {
-                *place = call.memory.read(call.word(1).wrapping_add(index))?;
+                *place = call.memory.read(arg2.wrapping_add(index))?;
                 if *place == 0 {
                     break;
                 }
             }
             kernel.thread_mut(call.thread).name = name;
         }
-        PR_GET_NAME => call.memory.write(call.word(1), &kernel.thread(call.thread).name)?,
-        PR_SET_PDEATHSIG if (0..=64).contains(&call.int(1)) => {
-            kernel.process_mut(call.process).orphan_signal = call.int(1);
+        PR_GET_NAME => call.memory.write(arg2, &kernel.thread(call.thread).name)?,
+        PR_SET_PDEATHSIG if (0..=64).contains(&signal) => {
+            kernel.process_mut(call.process).orphan_signal = signal;
         }
-        PR_GET_PDEATHSIG => {
-            call.memory.write(call.word(1), &kernel.process(call.process).orphan_signal)?
-        }
+        PR_GET_PDEATHSIG => call.memory.write(arg2, &kernel.process(call.process).orphan_signal)?,
         PR_GET_DUMPABLE | PR_GET_NO_NEW_PRIVS => return Ok(1),
         PR_SET_DUMPABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS | PR_SET_TIMERSLACK
         | PR_SET_THP_DISABLE | PR_SET_PTRACER => {}
         PR_SET_CHILD_SUBREAPER => {
-            kernel.process_mut(call.process).adopts_orphans = call.word(1) != 0;
+            kernel.process_mut(call.process).adopts_orphans = arg2 != 0;
         }
         PR_GET_CHILD_SUBREAPER => {
             let adopts_orphans = kernel.process(call.process).adopts_orphans;
-            call.memory.write(call.word(1), &c_int::from(adopts_orphans))?;
+            call.memory.write(arg2, &c_int::from(adopts_orphans))?;
         }
         // An older Linux gives this answer, too.
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     }
     Ok(0)
 }

@@ -1,21 +1,11 @@
 //! The limits of a process. Only that of its descriptors has an effect.
 
 use super::{Pid, Process};
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{DEFAULT_DESCRIPTORS, Kernel, MAX_DESCRIPTORS};
 use crate::tracer::STACK_BYTES;
-use libc::{EINVAL, EPERM, RLIM_INFINITY, RLIMIT_CORE, RLIMIT_NOFILE, RLIMIT_STACK};
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::getrlimit, |kernel, call| {
-        exchange(kernel, call, call.process, [call.word(0), 0, call.word(1)])
-    }),
-    (Sysno::setrlimit, |kernel, call| {
-        exchange(kernel, call, call.process, [call.word(0), call.word(1), 0])
-    }),
-    (Sysno::prlimit64, prlimit),
-];
+use libc::{RLIM_INFINITY, RLIMIT_CORE, RLIMIT_NOFILE, RLIMIT_STACK};
+use nix::errno::Errno;
 
 /// The soft and the hard limit of each resource.
 #[derive(Clone)]
@@ -38,9 +28,25 @@ impl Process {
     }
 }
 
-fn prlimit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let process = kernel.named_process(call)?;
-    exchange(kernel, call, process, [call.word(1), call.word(2), call.word(3)])
+pub(in crate::kernel) fn prlimit64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let pid = call.int(0);
+    let resource = call.unsigned(1);
+    let new_limit = call.word(2);
+    let old_limit = call.word(3);
+    let process = kernel.named_process(call, pid)?;
+    exchange(kernel, call, process, resource, new_limit, old_limit)
+}
+
+pub(in crate::kernel) fn getrlimit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let resource = call.unsigned(0);
+    let rlim = call.word(1);
+    exchange(kernel, call, call.process, resource, 0, rlim)
+}
+
+pub(in crate::kernel) fn setrlimit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let resource = call.unsigned(0);
+    let rlim = call.word(1);
+    exchange(kernel, call, call.process, resource, rlim, 0)
 }
 
 /// `new` and `old` are addresses, and each may be null.
@@ -48,18 +54,20 @@ fn exchange(
     kernel: &mut Kernel,
     call: &Call,
     process: Pid,
-    [resource, new, old]: [usize; 3],
+    resource: u32,
+    new: usize,
+    old: usize,
 ) -> Outcome {
     let limits = &mut kernel.process_mut(process).limits.0;
-    let limit = limits.get_mut(resource & u32::MAX as usize).ok_or(EINVAL)?;
+    let limit = limits.get_mut(resource as usize).ok_or(Errno::EINVAL)?;
     let before = *limit;
     if new != 0 {
         let [soft, hard]: [u64; 2] = call.memory.read(new)?;
         if soft > hard {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         if hard > before[1] {
-            return Err(EPERM.into());
+            return Err(Errno::EPERM.into());
         }
         *limit = [soft, hard];
     }

@@ -1,21 +1,21 @@
 //! Processes and threads, with their futexes and signals.
 
-mod creation;
-mod endings;
-mod execution;
-mod futexes;
-mod identity;
-mod limits;
-mod signal_calls;
+pub(super) mod creation;
+pub(super) mod endings;
+pub(super) mod execution;
+pub(super) mod futexes;
+pub(super) mod identity;
+pub(super) mod limits;
+pub(super) mod signal_calls;
 mod signals;
-mod timers;
+pub(super) mod timers;
 
 pub(super) use futexes::Futexes;
 pub(super) use signals::{SignalInfo, SignalSet};
 pub(super) use timers::TimerName;
 
 use super::Kernel;
-use super::call::{Call, Channel, Handler, Outcome};
+use super::call::{Call, Channel, Outcome};
 use super::files::ProcessFiles;
 use super::io::DescriptorTable;
 use crate::tracer::{Mapping, TracedProcess, Tracee};
@@ -23,23 +23,11 @@ use endings::ChildNews;
 use futexes::Place;
 use libc::c_int;
 use limits::Limits;
+use nix::errno::Errno;
 use signals::{Actions, Pending};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use syscalls::Sysno;
 use timers::SignalTimer;
-
-/// The handlers, in one list for each file.
-pub(super) const CALLS: &[&[(Sysno, Handler)]] = &[
-    creation::CALLS,
-    endings::CALLS,
-    execution::CALLS,
-    futexes::CALLS,
-    identity::CALLS,
-    limits::CALLS,
-    signal_calls::CALLS,
-    timers::CALLS,
-];
 
 /// The parent of the first process and of the orphans that no process adopts. It does not exist otherwise.
 const INIT: Pid = Pid(1);
@@ -140,7 +128,7 @@ pub(super) struct Thread {
 }
 
 impl Kernel {
-    pub(super) fn finish_call(&mut self, id: Tid, result: Result<usize, c_int>) {
+    pub(super) fn finish_call(&mut self, id: Tid, result: Result<usize, Errno>) {
         let thread = self.thread_mut(id);
         thread.tracee.finish_call(result);
         if thread.temporary_mask.take().is_some() {

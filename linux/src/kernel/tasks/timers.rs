@@ -3,23 +3,12 @@
 use super::signals::MAX_SIGNAL;
 use super::{Pid, SignalInfo, Tid};
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Handler, Outcome};
+use crate::kernel::call::{Call, Outcome};
 use crate::kernel::time::{Alarm, read_timespec, read_timeval, timespec, timeval};
 use bytemuck::{Pod, Zeroable};
 use interregnum_core::{LocalTime, Span};
 use libc::*;
-use syscalls::Sysno;
-
-pub(super) const CALLS: &[(Sysno, Handler)] = &[
-    (Sysno::alarm, alarm),
-    (Sysno::setitimer, setitimer),
-    (Sysno::getitimer, getitimer),
-    (Sysno::timer_create, timer_create),
-    (Sysno::timer_settime, timer_settime),
-    (Sysno::timer_gettime, timer_gettime),
-    (Sysno::timer_getoverrun, |kernel, call| created_timer(kernel, call).map(|_| 0)),
-    (Sysno::timer_delete, timer_delete),
-];
+use nix::errno::Errno;
 
 const MAX_TIMERS: usize = 4096;
 /// A shorter period counts as this one, because each turn of a timer is a step of the simulator.
@@ -123,51 +112,54 @@ impl Kernel {
     }
 }
 
-fn alarm(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+pub(in crate::kernel) fn alarm(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let seconds = call.unsigned(0);
     let [_, rest] = kernel.read_timer(call.process, TimerName::Interval(ITIMER_REAL));
-    kernel.set_interval_timer(
-        call.process,
-        ITIMER_REAL,
-        Span::ZERO,
-        Span::secs(call.unsigned(0).into()),
-    );
+    kernel.set_interval_timer(call.process, ITIMER_REAL, Span::ZERO, Span::secs(seconds.into()));
     if rest == Span::ZERO {
         return Ok(0);
     }
-    let [seconds, _] = timespec(rest + Span::millis(500));
-    Ok(usize::try_from(seconds.max(1)).unwrap_or(0))
+    let [remaining, _] = timespec(rest + Span::millis(500));
+    Ok(usize::try_from(remaining.max(1)).unwrap_or(0))
 }
 
-fn interval_timer(call: &Call) -> Outcome<TimerName> {
-    match call.int(0) {
-        which @ (ITIMER_REAL | ITIMER_VIRTUAL | ITIMER_PROF) => Ok(TimerName::Interval(which)),
-        _ => Err(EINVAL.into()),
+fn interval_timer(which: c_int) -> Outcome<TimerName> {
+    match which {
+        ITIMER_REAL | ITIMER_VIRTUAL | ITIMER_PROF => Ok(TimerName::Interval(which)),
+        _ => Err(Errno::EINVAL.into()),
     }
 }
 
-fn setitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let before = kernel.read_timer(call.process, interval_timer(call)?);
-    let (period, first) = match read_timeval(call.memory, call.word(1))? {
-        Some(period) => (period, read_timeval(call.memory, call.word(1) + 16)?.unwrap_or_default()),
+pub(in crate::kernel) fn setitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let which = call.int(0);
+    let new_value = call.word(1);
+    let old_value = call.word(2);
+    let before = kernel.read_timer(call.process, interval_timer(which)?);
+    let (period, first) = match read_timeval(call.memory, new_value)? {
+        Some(period) => (period, read_timeval(call.memory, new_value + 16)?.unwrap_or_default()),
         None => (Span::ZERO, Span::ZERO),
     };
-    kernel.set_interval_timer(call.process, call.int(0), period, first);
-    call.memory.write_optional(call.word(2), &before.map(timeval))?;
+    kernel.set_interval_timer(call.process, which, period, first);
+    call.memory.write_optional(old_value, &before.map(timeval))?;
     Ok(0)
 }
 
-fn getitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let times = kernel.read_timer(call.process, interval_timer(call)?);
-    call.memory.write(call.word(1), &times.map(timeval))?;
+pub(in crate::kernel) fn getitimer(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let which = call.int(0);
+    let curr_value = call.word(1);
+    let times = kernel.read_timer(call.process, interval_timer(which)?);
+    call.memory.write(curr_value, &times.map(timeval))?;
     Ok(0)
 }
 
-fn timer_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let clock = call.int(0);
-    kernel.read_clock(clock)?;
+pub(in crate::kernel) fn timer_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let clockid = call.int(0);
+    let sevp = call.word(1);
+    let timerid = call.word(2);
+    kernel.read_clock(clockid)?;
     let process = kernel.process_mut(call.process);
     if process.timers.len() >= MAX_TIMERS {
-        return Err(EAGAIN.into());
+        return Err(Errno::EAGAIN.into());
     }
     let id = match process.timers.last_key_value() {
         Some((TimerName::Created(latest), _)) => latest + 1,
@@ -179,8 +171,8 @@ fn timer_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         kind: SIGEV_SIGNAL,
         ..Event::zeroed()
     };
-    if call.word(1) != 0 {
-        event = call.memory.read(call.word(1))?;
+    if sevp != 0 {
+        event = call.memory.read(sevp)?;
     }
     // A timer has its own number in the place of the sender.
     let info =
@@ -191,47 +183,61 @@ fn timer_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         (SIGEV_THREAD_ID, 1..=MAX_SIGNAL) if process.threads.contains(&Tid(event.thread)) => {
             (Some(info), Some(Tid(event.thread)))
         }
-        _ => return Err(EINVAL.into()),
+        _ => return Err(Errno::EINVAL.into()),
     };
-    call.memory.write(call.word(2), &id)?;
-    process
-        .timers
-        .insert(TimerName::Created(id), SignalTimer { clock, period: Span::ZERO, info, thread });
+    call.memory.write(timerid, &id)?;
+    process.timers.insert(
+        TimerName::Created(id),
+        SignalTimer { clock: clockid, period: Span::ZERO, info, thread },
+    );
     Ok(0)
 }
 
-fn created_timer(kernel: &Kernel, call: &Call) -> Outcome<TimerName> {
-    let name = TimerName::Created(call.int(0));
+fn created_timer(kernel: &Kernel, call: &Call, timerid: c_int) -> Outcome<TimerName> {
+    let name = TimerName::Created(timerid);
     if kernel.process(call.process).timers.contains_key(&name) {
         Ok(name)
     } else {
-        Err(EINVAL.into())
+        Err(Errno::EINVAL.into())
     }
 }
 
-fn timer_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let name = created_timer(kernel, call)?;
-    let period = read_timespec(call.memory, call.word(2))?.ok_or(EINVAL)?;
-    let time = read_timespec(call.memory, call.word(2) + 16)?.unwrap_or_default();
+pub(in crate::kernel) fn timer_settime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let timerid = call.int(0);
+    let flags = call.int(1);
+    let new_value = call.word(2);
+    let old_value = call.word(3);
+    let name = created_timer(kernel, call, timerid)?;
+    let period = read_timespec(call.memory, new_value)?.ok_or(Errno::EINVAL)?;
+    let time = read_timespec(call.memory, new_value + 16)?.unwrap_or_default();
     let before = kernel.read_timer(call.process, name);
     let mut first = if time == Span::ZERO { None } else { Some(time) };
-    if first.is_some() && call.int(1) & TIMER_ABSTIME != 0 {
+    if first.is_some() && flags & TIMER_ABSTIME != 0 {
         let reading = kernel.read_clock(kernel.process(call.process).timers[&name].clock)?;
         first = Some(Span::nanos(time.as_nanos().saturating_sub(reading.as_nanos())));
     }
     kernel.set_timer(call.process, name, period, first);
-    call.memory.write_optional(call.word(3), &before.map(timespec))?;
+    call.memory.write_optional(old_value, &before.map(timespec))?;
     Ok(0)
 }
 
-fn timer_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let times = kernel.read_timer(call.process, created_timer(kernel, call)?);
-    call.memory.write(call.word(1), &times.map(timespec))?;
+pub(in crate::kernel) fn timer_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let timerid = call.int(0);
+    let curr_value = call.word(1);
+    let times = kernel.read_timer(call.process, created_timer(kernel, call, timerid)?);
+    call.memory.write(curr_value, &times.map(timespec))?;
     Ok(0)
 }
 
-fn timer_delete(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let name = created_timer(kernel, call)?;
+pub(in crate::kernel) fn timer_getoverrun(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let timerid = call.int(0);
+    created_timer(kernel, call, timerid)?;
+    Ok(0)
+}
+
+pub(in crate::kernel) fn timer_delete(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let timerid = call.int(0);
+    let name = created_timer(kernel, call, timerid)?;
     kernel.remove_timer(call.process, name);
     Ok(0)
 }

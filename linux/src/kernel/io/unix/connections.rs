@@ -9,12 +9,13 @@ use crate::kernel::io::{Object, ObjectId};
 use crate::kernel::tasks::Pid;
 use crate::net::MAX_BACKLOG;
 use libc::*;
+use nix::errno::Errno;
 use std::mem::offset_of;
 
 /// Returns the name in a `sockaddr_un`. A path ends before its first zero, and an abstract name begins with one.
 fn decode_path(address: &[u8]) -> Outcome<&[u8]> {
     if family_of(address) != Some(AF_UNIX) || address.len() > size_of::<sockaddr_un>() {
-        return Err(EINVAL.into());
+        return Err(Errno::EINVAL.into());
     }
     let path = &address[offset_of!(sockaddr_un, sun_path)..];
     match path.iter().position(|byte| *byte == 0) {
@@ -38,7 +39,7 @@ impl Kernel {
         let mut path = decode_path(address)?.to_vec();
         let socket = self.unix(id);
         if !socket.path.is_empty() {
-            return if path.is_empty() { Ok(()) } else { Err(EINVAL.into()) };
+            return if path.is_empty() { Ok(()) } else { Err(Errno::EINVAL.into()) };
         }
         if path.is_empty() {
             path = format!("\0{:05x}", id.0).into_bytes();
@@ -46,7 +47,7 @@ impl Kernel {
         let name = if path[0] == 0 {
             let name = UnixName::Abstract(socket.kind, path.clone());
             if self.objects.unix_names.contains_key(&name) {
-                return Err(EADDRINUSE.into());
+                return Err(Errno::EADDRINUSE.into());
             }
             name
         } else {
@@ -69,12 +70,12 @@ impl Kernel {
         address: &[u8],
     ) -> Outcome<ObjectId> {
         let name = match decode_path(address)? {
-            [] => return Err(EINVAL.into()),
+            [] => return Err(Errno::EINVAL.into()),
             path @ [0, ..] => UnixName::Abstract(kind, path.to_vec()),
             path => UnixName::Inode(self.find_socket_file(process, path)?),
         };
-        let id = *self.objects.unix_names.get(&name).ok_or(ECONNREFUSED)?;
-        if self.unix(id).kind == kind { Ok(id) } else { Err(EPROTOTYPE.into()) }
+        let id = *self.objects.unix_names.get(&name).ok_or(Errno::ECONNREFUSED)?;
+        if self.unix(id).kind == kind { Ok(id) } else { Err(Errno::EPROTOTYPE.into()) }
     }
 
     pub(in crate::kernel::io) fn listen_on_unix_socket(
@@ -85,10 +86,10 @@ impl Kernel {
     ) -> Outcome<()> {
         let socket = self.unix_mut(id);
         if !socket.has_connections() {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
         if socket.name.is_none() || socket.peer.is_some() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         socket.owner = process;
         socket.listener.get_or_insert_default().backlog =
@@ -110,13 +111,13 @@ impl Kernel {
         }
         let target = self.find_unix_socket(process, kind, address)?;
         let server = self.unix_mut(target);
-        let listener = server.listener.as_ref().ok_or(ECONNREFUSED)?;
+        let listener = server.listener.as_ref().ok_or(Errno::ECONNREFUSED)?;
         if server.is_read_shut {
-            return Err(ECONNREFUSED.into());
+            return Err(Errno::ECONNREFUSED.into());
         }
         if listener.queue.len() > listener.backlog {
             server.blocked_senders.insert(id);
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         let mut other_end = UnixSocket::new(kind, server.owner);
         other_end.path.clone_from(&server.path);
@@ -125,10 +126,10 @@ impl Kernel {
         }
         let client = self.unix_mut(id);
         if client.peer.is_some() {
-            return Err(EISCONN.into());
+            return Err(Errno::EISCONN.into());
         }
         if client.listener.is_some() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         client.owner = process;
         self.objects.require_room()?;
@@ -154,7 +155,7 @@ impl Kernel {
     /// Fails if the receiver is connected to another socket.
     pub(super) fn require_welcome(&self, sender: ObjectId, receiver: ObjectId) -> Outcome<()> {
         match &self.unix(receiver).peer {
-            Some(peer) if peer.id != sender => Err(EPERM.into()),
+            Some(peer) if peer.id != sender => Err(Errno::EPERM.into()),
             _ => Ok(()),
         }
     }
@@ -167,10 +168,12 @@ impl Kernel {
     ) -> Outcome<(ObjectId, Vec<u8>)> {
         let socket = self.unix_mut(id);
         if !socket.has_connections() {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
-        let Some(accepted) = socket.listener.as_mut().ok_or(EINVAL)?.queue.pop_front() else {
-            return Err(if socket.is_read_shut && may_wait { EINVAL } else { EAGAIN }.into());
+        let listener = socket.listener.as_mut().ok_or(Errno::EINVAL)?;
+        let Some(accepted) = listener.queue.pop_front() else {
+            let error = if socket.is_read_shut && may_wait { Errno::EINVAL } else { Errno::EAGAIN };
+            return Err(error.into());
         };
         self.wake_senders_to(id);
         Ok((accepted, self.unix(accepted).peer_address()?))
@@ -182,7 +185,7 @@ impl Kernel {
         how: c_int,
     ) -> Outcome<()> {
         if !matches!(how, SHUT_RD | SHUT_WR | SHUT_RDWR) {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         let ends_reading = how != SHUT_WR;
         let ends_writing = how != SHUT_RD;

@@ -12,6 +12,7 @@ use crate::kernel::{Kernel, USER};
 use crate::net::Options;
 use crate::{Error, OptionName, Protocol};
 use libc::*;
+use nix::errno::Errno;
 use parcels::Parcel;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -43,7 +44,7 @@ pub(in crate::kernel) struct UnixSocket {
     is_read_shut: bool,
     is_write_shut: bool,
     /// The next call reports this once.
-    error: Option<c_int>,
+    error: Option<Errno>,
 }
 
 /// The facts about the other end, which outlast it.
@@ -86,7 +87,7 @@ impl UnixSocket {
     }
 
     pub(super) fn peer_address(&self) -> Outcome<Vec<u8>> {
-        Ok(encode_path(&self.peer.as_ref().ok_or(ENOTCONN)?.path))
+        Ok(encode_path(&self.peer.as_ref().ok_or(Errno::ENOTCONN)?.path))
     }
 
     pub(super) fn option(&mut self, name: OptionName) -> Result<Vec<u8>, Error> {
@@ -94,7 +95,7 @@ impl UnixSocket {
             SO_DOMAIN => AF_UNIX,
             SO_TYPE => self.kind,
             SO_PROTOCOL => 0,
-            SO_ERROR => self.error.take().unwrap_or(0),
+            SO_ERROR => self.error.take().map_or(0, |error| error as c_int),
             SO_ACCEPTCONN => self.listener.is_some().into(),
             SO_PEERCRED => {
                 return Ok(match &self.peer {
@@ -136,12 +137,12 @@ impl Kernel {
         flags: c_int,
     ) -> Outcome<ObjectId> {
         if !matches!(protocol, 0 | PF_UNIX) {
-            return Err(EPROTONOSUPPORT.into());
+            return Err(Errno::EPROTONOSUPPORT.into());
         }
         let kind = match kind {
             SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET => kind,
             SOCK_RAW => SOCK_DGRAM,
-            _ => return Err(ESOCKTNOSUPPORT.into()),
+            _ => return Err(Errno::ESOCKTNOSUPPORT.into()),
         };
         Ok(self.create_object(Object::Unix(UnixSocket::new(kind, process)), O_RDWR | flags))
     }
@@ -237,7 +238,7 @@ impl Kernel {
         socket.is_read_shut = true;
         socket.is_write_shut = true;
         if is_reset {
-            socket.error = Some(ECONNRESET);
+            socket.error = Some(Errno::ECONNRESET);
         }
         self.notify(id, ALL_EVENTS);
     }

@@ -7,7 +7,9 @@ use crate::kernel::io::ObjectId;
 use crate::kernel::io::transfers::{Delivery, Envelope};
 use crate::kernel::tasks::Pid;
 use crate::net::{decode_control, encode_control};
+use crate::tracer::errno;
 use libc::*;
+use nix::errno::Errno;
 
 /// The part of the sender's `SO_SNDBUF` that a parcel takes beside its bytes.
 const OVERHEAD_BYTES: usize = 768;
@@ -33,7 +35,7 @@ impl UnixSocket {
     /// Answers `FIONREAD`.
     pub(in crate::kernel::io) fn unread_bytes(&self) -> Outcome {
         if self.listener.is_some() {
-            return Err(EINVAL.into());
+            return Err(Errno::EINVAL.into());
         }
         if self.has_connections() {
             return Ok(self.unread_bytes);
@@ -98,7 +100,7 @@ impl Kernel {
         let receiver = self.unix_mut(receiver);
         if receiver.used_bytes() >= limit {
             receiver.blocked_senders.insert(sender);
-            return Err(EAGAIN.into());
+            return Err(Errno::EAGAIN.into());
         }
         Ok(limit - receiver.used_bytes())
     }
@@ -112,17 +114,17 @@ impl Kernel {
     ) -> Outcome {
         let rights = self.decode_rights(process, &envelope.control)?;
         if envelope.flags & MSG_OOB != 0 {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
         let receiver = self.receiver_of(process, id, &envelope.to)?;
         let socket = self.unix(id);
         let is_stream = socket.kind == SOCK_STREAM;
         let path_of_sender = socket.path.clone();
         if !is_stream && bytes.len() > socket.send_buffer_bytes() - RESERVED_BYTES {
-            return Err(EMSGSIZE.into());
+            return Err(Errno::EMSGSIZE.into());
         }
         if socket.is_write_shut || self.unix(receiver).is_read_shut {
-            return Err(EPIPE.into());
+            return Err(Errno::EPIPE.into());
         }
         if is_stream && bytes.is_empty() {
             return Ok(0);
@@ -154,7 +156,8 @@ impl Kernel {
         let socket = self.unix_mut(id);
         let kind = socket.kind;
         if kind == SOCK_STREAM && !to.is_empty() {
-            return Err(if socket.peer.is_some() { EISCONN } else { EOPNOTSUPP }.into());
+            let error = if socket.peer.is_some() { Errno::EISCONN } else { Errno::EOPNOTSUPP };
+            return Err(error.into());
         }
         if kind == SOCK_SEQPACKET
             && let Some(error) = socket.error.take()
@@ -164,7 +167,7 @@ impl Kernel {
         let receiver = if kind == SOCK_DGRAM && !to.is_empty() {
             self.find_unix_socket(process, kind, to)?
         } else {
-            socket.peer.as_ref().ok_or(ENOTCONN)?.id
+            socket.peer.as_ref().ok_or(Errno::ENOTCONN)?.id
         };
         if self.objects.is_open(receiver) {
             self.require_welcome(id, receiver)?;
@@ -172,24 +175,24 @@ impl Kernel {
         }
         if kind == SOCK_DGRAM {
             self.unix_mut(id).peer = None;
-            return Err(ECONNREFUSED.into());
+            return Err(Errno::ECONNREFUSED.into());
         }
-        Err(EPIPE.into())
+        Err(Errno::EPIPE.into())
     }
 
     fn decode_rights(&self, process: Pid, control: &[u8]) -> Outcome<Vec<ObjectId>> {
         let mut rights = Vec::new();
-        for ((level, kind), data) in decode_control(control)? {
+        for ((level, kind), data) in decode_control(control).map_err(errno)? {
             match (level, kind) {
                 (SOL_SOCKET, SCM_RIGHTS) => {}
                 // A process without privileges can only name itself, and the receiver learns that anyway.
                 (SOL_SOCKET, SCM_CREDENTIALS) => continue,
-                (SOL_SOCKET, _) => return Err(EINVAL.into()),
+                (SOL_SOCKET, _) => return Err(Errno::EINVAL.into()),
                 _ => continue,
             }
             let (numbers, _) = data.as_chunks();
             if rights.len() + numbers.len() > MAX_RIGHTS {
-                return Err(EINVAL.into());
+                return Err(Errno::EINVAL.into());
             }
             for number in numbers {
                 rights.push(self.object_id(process, c_int::from_ne_bytes(*number))?);
@@ -207,10 +210,10 @@ impl Kernel {
         let socket = self.unix_mut(id);
         let is_stream = socket.kind == SOCK_STREAM;
         if flags & MSG_OOB != 0 {
-            return Err(EOPNOTSUPP.into());
+            return Err(Errno::EOPNOTSUPP.into());
         }
         if socket.has_connections() && socket.peer.is_none() {
-            return Err(if is_stream { EINVAL } else { ENOTCONN }.into());
+            return Err(if is_stream { Errno::EINVAL } else { Errno::ENOTCONN }.into());
         }
         if (!is_stream || socket.parcels.is_empty())
             && let Some(error) = socket.error.take()
@@ -220,7 +223,7 @@ impl Kernel {
         let socket = self.unix(id);
         let Some(first) = socket.parcels.front() else {
             let has_ended = socket.has_connections() && socket.is_read_shut;
-            return if has_ended { Ok(Delivery::default()) } else { Err(EAGAIN.into()) };
+            return if has_ended { Ok(Delivery::default()) } else { Err(Errno::EAGAIN.into()) };
         };
         let mut delivery = if is_stream {
             socket.peek_at_stream(room)
