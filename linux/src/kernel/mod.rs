@@ -21,6 +21,7 @@ use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
+use litemap::LiteMap;
 use scheduler::Scheduler;
 use shared_memory::Segments;
 use std::collections::BTreeMap;
@@ -108,7 +109,7 @@ pub(crate) struct Kernel {
     launch: Launch,
     objects: Objects,
     /// Those that have not ended.
-    processes: BTreeMap<Pid, Process>,
+    processes: LiteMap<Pid, Process>,
     threads: BTreeMap<Tid, Thread>,
     first_process: Pid,
     /// The number of the latest process or thread.
@@ -147,7 +148,7 @@ impl Kernel {
             digest: FingerprintHasher::new(),
             launch,
             objects: Objects::default(),
-            processes: BTreeMap::new(),
+            processes: LiteMap::new(),
             threads: BTreeMap::new(),
             first_process: Pid(first_id),
             latest_id: first_id,

@@ -3,9 +3,9 @@
 use super::call::{Call, Outcome, Stop};
 use super::{Kernel, MEMORY_BYTES, USER};
 use libc::*;
+use litemap::LiteMap;
 use nix::errno::Errno;
 use nix::sys::memfd::{MFdFlags, memfd_create};
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::mem::offset_of;
@@ -18,7 +18,7 @@ const FILE_NAME: &str = "SYSV";
 
 #[derive(Default)]
 pub(super) struct Segments {
-    by_id: BTreeMap<c_int, Segment>,
+    by_id: LiteMap<c_int, Segment>,
     latest_id: c_int,
 }
 

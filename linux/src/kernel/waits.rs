@@ -7,7 +7,7 @@ use super::tasks::{Thread, Tid};
 use crate::frames::{Frame, awaited_in, frames_of_user};
 use crate::tracer::Binaries;
 use interregnum_core::{Awaited, Span, WaitingTask};
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 use syscalls::Sysno;
 
 /// The place of the owner's number in a mutex of glibc.
@@ -16,7 +16,7 @@ const OWNER_OFFSET: usize = 8;
 impl Kernel {
     /// `elapsed` is the true time of the present step.
     pub(crate) fn waiting_threads(&self, elapsed: Span) -> Vec<WaitingTask> {
-        let mut binaries = BTreeMap::new();
+        let mut binaries = LiteMap::new_vec();
         let mut waiting = Vec::new();
         for (id, thread) in &self.threads {
             let Some(call) = thread.call.as_ref().filter(|call| call.has_waited) else { continue };

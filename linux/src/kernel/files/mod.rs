@@ -32,10 +32,10 @@ use super::{Kernel, Output};
 use errors::DiskFaults;
 use interregnum_core::{DiskImage, DiskPlace, Life};
 use interregnum_files::{Cache, FileId, Full, Loss, Store, losses};
+use litemap::LiteMap;
 use locks::Locks;
 use mappings::Mirror;
 use nix::errno::Errno;
-use std::collections::BTreeMap;
 use syncs::SyncWait;
 use tree::Tree;
 
@@ -44,8 +44,8 @@ pub(crate) struct Files {
     pub(crate) faults: DiskFaults,
     tree: Tree,
     locks: Locks,
-    mirrors: BTreeMap<FileId, Mirror>,
-    sync_waits: BTreeMap<Tid, SyncWait>,
+    mirrors: LiteMap<FileId, Mirror>,
+    sync_waits: LiteMap<Tid, SyncWait>,
     /// The records of the present step.
     latest_writes: Vec<(DiskPlace, Record)>,
     /// True if a crash must keep all of these, because some come from a shared mapping or from the recovery.
@@ -103,8 +103,8 @@ impl Files {
             faults: DiskFaults::default(),
             tree,
             locks: Locks::default(),
-            mirrors: BTreeMap::new(),
-            sync_waits: BTreeMap::new(),
+            mirrors: LiteMap::new(),
+            sync_waits: LiteMap::new(),
             latest_writes: Vec::new(),
             keeps_whole_step: false,
             boot_id: leftovers.boot_id.unwrap_or(seed),

@@ -8,7 +8,8 @@ use super::real::{RealFiles, RealId};
 use crate::kernel::Kernel;
 use crate::kernel::tasks::Pid;
 use interregnum_files::{FileId, Kind, Name};
-use std::collections::{BTreeMap, BTreeSet};
+use litemap::LiteMap;
+use std::collections::BTreeSet;
 
 /// A file of any type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,9 +30,9 @@ impl Node {
 pub(super) struct Tree {
     pub(super) real: RealFiles,
     /// The mounts and fixed files in each folder.
-    pub(super) attached: BTreeMap<FileId, BTreeMap<Name, Node>>,
+    pub(super) attached: LiteMap<FileId, LiteMap<Name, Node>>,
     /// The real folder whose content an own folder shows.
-    pub(super) covered: BTreeMap<FileId, RealId>,
+    pub(super) covered: LiteMap<FileId, RealId>,
     pub(super) read_only: BTreeSet<FileId>,
     /// The folders that a power failure empties.
     pub(super) volatile: Vec<FileId>,
@@ -44,8 +45,8 @@ impl Tree {
     pub(super) fn new() -> Self {
         Self {
             real: RealFiles::default(),
-            attached: BTreeMap::new(),
-            covered: BTreeMap::new(),
+            attached: LiteMap::new(),
+            covered: LiteMap::new(),
             read_only: BTreeSet::new(),
             volatile: Vec::new(),
             home: FileId::ROOT,

@@ -11,6 +11,7 @@ use crate::kernel::files::OpenFile;
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
 use crate::kernel::{Kernel, Output};
 use libc::*;
+use litemap::LiteMap;
 use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +31,7 @@ pub(in crate::kernel) struct Objects {
     open: BTreeMap<ObjectId, Description>,
     created_count: u64,
     /// The object that the present call of each thread has waited for.
-    held: BTreeMap<Tid, ObjectId>,
+    held: LiteMap<Tid, ObjectId>,
     /// A pipe without a file has the name of its reading end.
     pub(super) pipes: BTreeMap<ObjectId, Pipe>,
     /// The pipe behind the standard input of a client.

@@ -5,8 +5,8 @@ use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::tracer::Tracee;
 use libc::*;
+use litemap::LiteMap;
 use nix::errno::Errno;
-use std::collections::BTreeMap;
 
 /// A change of a child.
 #[derive(Clone, Copy)]
@@ -157,8 +157,8 @@ impl Kernel {
     }
 
     /// Returns each process with its group, also those that have ended but whose parents have not waited for them yet.
-    pub(super) fn groups(&self) -> BTreeMap<Pid, Pid> {
-        let mut groups = BTreeMap::new();
+    pub(super) fn groups(&self) -> LiteMap<Pid, Pid> {
+        let mut groups = LiteMap::new();
         for (id, process) in &self.processes {
             groups.insert(*id, process.group);
             for (child, news) in &process.child_news {

@@ -23,9 +23,10 @@ use endings::ChildNews;
 use futexes::Place;
 use libc::c_int;
 use limits::Limits;
+use litemap::LiteMap;
 use nix::errno::Errno;
 use signals::{Actions, Pending};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use timers::SignalTimer;
 
@@ -63,9 +64,9 @@ pub(super) struct Process {
     limits: Limits,
     actions: Actions,
     pending: Pending,
-    timers: BTreeMap<TimerName, SignalTimer>,
+    timers: LiteMap<TimerName, SignalTimer>,
     /// The changes of children that `wait4` has not reported yet.
-    child_news: BTreeMap<Pid, ChildNews>,
+    child_news: LiteMap<Pid, ChildNews>,
     /// The signal that it gets when its parent ends, or 0.
     orphan_signal: c_int,
     /// True after `PR_SET_CHILD_SUBREAPER`. Its children do not inherit that.
@@ -90,8 +91,8 @@ impl Process {
             limits: Limits::default(),
             actions: Actions::default(),
             pending: Pending::default(),
-            timers: BTreeMap::new(),
-            child_news: BTreeMap::new(),
+            timers: LiteMap::new(),
+            child_news: LiteMap::new(),
             orphan_signal: 0,
             adopts_orphans: false,
         }

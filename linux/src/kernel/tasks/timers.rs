@@ -161,7 +161,7 @@ pub(in crate::kernel) fn timer_create(kernel: &mut Kernel, call: &mut Call) -> O
     if process.timers.len() >= MAX_TIMERS {
         return Err(Errno::EAGAIN.into());
     }
-    let id = match process.timers.last_key_value() {
+    let id = match process.timers.last() {
         Some((TimerName::Created(latest), _)) => latest + 1,
         _ => 0,
     };
