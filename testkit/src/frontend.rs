@@ -9,11 +9,44 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use std::fmt::Debug;
 
+/// The values in which the frontends differ. Stored seeds and verdicts depend on each of them.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Conventions {
+    /// True if faults can deliver old replies on links that keep no order.
+    pub has_old_replies: bool,
+    /// True if roles are sorted by name, and their timelines follow all checks. Otherwise both keep the order of their
+    /// description. A seed chooses a role by its place, and the last timeline counts the leaders.
+    pub sorts_roles: bool,
+    /// True if a scenario can list any kind of fault, and thereby says that the nodes must survive it. Damage to data is
+    /// then always limited to a minority of the nodes.
+    pub tolerates_listed_kinds: bool,
+    /// True if clients must be served during the faults only while all nodes work, and not while a majority does.
+    pub serves_only_with_all_nodes: bool,
+    /// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse. With
+    /// `None`, the limit is the scenario's, or 500,000 ppm if its clocks are exact.
+    pub clock_rate_ppm: Option<u32>,
+    /// The time for which healed real programs run at least, so that invariants see their recovery.
+    pub min_calm_time_of_programs: Span,
+}
+
+impl Conventions {
+    /// The values of a Rust test.
+    pub const OF_TESTS: Self = Self {
+        has_old_replies: true,
+        sorts_roles: false,
+        tolerates_listed_kinds: false,
+        serves_only_with_all_nodes: false,
+        clock_rate_ppm: None,
+        min_calm_time_of_programs: Span::secs(3),
+    };
+}
+
 /// A way in which users describe and run a [`Simulation`]. Tests use [`RustTest`], and never need to name this trait.
 /// `interregnum-linux` implements it for `interregnum --programs`.
 ///
-/// A frontend has only the fields of its scenarios, its clients, and the defaults on which its stored seeds depend. Any
-/// other feature belongs in [`Simulation`], so that all frontends get it. The default values are those of [`RustTest`].
+/// A frontend has only the fields of its scenarios and its clients. Any other feature belongs in [`Simulation`], so that all
+/// frontends get it.
 #[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait Frontend<M: Machine>: Sized + 'static {
     /// The type of `settings` in a scenario.
@@ -31,17 +64,6 @@ pub trait Frontend<M: Machine>: Sized + 'static {
     /// The value of [`System::SEAMS`].
     const SEAMS: &'static [&'static str] =
         &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
-    /// True if faults can deliver old replies on links that keep no order.
-    const HAS_OLD_REPLIES: bool = true;
-    /// True if roles are sorted by name, and not kept in the order of their description. A seed chooses a role by its place.
-    const SORTS_ROLES: bool = false;
-    /// True if a scenario can name any kind of fault, and thereby says that the nodes must survive it.
-    const TOLERATES_NAMED_FAULTS: bool = false;
-    /// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse. With
-    /// `None`, only the scenario sets a limit.
-    const CLOCK_RATE_PPM: Option<u32> = None;
-    /// The time for which healed real programs run at least, so that invariants see their recovery.
-    const MIN_CALM_TIME_OF_PROGRAMS: Span = Span::secs(3);
     /// The properties of [`Self::checks`], under any settings.
     const PROPERTIES: &'static [Property] = &[];
     /// The result of [`System::service`].

@@ -116,7 +116,9 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
-pub use frontend::{Frontend, RustTest};
+// Only `interregnum-linux` names these items, and they may change in any version.
+#[doc(hidden)]
+pub use frontend::{Conventions, Frontend, RustTest};
 pub use programs::{MAX_REDUCTION_RUNS, ProgramSupport};
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};

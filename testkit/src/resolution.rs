@@ -86,7 +86,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     fn all_classes(&self) -> Vec<&'static str> {
         let mut classes = Vec::new();
-        if F::HAS_OLD_REPLIES && !self.has_ordered_links {
+        if self.conventions.has_old_replies && !self.has_ordered_links {
             classes.push(MessageFilter::OLD_REPLIES);
         }
         classes.extend(self.service_classes());

@@ -2,7 +2,7 @@
 
 use crate::condition::Condition;
 use crate::coverage::Closure;
-use crate::frontend::{Frontend, RustTest};
+use crate::frontend::{Conventions, Frontend, RustTest};
 use crate::programs::ProgramNodes;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
@@ -12,7 +12,9 @@ use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
-use interregnum_sim::check::{Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind};
+use interregnum_sim::check::{
+    Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
+};
 use interregnum_sim::cluster::OperatingSystem;
 use interregnum_sim::scenario::{MemberChange, Scenario, suggest_name};
 use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
@@ -97,7 +99,7 @@ pub struct Turn {
 /// their calls, and the closure of [`Self::scenario`] sees only the calls before it.
 ///
 /// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
-/// Tests leave out the second type parameter, which is the [`Frontend`].
+/// Tests leave out the second type parameter, which serves `interregnum --programs`.
 ///
 /// ```
 /// use interregnum_testkit::prelude::*;
@@ -127,6 +129,7 @@ pub struct Turn {
 #[must_use = "`assert_holds` runs the test"]
 pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) frontend: PhantomData<fn() -> F>,
+    pub(crate) conventions: Conventions,
     pub(crate) name: &'static str,
     pub(crate) config: NewConfig<M>,
     /// Empty if all nodes run the same machine.
@@ -225,7 +228,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     ///
     /// # Panics
     /// If the nodes of the kinds are not numbered in their order, from 0.
+    #[doc(hidden)]
     pub fn of_frontend(
+        conventions: Conventions,
         kinds: Vec<NodeKind>,
         config: impl Fn(NodeId, &NodeKinds) -> M::Config + Send + Sync + 'static,
     ) -> Self {
@@ -239,12 +244,17 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             count += 1;
         }
         let config: NewConfig<M> = Box::new(move |node, _, kinds| config(node, kinds));
-        Self { node_kinds: NodeKinds(kinds), ..Self::with_defaults(F::ID, count, config) }
+        Self {
+            conventions,
+            node_kinds: NodeKinds(kinds),
+            ..Self::with_defaults(F::ID, count, config)
+        }
     }
 
     fn with_defaults(name: &'static str, nodes: u8, config: NewConfig<M>) -> Self {
         Self {
             frontend: PhantomData,
+            conventions: Conventions::OF_TESTS,
             name,
             config,
             node_kinds: NodeKinds(Vec::new()),
@@ -328,15 +338,17 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     pub(crate) fn with_role(
         mut self,
         name: &'static str,
-        has_role: impl Fn(&M) -> bool + Send + Sync + 'static,
+        has_role: impl Fn(&M) -> bool + Copy + Send + Sync + 'static,
     ) -> Self {
         let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
         assert!(!is_kind, "two kinds or roles have the name `{name}`");
         self.roles.push((name, Arc::new(has_role)));
-        if F::SORTS_ROLES {
+        if self.conventions.sorts_roles {
             self.roles.sort_by_key(|(name, _)| *name);
+            // `System::checks` adds the timelines, once all roles are known.
+            return self;
         }
-        self
+        self.check(move || RoleTimeline::with_closure(name, has_role))
     }
 
     #[track_caller]

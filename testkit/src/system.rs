@@ -132,9 +132,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         let mut checks: Vec<_> =
             self.checks.iter().map(|new_check| new_check(self, setup.scenario)).collect();
         checks.extend(F::checks(self, setup));
-        for (name, has_role) in &self.roles {
-            let has_role = Arc::clone(has_role);
-            checks.push(Box::new(RoleTimeline::with_closure(name, move |it: &M| has_role(it))));
+        if self.conventions.sorts_roles {
+            for (name, has_role) in &self.roles {
+                let has_role = Arc::clone(has_role);
+                checks.push(Box::new(RoleTimeline::with_closure(name, move |it: &M| has_role(it))));
+            }
         }
         checks.push(Box::new(Declared {
             properties: self.properties.clone(),
@@ -148,7 +150,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
         let mut tolerance = Tolerance::of(self.resolved().fault_kinds);
         let has_default_faults = setup.scenario.chaos.as_ref().is_some_and(|it| it.kinds.is_none());
-        if F::TOLERATES_NAMED_FAULTS && !has_default_faults {
+        if self.conventions.tolerates_listed_kinds && !has_default_faults {
             tolerance.kinds = ChaosKind::ALL;
         }
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority of each kind may lose other data.
@@ -159,11 +161,12 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         let is_destructive = |kind: &ChaosKind| {
             [Rot, BadSector, BlankDisk, LostWrite, MisdirectedWrite].contains(kind)
         };
-        let is_limited = F::TOLERATES_NAMED_FAULTS || tolerance.kinds.iter().any(is_destructive);
+        let is_limited =
+            self.conventions.tolerates_listed_kinds || tolerance.kinds.iter().any(is_destructive);
         tolerance.damaged_copies =
             if is_limited { nodes.saturating_sub(1) / 2 } else { setup.scenario.founders().len() };
         let rate_ppm = setup.scenario.clocks.rate_ppm;
-        if let Some(usual_ppm) = F::CLOCK_RATE_PPM {
+        if let Some(usual_ppm) = self.conventions.clock_rate_ppm {
             tolerance.clock_rate_ppm = usual_ppm.max(rate_ppm);
         } else if rate_ppm > 0 {
             tolerance.clock_rate_ppm = rate_ppm;
@@ -173,6 +176,14 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
 
     fn core(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
         self.core_of(setup.scenario.founders(), view)
+    }
+
+    fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
+        let mut sets = self.core(setup, view);
+        if self.conventions.serves_only_with_all_nodes {
+            sets.at_least = sets.among.len();
+        }
+        sets
     }
 
     fn membership(&self) -> Option<&dyn Membership<M>> {
@@ -226,7 +237,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
         if self.programs.is_some() {
-            return F::MIN_CALM_TIME_OF_PROGRAMS;
+            return self.conventions.min_calm_time_of_programs;
         }
         Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })
     }

@@ -86,7 +86,8 @@ fn a_sound_program_passes_listed_and_random_faults() {
 #[test]
 fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
     let folder = Folder::with_client(HASTY);
-    let failure = folder.run("run power.json --programs p.json --out report", 1).stdout;
+    let failure =
+        folder.run("run power.json --programs p.json --out report --reduction 3%", 1).stdout;
     assert_has(&failure, "acknowledged elements are lost");
     assert_has(&failure, "loses power: `elements` loses its last");
     assert_has(&failure, "at the level Linux");
@@ -119,12 +120,33 @@ fn a_campaign_stores_a_finding_with_the_logs_and_resumes() {
     folder.edit("power.json", |scenario| {
         scenario["chaos"] = json!({ "for": "1s", "kinds": ["delay"] })
     });
-    let fuzz = "fuzz power.json --programs p.json --seeds 1 --seed 1 --out campaign --resume";
+    let fuzz = "fuzz power.json --programs p.json --seeds 1 --seed 1 --out campaign --resume --reduction 3%";
     folder.run(fuzz, 1);
     let finding = folder.0.path().join(folder.only_entry("campaign/findings"));
     assert_has(&fs::read_to_string(finding.join("finding.json")).unwrap(), "client.sh=");
     assert!(finding.join("nodes/db-0/log.txt").is_file());
     assert!(!folder.run(fuzz, 1).stderr.contains("starting a new campaign"));
+}
+
+#[test]
+fn clients_need_no_answer_while_a_minority_is_down() {
+    let folder = Folder::with_client(SOUND);
+    folder.edit("p.json", |file| file["servers"][0]["count"] = json!(2));
+    folder.edit("power.json", |scenario| {
+        scenario["cluster"]["nodes"] = json!(3);
+        scenario["duration"] = json!("21s");
+        scenario["faults"] =
+            json!([{ "at": "600ms", "for": "20s", "crash": { "target": "client" } }]);
+    });
+    folder.run("run power.json --programs p.json", 0);
+}
+
+#[test]
+fn the_scenario_of_a_workload_keeps_the_hash_that_stored_replays_name() {
+    let folder = Folder::with_client(SOUND);
+    folder.edit("p.json", |file| file["servers"][0]["count"] = json!(6));
+    let replay = "replay programs/set --programs p.json --seed 1 --scenario 0000000000000000";
+    assert_has(&folder.run(replay, 2).stderr, "now it is 3976fd4ceeab81ab");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::node::machine::Process;
 use crate::node::simulation::add_programs;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
-use interregnum_testkit::{Frontend, Simulation};
+use interregnum_testkit::{Conventions, Frontend, Simulation};
 use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, SERVED, checks};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,7 +17,7 @@ type ProgramsSystem = Simulation<Process, Command>;
 pub(super) fn system_of(kinds: &[InstalledKind]) -> ProgramsSystem {
     let node_kinds = kinds.iter().map(|installed| installed.kind.clone()).collect();
     let installed = kinds.to_vec();
-    let mut system = Simulation::of_frontend(node_kinds, move |node, all| {
+    let mut system = Simulation::of_frontend(conventions(), node_kinds, move |node, all| {
         let own = installed.iter().find(|it| it.kind.nodes.contains(node));
         Config::new(&own.expect("each node has a kind").installation, node, all.iter().collect())
     });
@@ -25,6 +25,18 @@ pub(super) fn system_of(kinds: &[InstalledKind]) -> ProgramsSystem {
         system = add_programs(system, Some(kind.name), slice::from_ref(installation));
     }
     system
+}
+
+const fn conventions() -> Conventions {
+    let mut conventions = Conventions::OF_TESTS;
+    conventions.has_old_replies = false;
+    conventions.sorts_roles = true;
+    conventions.tolerates_listed_kinds = true;
+    conventions.serves_only_with_all_nodes = true;
+    conventions.clock_rate_ppm = Some(1_000);
+    // The checks of the workload keep the run going until the servers have recovered.
+    conventions.min_calm_time_of_programs = Span::ZERO;
+    conventions
 }
 
 /// The settings of a cluster of real programs. The programs themselves are named only by `--programs`.
@@ -54,12 +66,6 @@ impl Frontend<Process> for Command {
     const SOURCE: &'static str = "the file of `--programs`";
 
     const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
-    const HAS_OLD_REPLIES: bool = false;
-    const SORTS_ROLES: bool = true;
-    const TOLERATES_NAMED_FAULTS: bool = true;
-    const CLOCK_RATE_PPM: Option<u32> = Some(1_000);
-    /// The checks of the workload keep the run going until the servers have recovered.
-    const MIN_CALM_TIME_OF_PROGRAMS: Span = Span::ZERO;
     const PROPERTIES: &'static [Property] = &PROPERTIES;
     const SERVICE: Option<&'static Property> = Some(&SERVED);
 
