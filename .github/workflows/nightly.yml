@@ -17,12 +17,16 @@ jobs:
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/cache@v6
         with:
-          # `.ci/released` and `.ci/public-items` read earlier releases.
-          fetch-depth: 0
+          path: |
+            ~/.cargo/registry/index
+            ~/.cargo/registry/cache
+            target/release
+          key: nightly-${{ runner.os }}-${{ hashFiles('rust-toolchain.toml', '**/Cargo.lock', '**/Cargo.toml') }}
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/nightly
 
-  # What takes longer than a change may wait for: a hundred thousand seeds of everything at once.
+  # Runs 100,000 seeds of Paxos with random faults and settings.
   swarm:
     strategy:
       matrix:

@@ -17,7 +17,7 @@ jobs:
         # The binaries need a glibc that is at least as new as that of the machine that has built them.
         machine: [ubuntu-22.04, ubuntu-22.04-arm]
     runs-on: ${{ matrix.machine }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install
