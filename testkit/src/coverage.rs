@@ -8,7 +8,9 @@ use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::run::WALL_CLOCK_READ;
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::{CLIENTS_NEVER_SERVED, NO_INVARIANT, Verdict, judge};
-use interregnum_sim::scenario::{ChaosKind, Fault, Members, Scenario, SocketFault};
+use interregnum_sim::scenario::{
+    ChaosKind, FaultFamily, Members, NamedKind, Scenario, SocketFault,
+};
 use std::collections::BTreeMap;
 
 /// The sort of closure that an invariant has.
@@ -189,8 +191,18 @@ impl<'t> Coverage<'t> {
                 kinds.add(format!("{fault:?}"), count);
             }
         }
-        if let Some(count) = self.effects.get(Fault::SIGTERM) {
-            kinds.add("Sigterm".to_owned(), Some(*count));
+        for kind in NamedKind::ALL {
+            if kind.family() != FaultFamily::Sockets
+                && let Some(count) = self.effects.get(kind.name())
+            {
+                // The methods of a test call this kind `sigterm`.
+                let name = if *kind == NamedKind::SignalTerm {
+                    "Sigterm".to_owned()
+                } else {
+                    format!("{kind:?}")
+                };
+                kinds.add(name, Some(*count));
+            }
         }
         kinds
     }

@@ -144,7 +144,7 @@ impl AnySystem for Toy {
 
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         let settings: Settings = decode_settings("settings", &scenario.settings)?;
-        decode_settings::<Workload>("workload", &scenario.workload)?;
+        decode_settings::<Workload>("workload", &scenario.workload_in_file())?;
         let bound = settings.lease.0.times(4);
         if let Some(within) = scenario.calm.within.filter(|within| within.0 < bound) {
             let message = format!("found {within}, expected at least the computed bound {bound}");

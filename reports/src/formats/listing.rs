@@ -87,7 +87,7 @@ impl ListedScenario {
     pub fn new(path: &str, scenario: &Scenario, hash: Fingerprint) -> Self {
         let mut kinds = BTreeMap::new();
         for fault in &scenario.faults {
-            *kinds.entry(fault.kind_name()).or_default() += 1;
+            *kinds.entry(fault.field_in_file()).or_default() += 1;
         }
         Self {
             scenario: path.to_owned(),

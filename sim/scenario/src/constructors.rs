@@ -59,7 +59,7 @@ impl From<&str> for Target {
     }
 }
 
-const fn share(percent: u32) -> Ratio {
+pub(crate) const fn share(percent: u32) -> Ratio {
     Ratio::ppm(percent.saturating_mul(10_000))
 }
 

@@ -374,6 +374,9 @@ impl<'de> de::SeqAccess<'de> for ArrayEntries<'_> {
             return Ok(None);
         };
         self.read_count += 1;
-        seed.deserialize(ValueDeserializer { value, corrections: self.corrections }).map(Some)
+        // A type may refuse an entry after it has read all of it. Such an error has no location yet.
+        seed.deserialize(ValueDeserializer { value, corrections: self.corrections })
+            .map(Some)
+            .map_err(|error| error.with_location(Location::Value(value.start())))
     }
 }

@@ -2,6 +2,8 @@
 
 use super::Scenario;
 use super::document::{Document, byte_range};
+use super::fault::FaultInFile;
+use super::file_form::ScenarioInFile;
 use super::located_mistake::LocatedMistake;
 use super::reader::utf8_text;
 use jsonc_parser::ast::Value;
@@ -32,7 +34,8 @@ pub fn format_json(file: &[u8]) -> Result<String, LocatedMistake> {
 /// Returns the file of a scenario.
 #[must_use]
 pub fn to_formatted_json(scenario: &Scenario) -> String {
-    let text = serde_json::to_string(scenario).unwrap_or_default();
+    let file = ScenarioInFile::<FaultInFile>::from(scenario.clone());
+    let text = serde_json::to_string(&file).unwrap_or_default();
     format_json(text.as_bytes()).unwrap_or(text)
 }
 

@@ -13,6 +13,7 @@ mod decode;
 mod decode_error;
 mod document;
 mod fault;
+mod file_form;
 mod hash;
 mod layout;
 mod located_mistake;
@@ -27,12 +28,12 @@ mod validation;
 
 pub use decode::decode_settings;
 pub use fault::{
-    AffectedDisks, Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep,
-    CloggedLinks, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault, FaultKind, FaultyDisks,
-    FileTarget, HeldMessages, LinkKind, LostChanges, MessageFilter, MessageShare, Partition,
-    PartitionShape, PathPattern, Pause, PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger,
-    SlowDisk, SlowMessages, SlowNodes, SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM,
-    seams_with,
+    AffectedDisks, AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep,
+    CloggedLinks, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault, FaultFamily, FaultKind,
+    FaultyDisks, FileTarget, HeldMessages, LinkKind, LostChanges, MessageFilter, MessageShare,
+    NamedKind, Partition, PartitionShape, PathPattern, Pause, PowerLoss, START_SEAM, SYNC_SEAM,
+    SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes, SocketFault, TornWrite,
+    UnavailableDisks, WRITE_SEAM, seams_with,
 };
 pub use hash::scenario_hash;
 pub use layout::{format_json, to_formatted_json};

@@ -1,5 +1,6 @@
 //! A mistake in a scenario file as plain data. The crate for reports formats it.
 
+use crate::NamedKind;
 use std::ops::Range;
 
 /// The largest number of mistakes that are reported for one file.
@@ -67,7 +68,12 @@ pub fn nearest_name<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) ->
         .into_iter()
         .map(|candidate| {
             let other = candidate.to_lowercase().replace('_', "-");
-            (strsim::damerau_levenshtein(&normalized, &other), candidate)
+            let mut distance = strsim::damerau_levenshtein(&normalized, &other);
+            // Rust tests and Linux have this other name for the fault.
+            if normalized == "sigterm" && other == NamedKind::SignalTerm.name() {
+                distance = 1;
+            }
+            (distance, candidate)
         })
         .filter(|(distance, candidate)| *distance <= (candidate.len().min(name.len()) / 3).max(1))
         .min_by_key(|(distance, _)| *distance)

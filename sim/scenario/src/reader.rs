@@ -3,7 +3,7 @@
 use super::decode::{Corrections, decode};
 use super::document::{Document, LookupResult, byte_range, is_key_of, underlined_range};
 use super::located_mistake::{LocatedMistake, MAX_MISTAKES};
-use super::{Mistake, Scenario};
+use super::{Mistake, NamedKind, Scenario};
 use jsonc_parser::ast::Value;
 use jsonc_parser::common::Ranged;
 
@@ -112,8 +112,25 @@ impl<'t> ScenarioReader<'t> {
         }
     }
 
+    /// Checks name the fields of a fault's carrier. If the file gives that fault by its name, returns the path there.
+    fn path_in_named_fault(&self, path: &str) -> Option<String> {
+        let (index, within_fault) = path.strip_prefix("faults[")?.split_once("].")?;
+        for kind in NamedKind::ALL {
+            let Some(rest) = within_fault.strip_prefix(kind.carrier().field()) else { continue };
+            let named = format!("faults[{index}].{}", kind.field());
+            let lookup = self.document.look_up(&named, &self.corrections.skipped);
+            if lookup.missing.is_none() && lookup.value.as_object().is_some() {
+                return Some(named + NamedKind::path_in_file(rest));
+            }
+        }
+        None
+    }
+
     /// Adds a mistake by its path, unless a mistake at the same place is already known.
-    pub fn add(&mut self, mistake: Mistake) {
+    pub fn add(&mut self, mut mistake: Mistake) {
+        if let Some(path) = self.path_in_named_fault(&mistake.path) {
+            mistake.path = path;
+        }
         let lookup = self.document.look_up(&mistake.path, &self.corrections.skipped);
         if !is_consequence(&lookup, &self.corrections) {
             // Users choose the keys of these maps, so a mistake there is about the key.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// A scenario: a system, a cluster, the faults and the expected result.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
     /// The address of the JSON schema, for editors. It does not change which scenario this is.
@@ -110,7 +110,7 @@ pub(crate) const fn default_max_events() -> u64 {
     20_000_000
 }
 
-const fn is_default_max_events(events: &u64) -> bool {
+pub(crate) const fn is_default_max_events(events: &u64) -> bool {
     *events == default_max_events()
 }
 

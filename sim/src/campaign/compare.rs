@@ -72,6 +72,11 @@ impl<'r> Comparison<'r> {
     /// Panics if `entries` is empty.
     pub fn new(entries: Vec<ComparedSystem<'r>>) -> Result<Self, UnfitSystem> {
         let mut first = entries[0].scenario.clone();
+        if let Some(kind) = first.named_random_kinds().first() {
+            let message = format!("`{}` does not affect all systems alike", kind.name());
+            let mistake = Mistake::new("chaos.kinds", message).with_help("leave it out");
+            return Err(UnfitSystem { entry: 0, mistakes: vec![mistake] });
+        }
         let mut kinds = ChaosKind::ALL.to_vec();
         kinds.retain(|kind| kind.is_comparable());
         for (number, entry) in entries.iter().enumerate() {
@@ -134,7 +139,7 @@ impl<'r> Comparison<'r> {
             let mut measured = Measurements::of(&outcome);
             let judgement = judge(&scenario, &outcome);
             for fault in left_out_faults {
-                *measured.spared.entry(fault.kind_name()).or_default() += 1;
+                *measured.spared.entry(fault.field_in_file()).or_default() += 1;
             }
             if outcome.is_failed() {
                 let scenario = Scenario { seed: Some(Seed(seed)), ..scenario };

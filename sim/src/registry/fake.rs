@@ -112,7 +112,7 @@ impl AnySystem for FakeSystem {
 
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         let settings: Settings = decode_settings("settings", &scenario.settings)?;
-        let workload: Workload = decode_settings("workload", &scenario.workload)?;
+        let workload: Workload = decode_settings("workload", &scenario.workload_in_file())?;
         if settings.batch.most == 0 || workload.clients > 9 {
             return Err(vec![Mistake::new(
                 "settings.batch.most",

@@ -46,7 +46,7 @@ pub(super) fn decode_workload<S: System>(
     system: &S,
     scenario: &Scenario,
 ) -> Result<S::Load, Vec<Mistake>> {
-    let mut own = scenario.workload.clone();
+    let mut own = scenario.workload_in_file();
     if system.membership().is_some() && own.remove(Members::FIELD).is_some() {
         Members::decode(scenario)?;
     }

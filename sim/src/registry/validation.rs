@@ -7,8 +7,8 @@ use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
-    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Members, Mistake, Scenario,
-    ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
+    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, FaultFamily, Members, Mistake,
+    Scenario, ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
 };
 use interregnum_core::NodeSet;
 
@@ -44,6 +44,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     let tolerated = system.tolerance().kinds;
     if let Some(chaos) =
         scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Tolerated)
+        && scenario.named_random_kinds().is_empty()
         && chaos
             .kinds
             .as_ref()
@@ -58,6 +59,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
             format!("add `\"limits\": \"beyond\"`, or choose from `{}`", tolerated.join("`, `"));
         mistakes.push(Mistake::new("chaos.kinds", message).with_help(help));
     }
+    mistakes.extend(faults_without_store(scenario, system.service_faults()));
     mistakes.extend(unknown_clients(system));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
@@ -70,6 +72,19 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     }
     known.extend(system.names_of_checks());
     mistakes.extend(impossible_counts(scenario, &known, system.probes()));
+    mistakes
+}
+
+/// Returns a mistake for each fault of the store in `chaos.kinds` that the system lists only as a class of its own messages.
+fn faults_without_store(scenario: &Scenario, service_faults: &[&str]) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    for kind in scenario.named_random_kinds() {
+        if kind.family() == FaultFamily::Store && !service_faults.contains(&kind.class()) {
+            let message =
+                format!("the system has no object store with the fault `{}`", kind.name());
+            mistakes.push(Mistake::new("chaos.kinds", message).with_help("leave it out"));
+        }
+    }
     mistakes
 }
 

@@ -88,10 +88,11 @@ pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> 
     }
     let Some(chaos) = &scenario.chaos else { return warnings };
     check_end("chaos.for".to_owned(), chaos.lasts.0);
-    let kinds = chaos.kinds.iter().flatten().enumerate();
-    for (index, kind) in kinds
-        .filter(|(_, kind)| chaos.limits == ChaosLimits::Tolerated && !tolerated.contains(kind))
-    {
+    for (index, kind) in scenario.random_kinds().unwrap_or_default().iter().enumerate() {
+        let Some(kind) = kind.basic() else { continue };
+        if chaos.limits == ChaosLimits::Beyond || tolerated.contains(&kind) {
+            continue;
+        }
         let message = format!(
             "`{}` does not claim to survive `{}`, so it is never chosen",
             scenario.system,

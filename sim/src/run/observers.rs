@@ -76,6 +76,8 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(super) tracer: Option<Tracer<'r, M>>,
     /// True while the operator stops removed nodes. Their events are those of power failures.
     pub(super) is_switching_off: bool,
+    /// The name for people of the fault that begins or ends, if its event has the name of its carrier.
+    pub(super) fault_name: Option<&'static str>,
     /// The latest line of the trace, and the line that causes the next one.
     pub(crate) latest_mark: TraceMark,
     pub(crate) next_cause: TraceMark,
@@ -141,6 +143,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             answer: Answer::Serves,
             tracer,
             is_switching_off: false,
+            fault_name: None,
             latest_mark: TraceMark::default(),
             next_cause: TraceMark::default(),
             parts: &[],
@@ -332,6 +335,13 @@ impl<'r, M: Machine> Observers<'r, M> {
         if NOTABLE_KINDS.contains(event.kind()) {
             self.service.on_change(now, event);
         }
+        let event = match (event, self.fault_name) {
+            (&Event::FaultBegan { index, nodes, .. }, Some(kind)) => {
+                &Event::FaultBegan { index, kind, nodes }
+            }
+            (&Event::FaultEnded { index, .. }, Some(kind)) => &Event::FaultEnded { index, kind },
+            _ => event,
+        };
         self.trace(cluster, now, event);
         self.add_highlight(now, event);
     }

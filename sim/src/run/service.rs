@@ -37,7 +37,7 @@ use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, Vi
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
-use crate::scenario::{ChaosKind, Fault, Members, SocketFault};
+use crate::scenario::{ChaosKind, Members, NamedKind};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
@@ -145,9 +145,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
                 self.unstable_faults.insert(*id);
             }
-            Event::FaultBegan { index: id, kind, .. }
-                if SocketFault::of_class(kind).is_some() || *kind == Fault::SIGTERM =>
-            {
+            Event::FaultBegan { index: id, kind, .. } if NamedKind::of_name(kind).is_some() => {
                 self.unstable_faults.insert(*id);
             }
             Event::FaultBegan { index: id, kind, .. } => {

@@ -88,7 +88,7 @@ fn any_order_of_calls_gives_the_same_scenario_and_the_same_run() {
 
 /// Writes one object at its start, and keeps the reading of its wall clock.
 #[derive(Debug)]
-struct StoreUser(WallTime);
+pub(super) struct StoreUser(WallTime);
 
 #[machine]
 impl Machine for StoreUser {

@@ -3,6 +3,7 @@
 mod budgets;
 mod calls;
 mod kinds;
+mod named_faults;
 mod properties;
 mod recovery;
 

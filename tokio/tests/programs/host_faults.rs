@@ -266,7 +266,7 @@ fn a_connection_waits_while_a_server_repeats_accept_without_descriptors() {
 }
 
 #[test]
-fn a_scenario_file_lists_a_fault_of_sockets_as_a_class_of_loss() {
+fn a_scenario_file_lists_a_fault_of_sockets_by_name_or_as_a_class_of_loss() {
     let with_fault = |name: &str, fault: &str| {
         let path = format!("{}/{name}-{}.json", env!("CARGO_TARGET_TMPDIR"), std::process::id());
         let scenario = format!(
@@ -276,10 +276,11 @@ fn a_scenario_file_lists_a_fault_of_sockets_as_a_class_of_loss() {
         std::fs::write(&path, scenario).unwrap();
         seeing(2, accept_at_last, &["Some(24)", "(3, 1)"]).scenario_file(path)
     };
+    with_fault("named", r#""no_descriptors": {}"#).assert_holds(0..2);
     let sound = r#""loss": { "ratio": "100%", "only": { "class": "no-descriptors" } }"#;
     with_fault("sound", sound).assert_holds(0..2);
     let clog = r#""clog": { "only": { "class": "no-descriptors" } }"#;
-    failure(with_fault("clog", clog), &["this class is a fault of sockets; use `loss`"]);
+    failure(with_fault("clog", clog), &["this is a kind of fault; write a fault `no_descriptors`"]);
     let peer = r#""loss": { "ratio": "100%", "only": { "class": "new-address", "peer": "all" } }"#;
     failure(with_fault("peer", peer), &["this fault hits a node, not a link"]);
 }

@@ -131,7 +131,7 @@ fn programs_change_the_defaults_whatever_the_order_of_calls() {
         Vec::from_iter((0..10).map(|seed| to_formatted_json(&test.explicit(seed).unwrap())))
     };
     assert_eq!(plans([0, 1, 2, 3]), plans([3, 2, 1, 0]));
-    assert_contains(&plans([1, 3, 0, 2]).concat(), &["\"20s\"", "tcp-reset", "signal-term"]);
+    assert_contains(&plans([1, 3, 0, 2]).concat(), &["\"20s\"", "tcp_reset", "signal_term"]);
     let alone = prepared(clients());
     for seed in 0..10 {
         let plan = alone.explicit(seed).unwrap();

@@ -1,8 +1,7 @@
 //! The faults of programs, and their defaults.
 
 use super::*;
-use interregnum_sim::scenario::Ratio;
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::scenario::{AnyKind, Ratio, Scenario};
 
 /// Returns the life, the time in tenths of a second, and the text of each line.
 fn timeline(program: Program, faults: impl IntoIterator<Item = Fault>) -> Vec<String> {
@@ -114,6 +113,17 @@ fn a_sigterm_has_no_ratio() {
     let mut fault = Fault::sigterm(0.into());
     fault.loss.as_mut().unwrap().ratio = Ratio::ppm(500_000);
     failure(Process::nodes(1, ticking()).faults([fault]), &["each target gets the signal"]);
+}
+
+#[test]
+fn a_scenario_chooses_sigterm_in_place_of_the_default_resets() {
+    let test = Process::nodes(2, ticking())
+        .scenario(|scenario| scenario.set_random_kinds(&[AnyKind::SignalTerm]));
+    let test = prepared(test);
+    for seed in 0..5 {
+        let faults = test.explicit(seed).unwrap().faults;
+        assert!(!faults.is_empty() && faults.iter().all(Fault::is_sigterm), "{faults:?}");
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The field `chaos`: random faults.
 
-use super::ChaosKind;
+use super::{AnyKind, ChaosKind};
 use crate::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,7 @@ pub struct Chaos {
     pub settings: ChaosSettings,
     /// The kinds of faults to choose from. By default, all kinds that apply to the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Vec<AnyKind>>")]
     pub kinds: Option<Vec<ChaosKind>>,
 }
 

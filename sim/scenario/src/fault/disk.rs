@@ -120,10 +120,10 @@ pub struct TornWrite {
     pub after_effects: Option<u32>,
 }
 
-const fn full_ratio() -> Ratio {
+pub(super) const fn full_ratio() -> Ratio {
     Ratio::ONE
 }
 
-fn is_full_ratio(ratio: &Ratio) -> bool {
+pub(super) fn is_full_ratio(ratio: &Ratio) -> bool {
     *ratio == full_ratio()
 }

@@ -25,8 +25,7 @@ pub struct MessageFilter {
 }
 
 impl MessageFilter {
-    /// A class that any system may list. With it, `duplication` and `clog` keep the messages to their target, and deliver each
-    /// when the target sends a request again like the one that it answered.
+    /// A class that any system may list, to get the faults `old_replies` and `withheld_replies`.
     pub const OLD_REPLIES: &str = "old-replies";
 }
 

@@ -1,6 +1,6 @@
 //! Faults of processes, and power failures of nodes.
 
-use super::Fault;
+use super::{Fault, NamedKind};
 use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -46,20 +46,20 @@ pub struct Pause {
 }
 
 impl Fault {
-    /// The class of [`Self::sigterm`]. In a scenario, that fault is a `loss` that has this text in `only.class`.
+    /// The name of [`NamedKind::SignalTerm`].
     /// The text is not `sigterm`, because a protocol may have messages of that name.
-    pub const SIGTERM: &str = "signal-term";
+    pub const SIGTERM: &str = NamedKind::SignalTerm.name();
 
     /// Returns a fault that sends `SIGTERM` to the real programs of `target`, and `SIGKILL` to those that still run ten seconds
     /// later. A program starts again when it has ended and the fault is over.
     #[must_use]
     pub fn sigterm(target: Target) -> Self {
-        Self::of_class(Self::SIGTERM, target, 100)
+        NamedKind::SignalTerm.on(target, 100)
     }
 
     /// Returns true for a fault of [`Self::sigterm`].
     #[must_use]
     pub fn is_sigterm(&self) -> bool {
-        self.class_of_loss() == Some(Self::SIGTERM)
+        self.named_kind() == Some(NamedKind::SignalTerm)
     }
 }

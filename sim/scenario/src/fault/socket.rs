@@ -1,10 +1,9 @@
 //! Faults that only programs with sockets can meet.
 
-use super::{Fault, MessageFilter};
+use super::{Fault, NamedKind};
 use crate::Target;
 
-/// A fault of the sockets of a program. In a scenario, it is a `loss` that has [`Self::class`] in `only.class`. It loses no
-/// message by itself: the machine asks for it, as a service does for its own faults.
+/// A fault of the sockets of a program. The machine asks for it, as a service does for its own faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum SocketFault {
@@ -20,13 +19,17 @@ impl SocketFault {
     /// All faults of sockets.
     pub const ALL: &[Self] = &[Self::TcpReset, Self::NewAddress, Self::NoDescriptors];
 
-    /// Returns the name that `only.class` uses, such as `tcp-reset`.
+    /// Returns the name that `chaos.kinds` and reports use, such as `tcp-reset`.
     #[must_use]
     pub const fn class(self) -> &'static str {
+        self.kind().name()
+    }
+
+    const fn kind(self) -> NamedKind {
         match self {
-            Self::TcpReset => "tcp-reset",
-            Self::NewAddress => "new-address",
-            Self::NoDescriptors => "no-descriptors",
+            Self::TcpReset => NamedKind::TcpReset,
+            Self::NewAddress => NamedKind::NewAddress,
+            Self::NoDescriptors => NamedKind::NoDescriptors,
         }
     }
 
@@ -40,24 +43,11 @@ impl SocketFault {
     /// connections, the starts of a node, or the calls of `accept`.
     #[must_use]
     pub fn on(self, target: Target, percent: u32) -> Fault {
-        Fault::of_class(self.class(), target, percent)
+        self.kind().on(target, percent)
     }
 }
 
 impl Fault {
-    pub(super) fn of_class(class: &str, target: Target, percent: u32) -> Self {
-        let mut fault = Self::loss(target, percent);
-        if let Some(loss) = &mut fault.loss {
-            let class = Some(class.to_owned());
-            loss.only = Some(MessageFilter { class, ..MessageFilter::default() });
-        }
-        fault
-    }
-
-    pub(super) fn class_of_loss(&self) -> Option<&str> {
-        self.loss.as_ref()?.only.as_ref()?.class.as_deref()
-    }
-
     /// Returns a fault that resets each TCP connection of `target` on which a packet arrives while the fault lasts.
     #[must_use]
     pub fn tcp_reset(target: Target) -> Self {
@@ -77,20 +67,9 @@ impl Fault {
         SocketFault::NoDescriptors.on(target, 100)
     }
 
-    /// Returns the fault of sockets that this `loss` stands for.
+    /// Returns the kind if this is a fault of sockets.
     #[must_use]
     pub fn socket_fault(&self) -> Option<SocketFault> {
-        SocketFault::of_class(self.class_of_loss()?)
-    }
-
-    /// Returns the name under which reports count and show this fault: the class of a fault of sockets or of
-    /// [`Self::sigterm`], and otherwise [`Self::kind_name`].
-    #[must_use]
-    pub fn label(&self) -> &'static str {
-        match self.socket_fault() {
-            Some(fault) => fault.class(),
-            None if self.is_sigterm() => Self::SIGTERM,
-            None => self.kind_name(),
-        }
+        self.named_kind()?.socket_fault()
     }
 }

@@ -4,8 +4,8 @@
 
 use super::{ScenarioChecker, SystemNames};
 use crate::{
-    ClockStep, DamagedRecords, Delay, Fault, FaultKind, LinkKind, MessageFilter, Partition,
-    PartitionShape, Ratio, START_SEAM, SeamTrigger, SocketFault, Target, seams_with, suggest_name,
+    ClockStep, DamagedRecords, Delay, Fault, FaultFamily, FaultKind, LinkKind, NamedKind,
+    Partition, PartitionShape, Ratio, START_SEAM, SeamTrigger, Target, seams_with, suggest_name,
 };
 use interregnum_core::Span;
 
@@ -80,30 +80,30 @@ impl FaultFields<'_, '_> {
         }
     }
 
-    fn check_socket_fault(
-        &mut self,
-        fault: SocketFault,
-        kind: FaultKind<'_>,
-        only: &MessageFilter,
-    ) {
-        if !matches!(kind, FaultKind::Loss(_)) {
-            self.report("only.class", "this class is a fault of sockets", Some("use `loss`"));
+    /// Checks a named kind. A file that gives it in its carrier can set fields which the kind does not have.
+    fn check_named(&mut self, kind: NamedKind, ratio: Option<Ratio>, has_peer: bool) {
+        use NamedKind::{NewAddress, NoDescriptors, SignalTerm};
+        self.checker.check_named_kind(&self.path_of("only.class"), kind);
+        if kind == SignalTerm && ratio != Some(Ratio::ONE) {
+            self.report("ratio", "each target gets the signal", Some("use `100%`"));
         }
-        if fault != SocketFault::TcpReset && only.peer.is_some() {
+        if has_peer && [SignalTerm, NewAddress, NoDescriptors].contains(&kind) {
             self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
         }
     }
 
-    fn check_sigterm(&mut self, kind: FaultKind<'_>, only: &MessageFilter) {
-        let FaultKind::Loss(loss) = kind else {
-            return self.report("only.class", "this class is a signal", Some("use `loss`"));
-        };
-        if loss.ratio != Ratio::ONE {
-            self.report("ratio", "each target gets the signal", Some("use `100%`"));
+    fn check_class(&mut self, class: &str) {
+        // A protocol may have messages with the name of a fault of the store, such as `conflict`.
+        if let Some(kind) = NamedKind::of_name(class)
+            && kind.class() == class
+            && kind.family() != FaultFamily::Store
+        {
+            let help = format!("write a fault `{}`", kind.field());
+            return self.report("only.class", "this is a kind of fault", Some(&help));
         }
-        if only.peer.is_some() {
-            self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
-        }
+        self.check_name("only.class", "class of messages", class, |names| {
+            names.message_classes.to_vec()
+        });
     }
 
     fn check_messages(&mut self, kind: FaultKind<'_>, ratio: Option<Ratio>, extra: Option<&Delay>) {
@@ -117,22 +117,9 @@ impl FaultFields<'_, '_> {
         let Some(only) = kind.message_filter() else { return };
         self.check_ends("only.peer", only.peer.as_ref());
         if let Some(class) = &only.class {
-            self.check_name("only.class", "class of messages", class, |names| {
-                names.message_classes.to_vec()
-            });
-            let keeps_replies = matches!(kind, FaultKind::Duplication(_) | FaultKind::Clog(_));
-            if class == MessageFilter::OLD_REPLIES && !keeps_replies {
-                self.report(
-                    "only.class",
-                    "this kind keeps no old replies",
-                    Some("use `duplication` or `clog`"),
-                );
-            }
-            if let Some(fault) = SocketFault::of_class(class) {
-                self.check_socket_fault(fault, kind, only);
-            }
-            if class == Fault::SIGTERM {
-                self.check_sigterm(kind, only);
+            match NamedKind::of(kind) {
+                Some(named) => self.check_named(named, ratio, only.peer.is_some()),
+                None => self.check_class(class),
             }
             if only.links.is_some_and(|links| links != LinkKind::Nodes) {
                 let message = "messages on these links have no class";

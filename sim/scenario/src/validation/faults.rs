@@ -2,9 +2,10 @@
 
 use super::ScenarioChecker;
 use super::fault_fields::FaultFields;
+use crate::fault::describe_several_kinds;
 use crate::located_mistake::suggest_name;
 use crate::target::{CLIENT, split_role_and_part};
-use crate::{Duration, Fault, Target};
+use crate::{Duration, Fault, NamedKind, Target};
 use interregnum_core::Span;
 
 impl ScenarioChecker<'_> {
@@ -72,17 +73,25 @@ impl ScenarioChecker<'_> {
     }
 
     fn check_kind(&mut self, path: &str, fault: &Fault) {
-        let kinds: Vec<_> = fault.given_kinds().iter().map(|kind| kind.kind().field()).collect();
+        let kinds = fault.given_fields();
         let known = || format!("give exactly one of `{}`", Fault::KINDS.join("`, `"));
         match kinds.as_slice() {
             [_] => {}
             [] => self.add(path, "this fault has no kind", Some(known())),
             [.., last] => {
-                let message =
-                    format!("this fault has {} kinds: `{}`", kinds.len(), kinds.join("`, `"));
+                let message = describe_several_kinds(&kinds);
                 let help = "write one fault for each kind";
                 self.add_with_help(&format!("{path}.{last}"), message, help);
             }
+        }
+    }
+
+    /// Reports a kind that the system does not have.
+    pub(super) fn check_named_kind(&mut self, path: &str, kind: NamedKind) {
+        if self.names.is_some_and(|names| !names.message_classes.contains(&kind.class())) {
+            let system = &self.scenario.system;
+            let message = format!("the system `{system}` has no fault `{}`", kind.name());
+            self.add(path, message, Some(format!("it needs {}", kind.family().requirement())));
         }
     }
 

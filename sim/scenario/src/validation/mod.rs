@@ -125,9 +125,19 @@ impl ScenarioChecker<'_> {
                 let help = "say how long: \"60s\"; or leave out `chaos`";
                 self.add_with_help("chaos.for", "no faults are chosen in 0s", help);
             }
-            if chaos.kinds.as_ref().is_some_and(Vec::is_empty) {
-                let help = "leave out this field to choose from all kinds";
-                self.add_with_help("chaos.kinds", "the list of kinds is empty", help);
+        }
+        self.check_random_kinds();
+    }
+
+    fn check_random_kinds(&mut self) {
+        let Some(kinds) = self.scenario.random_kinds() else { return };
+        if kinds.is_empty() {
+            let help = "leave out this field to choose from all kinds";
+            self.add_with_help("chaos.kinds", "the list of kinds is empty", help);
+        }
+        for (index, kind) in kinds.iter().enumerate() {
+            if let Some(kind) = kind.named() {
+                self.check_named_kind(&format!("chaos.kinds[{index}]"), kind);
             }
         }
     }

@@ -6,8 +6,8 @@ use crate::registry::AnySystem;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::time_until_calm;
 use crate::scenario::{
-    CalmPhase, Chaos, ChaosKind, ChaosSettings, Duration, Expectation, Fault, Members, Ratio,
-    Scenario, Seed,
+    AnyKind, CalmPhase, Chaos, ChaosSettings, Duration, Expectation, Fault, FaultFamily, Members,
+    Ratio, Scenario, Seed,
 };
 use interregnum_core::Span;
 use serde_json::{Map, Value, json};
@@ -55,19 +55,38 @@ impl<'s> Steps<'s> {
         self.rng.index(bound).unwrap_or(0)
     }
 
+    /// Returns the entry of `chaos.kinds` that allows more faults like this one.
+    fn random_kind(&self, fault: &Fault) -> Option<AnyKind> {
+        let basic = fault.chaos_kind()?.into();
+        if let Some(named) = fault.named_kind()
+            && let Some(allowed) = self.original.random_kinds()
+        {
+            return [named.into(), basic].into_iter().find(|kind| allowed.contains(kind));
+        }
+        Some(basic)
+    }
+
     /// Returns a scenario with new random faults: for a shorter time, and often of fewer kinds and on three nodes.
     pub(super) fn new_chaos(&mut self, like: &Scenario) -> Option<Scenario> {
         let chaos = self.original.chaos.as_ref()?;
         let lasts = self.part_of(chaos.lasts.0);
-        let mut kinds = BTreeSet::from_iter(like.faults.iter().filter_map(Fault::chaos_kind));
+        let mut kinds =
+            BTreeSet::from_iter(like.faults.iter().filter_map(|it| self.random_kind(it)));
         // Episodes need these two.
         kinds.retain(|kind| {
-            matches!(kind, ChaosKind::Crash | ChaosKind::Partition) || self.below(3) > 0
+            matches!(kind, AnyKind::Crash | AnyKind::Partition) || self.below(3) > 0
         });
         let mut chaos = Chaos { lasts: Duration(rounded(lasts)), ..chaos.clone() };
-        if !kinds.is_empty() && self.below(3) > 0 {
-            chaos.kinds = Some(kinds.into_iter().collect());
+        let has_fewer_kinds = !kinds.is_empty() && self.below(3) > 0;
+        // A list without named kinds would bring back the default ones, which the original has ruled out.
+        if kinds.iter().all(|kind| kind.named().is_none()) {
+            kinds.extend(self.original.named_random_kinds().into_iter().map(AnyKind::from));
         }
+        let kinds = if has_fewer_kinds {
+            Some(Vec::from_iter(kinds))
+        } else {
+            self.original.random_kinds()
+        };
         let mut scenario = self.original.clone();
         if self.below(3) > 0 {
             chaos.settings = ChaosSettings::Fixed;
@@ -83,6 +102,9 @@ impl<'s> Steps<'s> {
         });
         scenario.duration = Some(chaos.lasts);
         scenario.chaos = Some(chaos);
+        if let Some(kinds) = kinds {
+            scenario.set_random_kinds(&kinds);
+        }
         scenario.expect = Expectation::default();
         if self.below(2) > 0 {
             self.change_workload(&mut scenario);
@@ -266,7 +288,15 @@ impl<'s> Steps<'s> {
                 changes.push(("/calm/hub".into(), None));
             }
         }
-        find_details(&json!(scenario.faults), "/faults", &mut changes);
+        for (index, fault) in scenario.faults.iter().enumerate() {
+            let path = format!("/faults/{index}");
+            find_details(&json!(fault), &path, &mut changes);
+            // Without its filter, a fault such as SIGTERM would turn into a loss of messages.
+            if fault.named_kind().is_some_and(|kind| kind.family() != FaultFamily::Replies) {
+                let filter = format!("{path}/{}/only", fault.kind_name());
+                changes.retain(|(changed, _)| *changed != filter);
+            }
+        }
         find_details(&json!(member_changes), "/workload/members/changes", &mut changes);
         changes
     }

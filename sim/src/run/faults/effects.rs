@@ -11,7 +11,7 @@ use crate::cluster::{
 };
 use crate::run::Run;
 use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter};
-use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, MessageFilter, Ratio, Target};
+use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, NamedKind, Ratio, Target};
 use crate::system::System;
 use interregnum_core::NodeSet;
 
@@ -182,10 +182,11 @@ impl<S: System> Run<'_, S> {
             message_class: only.class,
             link_kind: only.links,
         };
-        let (withholds, ratio) = match (filter.message_class.as_deref(), effect) {
-            (Some(MessageFilter::OLD_REPLIES), LinkEffect::Duplication(ratio)) => (false, ratio),
+        let named_kind = self.plan.faults[fault_index as usize].fault.named_kind();
+        let (withholds, ratio) = match (named_kind, effect) {
+            (Some(NamedKind::OldReplies), LinkEffect::Duplication(ratio)) => (false, ratio),
             // The first request of the same class may come too early.
-            (Some(MessageFilter::OLD_REPLIES), LinkEffect::Clog(_)) => (true, Ratio::ppm(700_000)),
+            (Some(NamedKind::WithheldReplies), LinkEffect::Clog(_)) => (true, Ratio::ppm(700_000)),
             _ => {
                 return self.timeline.link_faults.push_back(LinkFault {
                     fault_index,

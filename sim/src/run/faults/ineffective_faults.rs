@@ -3,7 +3,7 @@
 use super::FaultState;
 use crate::cluster::Miss;
 use crate::run::stored_text::AFTER_THE_END;
-use crate::scenario::{Fault, FaultKind, SocketFault};
+use crate::scenario::{Fault, FaultFamily, FaultKind, NamedKind};
 
 const HAD_STOPPED: &str = "its target had already stopped";
 
@@ -16,9 +16,11 @@ pub(super) fn explain(
 ) -> String {
     let begun_kind = if state.has_begun() { fault.fault_kind() } else { None };
     let reason = match (begun_kind, &fault.when) {
-        (Some(_), _) if let Some(fault) = fault.socket_fault() => describe_socket_fault(fault),
-        (Some(_), _) if fault.is_sigterm() && miss != Some(Miss::Needed) => {
-            "no real program of its target was running"
+        (Some(_), _)
+            if miss != Some(Miss::Needed)
+                && let Some(reason) = fault.named_kind().and_then(describe_named) =>
+        {
+            reason
         }
         (Some(kind), _) => match miss {
             // The process may have started again while the fault lasted.
@@ -52,14 +54,18 @@ pub(super) fn explain(
     reason.to_owned()
 }
 
-fn describe_socket_fault(fault: SocketFault) -> &'static str {
-    if fault == SocketFault::TcpReset {
-        "it hit no packet of an open connection with another node"
-    } else if fault == SocketFault::NewAddress {
-        "it hit no restart; a crash or a power failure must end while it lasts"
-    } else {
-        "it hit no call of `accept`"
-    }
+fn describe_named(kind: NamedKind) -> Option<&'static str> {
+    let reason = match (kind.family(), kind) {
+        (FaultFamily::Programs, _) => "no real program of its target was running",
+        (FaultFamily::Store, _) => "it hit no request to which it applies",
+        (_, NamedKind::TcpReset) => "it hit no packet of an open connection with another node",
+        (_, NamedKind::NewAddress) => {
+            "it hit no restart; a crash or a power failure must end while it lasts"
+        }
+        (_, NamedKind::NoDescriptors) => "it hit no call of `accept`",
+        _ => return None,
+    };
+    Some(reason)
 }
 
 /// Words a miss for this kind of fault. Without a miss, the fault never had a chance, and the text names what it needs.

@@ -34,7 +34,7 @@ use crate::cluster::{
 use crate::run::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
-    ChaosKind, Fault, FaultKind, Members, PathPattern, SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, Fault, FaultKind, Members, NamedKind, PathPattern, SeamTrigger, Target, WRITE_SEAM,
 };
 use crate::system::System;
 use effects::Onset;
@@ -119,6 +119,7 @@ impl<S: System> Run<'_, S> {
         // The event contains the id and not the index in the plan, so that a plan written to a file gives the same run.
         let kind = kind_in_events(planned, affected);
         let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
+        self.timeline.observers.fault_name = planned.fault.named_kind().map(NamedKind::name);
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));
@@ -133,6 +134,7 @@ impl<S: System> Run<'_, S> {
         let planned = &self.plan.faults[fault_index as usize];
         let kind = kind_in_events(planned, &state.affected);
         let ended = Event::FaultEnded { index: planned.id, kind };
+        self.timeline.observers.fault_name = planned.fault.named_kind().map(NamedKind::name);
         self.timeline.see(&self.cluster, &ended);
     }
 
@@ -296,6 +298,9 @@ impl RunView<'_> {
 fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static str {
     match planned.change {
         Some(_) => Members::CHANGE,
+        None if planned.fault.named_kind().is_some_and(NamedKind::belongs_to_carrier) => {
+            planned.fault.kind_name()
+        }
         None if affected.cut_client_links.is_empty() => planned.fault.label(),
         None => ChaosKind::Loss.field(),
     }

@@ -85,8 +85,8 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
-    // Faults of sockets and signals have the form of a `loss`, but a system that asks for them need not tolerate that kind.
-    let ordinary = generated.faults.iter().filter(|fault| fault.label() == fault.kind_name());
+    // A system need not tolerate the carrier of a kind that was requested by its name.
+    let ordinary = generated.faults.iter().filter(|fault| !cluster.is_requested(fault));
     let kinds = ordinary.filter_map(|fault| fault.chaos_kind());
     generated
         .untolerated_kinds

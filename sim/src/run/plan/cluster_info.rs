@@ -4,8 +4,8 @@ use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, START_SEAM,
-    SeamTrigger, SocketFault, Target, seams_with,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, NamedKind,
+    START_SEAM, SeamTrigger, Target, seams_with,
 };
 use crate::system::{NodeKind, Tolerance};
 use interregnum_core::{NodeSet, Span};
@@ -35,11 +35,14 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) roles: Vec<&'static str>,
     pub(super) message_classes: Vec<&'static str>,
     pub(super) has_old_replies: bool,
+    /// The classes of the faults of the store and of other services.
     pub(super) service_faults: Vec<&'static str>,
-    pub(super) socket_faults: Vec<SocketFault>,
+    /// The named kinds that `chaos.kinds` lists. If it lists none, those that the system asks for and that belong to no carrier.
+    pub(super) requested_kinds: Vec<NamedKind>,
+    /// True if `chaos.kinds` lists named kinds. No other named kind is drawn then.
+    pub(super) lists_named_kinds: bool,
     /// The nodes that run real programs, without those of clients.
     pub(super) program_nodes: NodeSet,
-    pub(super) has_sigterms: bool,
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -79,12 +82,15 @@ impl<'s> ClusterInfo<'s> {
             && members.random == 0;
         let kinds = system.node_kinds();
         let classes = system.listed_classes();
-        let (service_faults, socket_faults) = split_classes(system.service_faults());
+        let (service_faults, default_kinds) = split_classes(system.service_faults());
+        let mut listed_kinds = scenario.named_random_kinds();
+        listed_kinds.sort_unstable();
+        listed_kinds.dedup();
+        let lists_named_kinds = !listed_kinds.is_empty();
         let is_of_messages = |it: &&str| {
             *it != MessageFilter::OLD_REPLIES
-                && *it != Fault::SIGTERM
                 && !service_faults.contains(it)
-                && SocketFault::of_class(it).is_none()
+                && independent_kind(it).is_none()
         };
         let is_role = |it: &&str| kinds.iter().all(|kind| kind.name != *it);
         let is_frequent = |seam: &&str| ![START_SEAM, SeamTrigger::SERVICE_WRITE].contains(seam);
@@ -107,9 +113,9 @@ impl<'s> ClusterInfo<'s> {
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
-            socket_faults,
+            requested_kinds: if lists_named_kinds { listed_kinds } else { default_kinds },
+            lists_named_kinds,
             program_nodes: system.program_nodes().difference(clients),
-            has_sigterms: system.service_faults().contains(&Fault::SIGTERM),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(system.seams()).into_iter().filter(is_frequent).collect(),
@@ -141,20 +147,42 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
         self.kinds.contains(&kind)
     }
+
+    pub(super) fn allows_named(&self, kind: NamedKind) -> bool {
+        if kind.belongs_to_carrier() && !self.lists_named_kinds {
+            return self.allows(kind.carrier());
+        }
+        self.requested_kinds.contains(&kind)
+    }
+
+    pub(super) fn allows_fault(&self, fault: &Fault) -> bool {
+        match fault.named_kind() {
+            Some(kind) => self.allows_named(kind),
+            None => fault.chaos_kind().is_some_and(|kind| self.allows(kind)),
+        }
+    }
+
+    pub(super) fn is_requested(&self, fault: &Fault) -> bool {
+        fault.named_kind().is_some_and(|kind| self.requested_kinds.contains(&kind))
+    }
 }
 
-/// Separates the faults of services from those of sockets.
-fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<SocketFault>) {
+/// Returns the named kind of this class, unless it belongs to its carrier.
+fn independent_kind(class: &str) -> Option<NamedKind> {
+    NamedKind::of_name(class).filter(|kind| !kind.belongs_to_carrier())
+}
+
+/// Separates the faults of services from those of sockets and programs.
+fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<NamedKind>) {
     let mut service_faults = Vec::new();
-    let mut socket_faults = Vec::new();
+    let mut kinds = Vec::new();
     for class in classes {
-        match SocketFault::of_class(class) {
-            Some(fault) => socket_faults.push(fault),
-            None if *class == Fault::SIGTERM => {}
+        match independent_kind(class) {
+            Some(kind) => kinds.push(kind),
             None => service_faults.push(*class),
         }
     }
-    (service_faults, socket_faults)
+    (service_faults, kinds)
 }
 
 fn without_services(kinds: &[NodeKind], member_count: u8) -> Vec<NodeSet> {

@@ -34,7 +34,7 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
-    Fault, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
+    Fault, FaultFamily, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::{Chunk, NodeKind};
 use chaos::RandomFaults;
@@ -127,6 +127,7 @@ impl Plan {
         let random_changes = std::mem::take(&mut generated.changes);
         let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
+        plan.mark_own_messages(system.service_faults());
         if let Some(start) = system.wall_clock_start() {
             for (_, clock) in &mut plan.clocks {
                 clock.change(TrueTime::ZERO, ClockChange::Step(start.0.saturating_sub(EPOCH.0)));
@@ -141,6 +142,18 @@ impl Plan {
             plan.min_members = (2 * damaged_copies + 1 + founders - fewest).min(founders);
         }
         plan
+    }
+
+    /// Keeps the loss of a protocol's own messages, such as `conflict`, from being reported as a fault of the store.
+    fn mark_own_messages(&mut self, service_faults: &[&str]) {
+        for planned in &mut self.faults {
+            if let Some(kind) = planned.fault.named_kind()
+                && kind.family() == FaultFamily::Store
+                && !service_faults.contains(&kind.class())
+            {
+                planned.fault = Arc::new(Fault::clone(&planned.fault).on_own_messages());
+            }
+        }
     }
 
     /// Adds changes of members. The ids of the listed ones follow those of the listed faults, whatever the seed.

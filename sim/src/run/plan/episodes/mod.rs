@@ -15,9 +15,9 @@ pub(super) mod services;
 use super::FaultList;
 use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{ChaosKind, Fault, LinkKind, MessageFilter, Ratio, Target};
+use crate::scenario::{ChaosKind, Fault, LinkKind, NamedKind, Ratio, Target};
 use interregnum_core::Span;
-use script::{Script, of_class, only, random_delay};
+use script::{Script, only, random_delay};
 use std::collections::BTreeSet;
 
 /// About the highest number of episodes in a run. A long run has breaks between them.
@@ -133,8 +133,8 @@ fn add_background(script: &mut Script<'_>) {
         script.add(Fault::duplication(Target::All, percent), chaos_length);
     }
     if script.cluster.has_old_replies && script.percent(20) {
-        let copies = Fault::duplication(Target::All, 25 * script.up_to(4));
-        script.add(of_class(copies, MessageFilter::OLD_REPLIES, None), chaos_length);
+        let copies = NamedKind::OldReplies.on(Target::All, 25 * script.up_to(4));
+        script.add(copies, chaos_length);
     }
     if script.percent(12) {
         let loss = Fault::loss(Target::All, 10 * script.up_to(5));
@@ -191,9 +191,9 @@ mod tests {
             message_classes: Vec::new(),
             has_old_replies: true,
             service_faults: Vec::new(),
-            socket_faults: Vec::new(),
+            requested_kinds: Vec::new(),
+            lists_named_kinds: false,
             program_nodes: NodeSet::EMPTY,
-            has_sigterms: false,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),

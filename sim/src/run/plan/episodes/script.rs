@@ -4,8 +4,8 @@ use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
 use crate::scenario::{
-    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, Partition, Ratio,
-    SeamSide, SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, NamedKind, Partition,
+    Ratio, SeamSide, SeamTrigger, Target, WRITE_SEAM,
 };
 use interregnum_core::Span;
 
@@ -104,7 +104,7 @@ impl Script<'_> {
     /// Adds a fault that begins now, unless its kind is not allowed or the cluster is too small for its targets.
     pub(super) fn add(&mut self, fault: Fault, length: Span) {
         let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
-        if fault.chaos_kind().is_some_and(|kind| self.cluster.allows(kind))
+        if self.cluster.allows_fault(&fault)
             && self.now < self.cluster.chaos_length
             && !fault.targets().into_iter().chain(&fault.reached_by).any(is_empty)
         {
@@ -173,10 +173,11 @@ impl Script<'_> {
             return;
         }
         let [half, _] = self.halves(node);
-        let (fault, peer) = match self.cluster.allows(ChaosKind::Duplication) && self.percent(85) {
-            true => (Fault::duplication(node.into(), self.one_of([50, 100, 100])), None),
-            false => (Fault::clog(node.into()), Some(half)),
-        };
+        let (fault, peer) =
+            match self.cluster.allows_named(NamedKind::OldReplies) && self.percent(85) {
+                true => (Fault::duplication(node.into(), self.one_of([50, 100, 100])), None),
+                false => (Fault::clog(node.into()), Some(half)),
+            };
         self.add(of_class(fault, MessageFilter::OLD_REPLIES, peer), length);
     }
 

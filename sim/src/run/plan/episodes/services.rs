@@ -1,12 +1,11 @@
-//! The faults that machines ask for: those of a service such as an object store, and those of sockets. Also the episode for
-//! the users of a service.
+//! The named kinds of faults, and the faults of other services than the store. Also the episode for the users of a service.
 
 use super::programs::add_sigterms;
 use super::script::{Script, of_class, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, SeamSide, SeamTrigger, SocketFault, Target};
+use crate::scenario::{Fault, FaultFamily, NamedKind, SeamSide, SeamTrigger, SocketFault, Target};
 use interregnum_core::Span;
 
 /// Chooses some classes. Each hits a few requests of the whole run, or many of one node for a while.
@@ -15,7 +14,15 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
     let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
     for class in &cluster.service_faults {
         script.now = Span::ZERO;
-        match script.up_to(6) {
+        // A class is on in a third of the runs. If `chaos.kinds` lists it, it is on in two thirds, or in all if the run would
+        // have no basic faults.
+        let is_listed = cluster.requested_kinds.iter().any(|kind| kind.class() == *class);
+        let choice_count = match (is_listed, cluster.kinds.is_empty()) {
+            (false, _) => 6,
+            (true, false) => 3,
+            (true, true) => 2,
+        };
+        match script.up_to(choice_count) {
             1 => {
                 let fault = Fault::loss(Target::All, script.one_of([2, 10, 30]));
                 script.add(of_class(fault, class, None), cluster.chaos_length);
@@ -32,16 +39,32 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             _ => {}
         }
     }
-    for fault in &cluster.socket_faults {
+    for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
         // Some runs go without the fault, because it can hide the bugs that need a long connection.
         if cluster.kinds.is_empty() || script.percent(70) {
-            add_socket_fault(&mut script, *fault);
+            add_socket_fault(&mut script, fault);
         }
     }
-    if cluster.has_sigterms {
+    if cluster.allows_named(NamedKind::SignalTerm) {
         add_sigterms(&mut script);
     }
+    for &kind in &cluster.requested_kinds {
+        if kind.family() == FaultFamily::Replies {
+            add_kept_replies(&mut script, kind);
+        }
+    }
     script.faults
+}
+
+/// Keeps the replies to one node for a period in each quarter. Episodes do that, too, but only in some runs with crashes.
+fn add_kept_replies(script: &mut Script<'_>, kind: NamedKind) {
+    for quarter in 0..4 {
+        script.now = script.longest.times(quarter);
+        script.wait_within(script.longest);
+        let fault = kind.on(script.node().into(), 100);
+        let length = script.long();
+        script.add(fault, length);
+    }
 }
 
 /// Adds a fault of sockets for the whole run, or for a period in each quarter. A test asks for these faults by name, so they do

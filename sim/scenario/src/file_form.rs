@@ -1,0 +1,271 @@
+//! A scenario as a file has it, and the conversion from and to [`Scenario`].
+//!
+//! In a file, `chaos.kinds` may list a [`NamedKind`]. `Scenario`, `Chaos` and `ChaosKind` are released, and have no room for
+//! one. So a `Scenario` keeps such a list under a reserved key of `workload`. Only this module knows the key, and neither
+//! files nor hashes contain it.
+
+use crate::scenario::{default_max_events, is_default_max_events};
+use crate::search::{ExploreSettings, SearchStep};
+use crate::{
+    AnyKind, CalmPhase, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Cluster, Disks,
+    Duration, Expectation, Fault, NamedKind, Network, NodeSettings, Scenario, Seed,
+};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde_json::{Map, Value, json};
+
+const KINDS_KEY: &str = "$chaos.kinds";
+
+/// The fields of [`Scenario`], which documents them and gives their schema. `F` is the form of the faults.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "struct Scenario")]
+pub(crate) struct ScenarioInFile<F> {
+    #[serde(rename = "$schema", default, skip_serializing_if = "Option::is_none")]
+    schema: Option<String>,
+    version: u32,
+    title: String,
+    #[serde(default)]
+    why: String,
+    system: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    mutant: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seed: Option<Seed>,
+    #[serde(default)]
+    cluster: Cluster,
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    settings: Map<String, Value>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    node_settings: Vec<NodeSettings>,
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    workload: Map<String, Value>,
+    #[serde(default)]
+    network: Network,
+    #[serde(default)]
+    disks: Disks,
+    #[serde(default)]
+    clocks: Clocks,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    duration: Option<Duration>,
+    #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
+    faults: Vec<F>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chaos: Option<ChaosInFile>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    beyond: Vec<ChaosKind>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    explore: Option<ExploreSettings>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    choices: Option<Vec<SearchStep>>,
+    #[serde(default)]
+    calm: CalmPhase,
+    #[serde(default)]
+    expect: Expectation,
+    #[serde(default = "default_max_events", skip_serializing_if = "is_default_max_events")]
+    max_events: u64,
+}
+
+/// The fields of [`Chaos`].
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "struct Chaos")]
+struct ChaosInFile {
+    #[serde(rename = "for")]
+    lasts: Duration,
+    #[serde(default)]
+    limits: ChaosLimits,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    settings: ChaosSettings,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    kinds: Option<Vec<AnyKind>>,
+}
+
+impl Scenario {
+    /// Returns `chaos.kinds` as a file has it, with the named kinds that [`Chaos::kinds`] cannot hold. If that field has
+    /// been changed, it alone counts.
+    #[must_use]
+    pub fn random_kinds(&self) -> Option<Vec<AnyKind>> {
+        let basic = self.chaos.as_ref()?.kinds.as_ref()?;
+        if let Some(stored) = self.workload.get(KINDS_KEY)
+            && let Ok(kinds) = Vec::<AnyKind>::deserialize(stored)
+            && basic_kinds(&kinds) == *basic
+        {
+            return Some(kinds);
+        }
+        Some(basic.iter().copied().map(AnyKind::from).collect())
+    }
+
+    /// Returns the named kinds among [`Self::random_kinds`].
+    #[must_use]
+    pub fn named_random_kinds(&self) -> Vec<NamedKind> {
+        let kinds = self.random_kinds().unwrap_or_default();
+        kinds.into_iter().filter_map(AnyKind::named).collect()
+    }
+
+    /// Sets `chaos.kinds`. A scenario without `chaos` stays as it is.
+    pub fn set_random_kinds(&mut self, kinds: &[AnyKind]) {
+        let Some(chaos) = &mut self.chaos else { return };
+        chaos.kinds = Some(basic_kinds(kinds));
+        if kinds.iter().any(|kind| kind.named().is_some()) {
+            self.workload.insert(KINDS_KEY.to_owned(), json!(kinds));
+        } else {
+            self.workload.remove(KINDS_KEY);
+        }
+    }
+
+    /// Returns `workload` as a file has it. Decode this map, because the field itself also holds the named kinds of
+    /// `chaos.kinds`. For the same reason, call [`Self::set_random_kinds`] again after you replace the whole field.
+    #[must_use]
+    pub fn workload_in_file(&self) -> Map<String, Value> {
+        let mut workload = self.workload.clone();
+        workload.remove(KINDS_KEY);
+        workload
+    }
+}
+
+fn basic_kinds(kinds: &[AnyKind]) -> Vec<ChaosKind> {
+    kinds.iter().filter_map(|kind| kind.basic()).collect()
+}
+
+impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
+    fn from(scenario: Scenario) -> Self {
+        let workload = scenario.workload_in_file();
+        let kinds = scenario.random_kinds();
+        let chaos = scenario.chaos.map(|Chaos { lasts, limits, settings, .. }| ChaosInFile {
+            lasts,
+            limits,
+            settings,
+            kinds,
+        });
+        Self {
+            schema: scenario.schema,
+            version: scenario.version,
+            title: scenario.title,
+            why: scenario.why,
+            system: scenario.system,
+            mutant: scenario.mutant,
+            seed: scenario.seed,
+            cluster: scenario.cluster,
+            settings: scenario.settings,
+            node_settings: scenario.node_settings,
+            workload,
+            network: scenario.network,
+            disks: scenario.disks,
+            clocks: scenario.clocks,
+            duration: scenario.duration,
+            faults: scenario.faults.into_iter().map(F::from).collect(),
+            chaos,
+            beyond: scenario.beyond,
+            explore: scenario.explore,
+            choices: scenario.choices,
+            calm: scenario.calm,
+            expect: scenario.expect,
+            max_events: scenario.max_events,
+        }
+    }
+}
+
+impl From<ScenarioInFile<Fault>> for Scenario {
+    fn from(file: ScenarioInFile<Fault>) -> Self {
+        let mut scenario = Self {
+            schema: file.schema,
+            version: file.version,
+            title: file.title,
+            why: file.why,
+            system: file.system,
+            mutant: file.mutant,
+            seed: file.seed,
+            cluster: file.cluster,
+            settings: file.settings,
+            node_settings: file.node_settings,
+            workload: file.workload,
+            network: file.network,
+            disks: file.disks,
+            clocks: file.clocks,
+            duration: file.duration,
+            faults: file.faults,
+            chaos: None,
+            beyond: file.beyond,
+            explore: file.explore,
+            choices: file.choices,
+            calm: file.calm,
+            expect: file.expect,
+            max_events: file.max_events,
+        };
+        if let Some(ChaosInFile { lasts, limits, settings, kinds }) = file.chaos {
+            scenario.chaos = Some(Chaos { lasts, limits, settings, kinds: None });
+            if let Some(kinds) = kinds {
+                scenario.set_random_kinds(&kinds);
+            }
+        }
+        scenario
+    }
+}
+
+/// Writes each fault with the fields that [`Fault`] has, because hashes depend on that form.
+/// [`to_formatted_json`](crate::to_formatted_json) writes a file, with the names of all kinds.
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ScenarioInFile::<Fault>::from(self.clone()).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let file = ScenarioInFile::<Fault>::deserialize(deserializer)?;
+        if file.workload.contains_key(KINDS_KEY) {
+            return Err(de::Error::custom(format!("`workload` has no field `{KINDS_KEY}`")));
+        }
+        Ok(file.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{scenario_hash, to_formatted_json};
+
+    fn with(field: &str, value: Value) -> Scenario {
+        let json = json!({ "version": 1, "title": "t", "system": "programs", field: value });
+        Scenario::from_json(json).unwrap()
+    }
+
+    #[test]
+    fn the_schema_has_the_fields_and_defaults_of_a_file() {
+        let schema = schemars::schema_for!(Scenario).to_value();
+        let fields = schema["properties"].as_object().unwrap();
+        let known = Scenario::from_json(json!({ "?": 0 })).unwrap_err().to_string();
+        let defaults = json!(with("chaos", Value::Null));
+        assert_eq!(known.matches(", ").count(), fields.len(), "{known}");
+        for (name, field) in fields {
+            assert!(known.contains(&format!("`{name}`")), "{name}");
+            if let Some(default) = field.get("default") {
+                assert_eq!(defaults[name], *default);
+            }
+        }
+    }
+
+    #[test]
+    fn both_forms_of_a_fault_have_one_hash_and_are_written_by_name() {
+        let loss = json!({ "ratio": "100%", "only": { "class": "tcp-reset", "peer": "db" } });
+        let carried = with("faults", json!([{ "at": "1s", "loss": loss }]));
+        let named = with("faults", json!([{ "at": "1s", "tcp_reset": { "peer": "db" } }]));
+        assert_eq!(json!(named)["faults"][0]["loss"], loss);
+        assert_eq!(scenario_hash(&named), scenario_hash(&carried));
+        assert!(to_formatted_json(&carried).contains(r#""tcp_reset": { "peer": "db" }"#));
+    }
+
+    #[test]
+    fn named_random_kinds_are_written_back_and_count_for_the_hash() {
+        let kinds = json!(["signal-term", "crash"]);
+        let mut scenario = with("chaos", json!({ "for": "1s", "kinds": kinds }));
+        assert_eq!(scenario.named_random_kinds(), [NamedKind::SignalTerm]);
+        assert_eq!(json!(scenario)["chaos"]["kinds"], kinds);
+        assert_eq!(json!(scenario).get("workload"), None);
+        let only_crashes = with("chaos", json!({ "for": "1s", "kinds": ["crash"] }));
+        assert_ne!(scenario_hash(&scenario), scenario_hash(&only_crashes));
+
+        scenario.chaos.as_mut().unwrap().kinds = Some(vec![ChaosKind::Pause]);
+        assert_eq!(scenario.random_kinds(), Some(vec![AnyKind::Pause]));
+        scenario.chaos = None;
+        assert_eq!(scenario_hash(&scenario), scenario_hash(&with("chaos", Value::Null)));
+    }
+}
