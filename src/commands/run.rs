@@ -21,7 +21,6 @@ use interregnum_sim::campaign::{
 };
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
 use rayon::ThreadPool;
@@ -319,8 +318,6 @@ impl RunSession<'_> {
                 if prints_failures && summary.failed <= MAX_PRINTED_FAILURES {
                     let seed = format!("seed {:#x}", outcome.seed);
                     let reason = judgement.reasons.first().map_or("", String::as_str);
-                    // The log of a program does not fit on this line. The explanation has it.
-                    let reason = reason.split_once(LAST_LINES).map_or(reason, |(start, _)| start);
                     progress.line.suspend(|| output.io.print_failure(&seed, reason, &replay));
                 }
             }

@@ -6,7 +6,7 @@ use super::lines::{Line, escaped, timestamp};
 use crate::kernel::files::Layout;
 use crate::tracer::Usage;
 use interregnum_core::{Life, NodeId, Span};
-use interregnum_sim::run::traced::LAST_LINES;
+use interregnum_sim::run::stored_text::{QuotedLine, Statement};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -109,15 +109,12 @@ impl History {
     }
 
     /// Returns a sentence about the node, followed by its last lines.
-    pub(super) fn describe(&self, node: NodeId, what: &str) -> String {
-        let mut text = format!("{node} ({}) {what}", self.host);
-        if !self.last_lines.is_empty() {
-            text += LAST_LINES;
-        }
+    pub(super) fn describe(&self, node: NodeId, action: &str) -> String {
+        let mut lines = Vec::new();
         for line in &self.last_lines {
             let shown = escaped(line.text(), MAX_SHOWN_CHARS);
-            text += &format!("\n{} {node} | {shown}", timestamp(line.at));
+            lines.push(QuotedLine::new(timestamp(line.at), node, shown));
         }
-        text
+        Statement::Program { node, host: &self.host, action }.with_last_lines(&lines)
     }
 }

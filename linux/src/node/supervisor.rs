@@ -10,6 +10,7 @@ use interregnum_core::{Assertion, NodeId, Span};
 use interregnum_sim::check::common::PROGRAMS_RUN;
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
+use interregnum_sim::run::stored_text::Statement;
 
 pub(super) struct Supervisor(PropertyCounts);
 
@@ -56,7 +57,8 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         log(&format!("--- violates `{name}`: {what}"));
                         let host = with_history(node, |history| history.host.clone());
                         let property = Property::of_assertion(Assertion::Always, name);
-                        let failure = Failure::new(property, format!("on {node} ({host}), {what}"));
+                        let statement = Statement::Assertion { node, host: &host, message: what };
+                        let failure = Failure::new(property, statement.to_string());
                         report.fail(failure.because(now, node, "this assertion must hold"));
                     }
                     Action::Failed(what) => {

@@ -198,7 +198,6 @@ impl<'t> Narrator<'_, 't> {
             }
             let is_needed = number == 0 || followed.contains(&line.line) || line.call().is_some();
             for words in words {
-                let words = self.nodes.put_into(&words);
                 clauses.push(Clause { words, weight: if is_needed { 4 } else { 2 } });
             }
             pending.extend(line.activities.iter().map(|it| (number, &it.activity)));

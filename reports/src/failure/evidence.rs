@@ -1,9 +1,10 @@
 //! Places the evidence of a failure at the steps that it is about.
 
 use super::debug_tree::outline;
-use super::steps::Steps;
 use super::values::{names_in, round_times, sentence};
+use super::wording::Narrator;
 use crate::formatting::{format_count, format_time};
+use interregnum_core::NodeId;
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::run::outcome::Violation;
 use interregnum_sim::run::traced::TracedEvent;
@@ -30,10 +31,10 @@ impl PlacedEvidence {
     pub(super) fn of(
         violation: &Violation,
         keeps_states: bool,
-        steps: &Steps<'_>,
+        Narrator { steps, nodes, .. }: &Narrator<'_, '_>,
         trace: &FailureTrace,
     ) -> Self {
-        let names: BTreeSet<_> = names_in(&violation.what).collect();
+        let names: BTreeSet<_> = names_in(violation.sentence()).collect();
         let pieces = violation.evidence.iter().zip(steps.of_evidence(trace, violation));
         let states: BTreeSet<_> = if keeps_states {
             BTreeSet::new()
@@ -44,7 +45,11 @@ impl PlacedEvidence {
         let pieces =
             pieces.enumerate().filter(|(_, (evidence, _))| !states.contains(&evidence.what));
         let pieces = pieces.map(|(number, (evidence, step))| {
-            let node = evidence.node.map_or(String::new(), |node| format!(" n{node}"));
+            // The evidence of a node is mostly its state. The evidence of a client may say which node it has asked.
+            let (node, words) = match evidence.node {
+                Some(node) => (format!(" {}", nodes.of_node(NodeId(node))), evidence.what.clone()),
+                None => (String::new(), nodes.translate(&evidence.what)),
+            };
             let named = trace.evidence_lines.get(number).copied().flatten();
             let is_printed = |line: &TracedEvent| Some(line.line) == named && line.is_silent();
             // A short line says which of the lines of a step is meant.
@@ -53,7 +58,7 @@ impl PlacedEvidence {
             Piece {
                 step,
                 place: format!("at {}{node}", round_times(&format_time(evidence.at_ns))),
-                text: sentence(&evidence.what, &names),
+                text: sentence(&words, &names),
                 is_told_by_step: named.is_some() && (evidence.node.is_none() || is_long_line),
                 weight: names_in(&evidence.what)
                     .collect::<BTreeSet<_>>()

@@ -13,7 +13,7 @@ pub use super::node_names::NodeNames;
 use super::selection::{Origin, select};
 use super::standstill::Repetitions;
 use super::steps::Steps;
-use super::values::{names_in, quoted_words_in, round_times, sentence};
+use super::values::{names_in, quoted_words_in, sentence};
 use super::wording::Narrator;
 use crate::failure::limit::SearchLimit;
 use crate::formatting::{format_count, format_number};
@@ -27,7 +27,6 @@ use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
 use interregnum_sim::run::stored_text::{STOPPED_AT_BUDGET, node_number};
-use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::scenario::Scenario;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -106,9 +105,9 @@ pub struct Step {
 /// What an explanation needs beside the trace of its run.
 #[derive(Default)]
 pub(super) struct Background {
-    node_names: NodeNames,
+    pub(super) node_names: NodeNames,
     /// The patterns of the lines that programs print in runs that pass.
-    usual_lines: Option<BTreeSet<String>>,
+    pub(super) usual_lines: Option<BTreeSet<String>>,
 }
 
 /// A smaller run with the same failure.
@@ -205,10 +204,8 @@ impl Explanation {
         }
         // The stored faults are those near the failure, but an old power failure may be the cause of a program's.
         if (scenario.chaos.is_none() || !trace.programs.is_empty()) && !trace.events.is_empty() {
-            let faults = faults::of_run(scenario, &run.outcome, &trace.faults);
-            let named =
-                faults.iter().map(|fault| background.node_names.put_into(&round_times(fault)));
-            explanation.faults = named.collect();
+            explanation.faults =
+                faults::of_run(scenario, &run.outcome, &trace.faults, &background.node_names);
         }
         if run.recording.is_some() && !trace.programs.is_empty() {
             explanation.log = Some(trace.log);
@@ -232,8 +229,7 @@ impl Explanation {
         let mut explanation =
             Self { seed: outcome.seed, node_names: nodes.clone(), ..Self::default() };
         let Some(violation) = &outcome.violation else { return (explanation, Vec::new()) };
-        let (what, printed) =
-            violation.what.split_once(LAST_LINES).unwrap_or((&violation.what, ""));
+        let what = violation.sentence();
         let steps = Steps::of(trace, violation.at_ns);
         let latest_evidence =
             violation.evidence.iter().rev().take(2).map(|evidence| &*evidence.what);
@@ -249,7 +245,7 @@ impl Explanation {
             .as_ref()
             .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns))
             .unwrap_or_default();
-        let evidence = PlacedEvidence::of(violation, !is_stall, &steps, trace);
+        let evidence = PlacedEvidence::of(violation, !is_stall, &narrator, trace);
         let is_involved = |step: &usize| {
             let node = node_number(steps.all[*step].actor());
             violation.nodes.is_empty() || node.is_some_and(|node| violation.nodes.contains(&node))
@@ -276,22 +272,17 @@ impl Explanation {
         chosen.extend(losses::latest_steps_with_losses(&steps, &trace.power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
-        explanation.sentence = match what.split_once(": ") {
-            // The message of a panic is the user's text.
-            Some((process, message)) if matches!(outcome.observed, Observed::Panicked(_)) => {
-                format!("{}: {}", nodes.of_process(process), sentence(message, &narrator.names))
-            }
-            _ => nodes.put_into(&sentence(what, &narrator.names)),
-        };
+        explanation.sentence = sentence(&nodes.describe_failure(violation), &narrator.names);
         let faults =
-            violation.faults.iter().map(|fault| nodes.put_into(&sentence(fault, &narrator.names)));
+            violation.faults.iter().map(|fault| sentence(&nodes.translate(fault), &narrator.names));
         explanation.faults =
             last_lines(faults.collect(), faults::MAX_RANDOM_FAULTS, "earlier fault");
         explanation.file_rules = losses::rules(&trace.power_failures);
         explanation.waits = waits.into_iter().map(|wait| wait.words).collect();
-        explanation.leads =
-            evidence.rest(&chosen, MAX_LEADS).iter().map(|lead| nodes.put_into(lead)).collect();
-        explanation.leads.extend(last_printed_lines(printed, nodes));
+        explanation.leads = evidence.rest(&chosen, MAX_LEADS);
+        for line in violation.last_lines() {
+            explanation.leads.push(line.describe(&|node| nodes.of_node(node)));
+        }
         if let Some(stall) = &stall {
             explanation.leads.extend(narrator.standstill(outcome, violation, stall));
         }
@@ -355,18 +346,6 @@ fn keys_of(what: &str, violation: &Violation) -> BTreeSet<String> {
     keys
 }
 
-/// Returns the last of the lines that the failure of a program quotes. Each begins with its time and its node.
-fn last_printed_lines(printed: &str, nodes: &NodeNames) -> Vec<String> {
-    let mut lines = Vec::new();
-    for line in printed.lines().skip(1) {
-        lines.push(match line.split_once('|') {
-            Some((place, text)) => format!("{}|{text}", nodes.put_into(place)),
-            None => line.to_owned(),
-        });
-    }
-    lines
-}
-
 /// Puts the chosen steps into words. A timer is named if it matters: it fires in another step, or the step is evidence.
 fn tell(
     narrator: &Narrator<'_, '_>,
@@ -408,7 +387,7 @@ fn tell(
             cause: chosen.iter().position(|other| Some(*other) == step.cause),
             what,
             change: narrator.change(step),
-            evidence: evidence.map(|note| narrator.nodes.put_into(&note)),
+            evidence,
             has_bug: step.has_bug(),
             whole_values: whole_values(step),
         }

@@ -1,6 +1,8 @@
 //! Describes the faults that came before a failure.
 
 use super::evidence::last_lines;
+use super::node_names::NodeNames;
+use super::values::round_times;
 use crate::formatting::format_count;
 use interregnum_core::{NodeId, NodeSet, Span, store};
 use interregnum_sim::check::HighlightKind;
@@ -16,7 +18,12 @@ pub(super) const MAX_RANDOM_FAULTS: usize = 10;
 const MAX_LISTED_FAULTS: usize = 500;
 
 /// Describes the faults and changes of members that began before the failure, and their end.
-pub(super) fn of_run(scenario: &Scenario, outcome: &Outcome, begun: &[TracedFault]) -> Vec<String> {
+pub(super) fn of_run(
+    scenario: &Scenario,
+    outcome: &Outcome,
+    begun: &[TracedFault],
+    nodes: &NodeNames,
+) -> Vec<String> {
     let failed_at = outcome.violation.as_ref().map_or(0, |violation| violation.at_ns);
     let end = outcome
         .highlights
@@ -34,7 +41,7 @@ pub(super) fn of_run(scenario: &Scenario, outcome: &Outcome, begun: &[TracedFaul
             None if end.is_some() && !stays_stopped => ", until the faults end".to_owned(),
             None => ", until the failure".to_owned(),
         };
-        describe(fault, &length)
+        describe(fault, &nodes.translate(&fault.whom), &length)
     });
     let max_lines = if scenario.chaos.is_some() { MAX_RANDOM_FAULTS } else { MAX_LISTED_FAULTS };
     let mut lines = last_lines(described.collect(), max_lines, "earlier fault");
@@ -44,7 +51,10 @@ pub(super) fn of_run(scenario: &Scenario, outcome: &Outcome, begun: &[TracedFaul
         lines.insert(0, format!("at {ready_at}: {text}"));
     }
     if !scenario.members().changes.is_empty() {
-        lines.insert(0, format!("at the start, the members are {}", scenario.founders()));
+        lines.insert(
+            0,
+            format!("at the start, the members are {}", nodes.of_set(scenario.founders())),
+        );
     }
     let Clocks { rate_ppm, wall_offset } = scenario.clocks;
     if lines.is_empty() && (rate_ppm > 0 || wall_offset.0 > Span::ZERO) {
@@ -54,20 +64,28 @@ pub(super) fn of_run(scenario: &Scenario, outcome: &Outcome, begun: &[TracedFaul
         let healed =
             calm.healed.as_ref().filter(|healed| healed.len() < scenario.cluster.nodes.into());
         let healed = healed.map(|healed| healed.iter().copied().map(NodeId).collect::<NodeSet>());
-        let limits = healed.map_or(String::new(), |healed| {
-            format!("; only {healed} are sure to work and reach each other")
-        }) + &calm
-            .hub
-            .map_or(String::new(), |hub| format!("; only the links of n{hub} are sure to work"));
+        let mut limits = String::new();
+        if let Some(healed) = healed {
+            limits +=
+                &format!("; only {} are sure to work and reach each other", nodes.of_set(healed));
+        }
+        if let Some(hub) = calm.hub {
+            limits +=
+                &format!("; only the links of {} are sure to work", nodes.of_node(NodeId(hub)));
+        }
         if !lines.is_empty() || !limits.is_empty() {
             lines.push(format!("at {}: the faults end{limits}", Span::nanos(end.at_ns)));
         }
     }
-    lines
+    lines.iter().map(|line| round_times(line)).collect()
 }
 
 /// `length` says how long the fault has really lasted, which the calm phase may have cut short.
-fn describe(TracedFault { at_ns, fault, change, whom, .. }: &TracedFault, length: &str) -> String {
+fn describe(
+    TracedFault { at_ns, fault, change, .. }: &TracedFault,
+    whom: &str,
+    length: &str,
+) -> String {
     let class = fault
         .loss
         .as_ref()

@@ -32,7 +32,6 @@ use interregnum_sim::campaign::recording::{
 use interregnum_sim::campaign::shrink::{Effort, Reduction, ShrunkRun};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::{Monitor, NoMonitor};
-use interregnum_sim::run::traced::LAST_LINES;
 use interregnum_sim::scenario::Scenario;
 use kept_run::{KeptRun, ShrunkScenario};
 use limit::SearchLimit;
@@ -107,10 +106,9 @@ impl<'i> Investigation<'i> {
     /// Says what has failed, because the reduction of programs may take minutes.
     fn announcement(&self, run: &KeptRun) -> Option<String> {
         let violation = run.outcome.violation.as_ref()?;
-        let what =
-            violation.what.split_once(LAST_LINES).map_or(&*violation.what, |(start, _)| start);
-        let what = abridged(&values::sentence(what, &BTreeSet::new()), MAX_ANNOUNCED_CHARS);
-        let what = NodeNames::of(&self.system.node_kinds()).put_into(&what);
+        let nodes = NodeNames::of(&self.system.node_kinds());
+        let what = values::sentence(&nodes.describe_failure(violation), &BTreeSet::new());
+        let what = abridged(&what, MAX_ANNOUNCED_CHARS);
         let failure = printable_text(&format!("{}: {what}", property_title(violation)));
         Some(format!(
             "seed {:#x} fails: {failure}\n  Reducing the run; Ctrl-C keeps the best result so far. To repeat the run: {}",

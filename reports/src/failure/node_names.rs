@@ -1,8 +1,12 @@
 //! Names nodes by their kinds, as in `bank-0`.
+//!
+//! A sentence of an explanation asks for each name as it is written. The messages, states, notes and logs of the system
+//! under test are never searched for nodes, because `n1` may be a key or a field there.
 
 use super::values::tokens;
-use interregnum_core::NodeId;
-use interregnum_sim::run::stored_text::node_number;
+use interregnum_core::{NodeId, NodeSet};
+use interregnum_sim::run::outcome::Violation;
+use interregnum_sim::run::stored_text::{Statement, node_number};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,12 +45,42 @@ impl NodeNames {
         self.0.get(process).map_or(process, String::as_str)
     }
 
-    pub(super) fn of_node(&self, node: NodeId) -> String {
+    pub(crate) fn of_node(&self, node: NodeId) -> String {
         self.of_process(&node.to_string()).to_owned()
     }
 
-    /// Gives the nodes in a text their names. Quoted parts are the user's text, and stay as they are.
-    pub(crate) fn put_into(&self, text: &str) -> String {
+    /// Returns a set such as `{bank-0, shop-1}`.
+    pub(super) fn of_set(&self, nodes: NodeSet) -> String {
+        let names = Vec::from_iter(nodes.iter().map(|node| self.of_node(node)));
+        format!("{{{}}}", names.join(", "))
+    }
+
+    /// Adds the host name if it is not the node's name anyway.
+    fn with_host(&self, node: NodeId, host: &str) -> String {
+        let name = self.of_node(node);
+        if name == host { name } else { format!("{name} ({host})") }
+    }
+
+    /// Returns the sentence of a failure.
+    pub(super) fn describe_failure(&self, violation: &Violation) -> String {
+        match violation.statement() {
+            Statement::Panic { process, message } => {
+                format!("{}: {message}", self.of_process(process))
+            }
+            Statement::Program { node, host, action } => {
+                format!("{} {action}", self.with_host(node, host))
+            }
+            Statement::Assertion { node, host, message } => {
+                format!("on {}, {message}", self.with_host(node, host))
+            }
+            _ => self.translate(violation.sentence()),
+        }
+    }
+
+    /// Names the nodes in words that a run gives only as text, such as the sentences of checks and the targets of faults.
+    ///
+    /// Quoted parts stay as they are. So call this before the text is shortened, which may remove a closing quote.
+    pub(crate) fn translate(&self, text: &str) -> String {
         if self.is_empty() {
             return text.to_owned();
         }
@@ -62,18 +96,15 @@ impl NodeNames {
             is_escaped = quote == Some("\"") && token == "\\" && !is_escaped;
             named += if quote.is_none() { self.of_process(token) } else { token };
         }
-        // The failures of programs give both names.
-        for name in self.0.values() {
-            named = named.replace(&format!("{name} ({name})"), name);
-        }
         named
     }
 
-    /// Says which numbers the nodes have in scenarios and traces. Returns `None` without kinds.
+    /// Says which numbers the nodes have in all other places. Returns `None` without kinds.
     pub(crate) fn legend(&self) -> Option<String> {
         let mut names = Vec::from_iter(&self.0);
         names.sort_by_key(|(node, _)| node_number(node));
         let clauses = Vec::from_iter(names.iter().map(|(node, name)| format!("{name} is {node}")));
-        (!clauses.is_empty()).then(|| format!("In scenarios and traces, {}.", clauses.join(", ")))
+        (!clauses.is_empty())
+            .then(|| format!("In values, scenarios and traces, {}.", clauses.join(", ")))
     }
 }

@@ -104,10 +104,7 @@ impl Narrator<'_, '_> {
             };
             let shown_name = self.nodes.of_process(name);
             if let Some(condition) = condition {
-                lines.push(round_times(&format!(
-                    "{shown_name}{label} {}",
-                    self.nodes.put_into(&condition)
-                )));
+                lines.push(round_times(&format!("{shown_name}{label} {condition}")));
             }
             if !is_healed(name) {
                 continue;

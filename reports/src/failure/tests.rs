@@ -2,11 +2,16 @@ use super::debug_tree::{changes, describe};
 use super::values::{cut, names_in, readable, round_times, tokens};
 use super::*;
 use crate::test_data;
+use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::check::Evidence;
+use interregnum_sim::check::common::{PANIC, PROGRAMS_RUN};
 use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine};
+use interregnum_sim::run::stored_text::{QuotedLine, Statement};
 use interregnum_sim::run::trace::StepEnd;
+use interregnum_sim::run::verdict::judge;
+use interregnum_sim::system::NodeKind;
 use proptest::prelude::*;
 
 /// Parses lines such as `n1<n0 delivered Vote(3) ^4 => leads: true`: the process and its peer, the kind, the details,
@@ -210,6 +215,91 @@ fn evidence_without_a_shown_step_is_listed() {
     let counted: usize =
         explanation.leads[0].strip_suffix(" earlier pieces").unwrap().parse().unwrap();
     assert_eq!(notes.len() + counted + explanation.leads.len() - 1, 20);
+}
+
+/// Explains a run in which `n0` and `n1` are of the kind `db`.
+fn explained_with_kinds(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
+    let node_names = NodeNames::of(&[NodeKind::new("db", NodeSet::first(2))]);
+    let background = explanation::Background { node_names, usual_lines: None };
+    Explanation::of_trace(outcome, trace, &background).0
+}
+
+fn violated(property: &str, what: &str) -> Outcome {
+    let mut outcome = failed(&FailureTrace::default(), what, Vec::new());
+    outcome.violation.as_mut().unwrap().invariant = property.to_owned();
+    outcome
+}
+
+#[test]
+fn steps_name_nodes_by_their_kinds_whatever_the_values_contain() {
+    let trace = trace(
+        r#"n1 booted life 1 => n0: 1, n1: 1
+           n1<n0 delivered Add { n1: 2, sign: '"' }
+           n1<n0 sent Key("n1") => n0: 1, n1: 3"#,
+    );
+    let outcome = failed(&trace, "wrong", Vec::new());
+    let step = explained_with_kinds(&outcome, &trace).steps.pop().unwrap();
+    assert_eq!(step.what, r#"gets Add {n1: 2, sign: '"'} from db-0: sends Key("n1") to db-0"#);
+    assert_eq!(step.change, "n1: 1 → 3");
+}
+
+#[test]
+fn a_failure_names_its_node_once_and_keeps_the_words_of_the_user() {
+    for (property, stored, shown) in [
+        (PANIC.id, "n1: n0 < n1 is false", "db-1: n0 < n1 is false"),
+        (PROGRAMS_RUN.id, "n1 (db-1) answers n0", "db-1 answers n0"),
+        (PROGRAMS_RUN.id, "n2 (node-2) exits", "n2 (node-2) exits"),
+        ("always: sum", "on n1 (db-1), n0 is odd", "on db-1, n0 is odd"),
+        ("own", "n1 has read `n0` and `db-1 (db-1)`", "db-1 has read `n0` and `db-1 (db-1)`"),
+        ("own", "a torn file; its last lines: 7, 8", "a torn file; its last lines: 7, 8"),
+    ] {
+        let outcome = violated(property, stored);
+        assert_eq!(explained_with_kinds(&outcome, &FailureTrace::default()).sentence, shown);
+        assert_eq!(outcome.violation.unwrap().statement().to_string(), stored);
+    }
+}
+
+#[test]
+fn the_last_lines_of_a_program_are_evidence_and_no_part_of_the_verdict() {
+    let node = NodeId(1);
+    let quoted = |text: &str| QuotedLine::new("   0.500000".to_owned(), node, text.to_owned());
+    let lines = ["n0 | a; its last lines:", ""].map(quoted);
+    let stored = Statement::Program { node, host: "db-1", action: "exits" }.with_last_lines(&lines);
+    assert_eq!(
+        stored,
+        "n1 (db-1) exits; its last lines:\n   0.500000 n1 | n0 | a; its last lines:\n   0.500000 n1 | "
+    );
+
+    let outcome = violated(PROGRAMS_RUN.id, &stored);
+    let explanation = explained_with_kinds(&outcome, &FailureTrace::default());
+    assert_eq!(explanation.sentence, "db-1 exits");
+    assert_eq!(
+        explanation.leads,
+        ["   0.500000 db-1 | n0 | a; its last lines:", "   0.500000 db-1 | "]
+    );
+
+    let reason = &judge(&test_data::scenario(), &outcome).reasons[0];
+    assert_eq!(reason, "programs run failed: n1 (db-1) exits");
+    let violation = outcome.violation.unwrap();
+    assert!(violation.is_repeated_by(reason));
+    assert!(violation.is_repeated_by(&format!("programs run failed: {stored}")));
+}
+
+#[test]
+fn evidence_names_its_node_and_keeps_a_state_as_it_is() {
+    let trace = FailureTrace::default();
+    let piece = |node, what: &str| Evidence { at_ns: 1_000_000, node, what: what.to_owned() };
+    let evidence = vec![piece(Some(0), "Sum {n1: 2}"), piece(None, "the last read of n1")];
+    assert_eq!(
+        explained_with_kinds(&failed(&trace, "wrong", evidence), &trace).leads,
+        ["at 1ms db-0: Sum {n1: 2}", "at 1ms: the last read of db-1"]
+    );
+}
+
+#[test]
+fn a_check_can_quote_lines_without_a_time_and_a_node() {
+    let outcome = violated("own", "wrong; its last lines:\nn1 is | gone");
+    assert_eq!(explained_with_kinds(&outcome, &FailureTrace::default()).leads, ["n1 is | gone"]);
 }
 
 #[test]

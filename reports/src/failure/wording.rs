@@ -81,7 +81,7 @@ impl Narrator<'_, '_> {
         if step.is_of_program {
             return self.describe_program(index, followed);
         }
-        self.nodes.put_into(&round_times(&self.describe_machine(step, followed, tells_timer)))
+        round_times(&self.describe_machine(step, followed, tells_timer))
     }
 
     /// Describes one line without the others of its step.
@@ -98,6 +98,8 @@ impl Narrator<'_, '_> {
     ) -> String {
         if let Some(words) = step.retold() {
             let is_lost = step.lines.iter().any(|line| !self.loss(line).is_empty());
+            // The simulated object store knows its callers only by their numbers.
+            let words = self.nodes.translate(words);
             let words = String::from_iter(words.chars().take(2 * MAX_NOTE_CHARS).map(printable));
             return words + if is_lost { " (its message does not arrive)" } else { "" };
         }
@@ -222,7 +224,7 @@ impl Narrator<'_, '_> {
     fn phrase(&self, line: &TracedEvent, max_chars: usize, is_synced: bool) -> (String, String) {
         let short = |text| abridged(text, max_chars, &self.names);
         let value = short(line.value());
-        let peer = line.peer.as_deref().unwrap_or("");
+        let peer = self.nodes.of_process(line.peer.as_deref().unwrap_or(""));
         let phrase = match (line.kind, &line.detail) {
             (Kind::Sent, _) => {
                 return (format!("sends {value} to"), format!("{peer}{}", self.loss(line)));
@@ -233,7 +235,14 @@ impl Narrator<'_, '_> {
             }
             (Kind::Notified, _) => return (format!("tells {value} to"), peer.to_owned()),
             (Kind::Forgotten, _) => {
-                return ("loses the unsynced write".into(), short(self.lost_write(line).value()));
+                let write = self.lost_write(line);
+                // If the trace lacks the write, only its node and its place are known.
+                let lost = if write.kind == Kind::Forgotten {
+                    self.nodes.translate(write.value())
+                } else {
+                    short(write.value())
+                };
+                return ("loses the unsynced write".into(), lost);
             }
             (Kind::Damaged, _) => return ("its disk is damaged at".into(), short(&line.what)),
             (Kind::Delivered | Kind::Noticed, _) => format!("gets {value} from {peer}"),
@@ -318,7 +327,7 @@ impl Narrator<'_, '_> {
     }
 
     pub(super) fn change(&self, step: &TraceStep<'_>) -> String {
-        self.nodes.put_into(&round_times(&debug_tree::describe(&step.changes(), &self.names)))
+        round_times(&debug_tree::describe(&step.changes(), &self.names))
     }
 }
 

@@ -3,7 +3,11 @@
 //! An [`Outcome`] and a [`TraceLine`] can gain no fields, and stored ones must open in every release. So the texts of this
 //! module are a format, and their wording must stay. A run that can be repeated gives [`TracedEvent`]s without them.
 
-use super::outcome::{Caveat, Outcome, TraceLine, Violation};
+mod violation;
+
+pub use violation::{QuotedLine, Statement};
+
+use super::outcome::{Caveat, Outcome, TraceLine};
 use super::traced::{Detail, TracedEvent};
 use crate::check::{Curve, HolderTerm};
 use crate::cluster::call_id;
@@ -41,14 +45,6 @@ pub fn fault_likeness(began: &str, ended: &str) -> Option<usize> {
 #[must_use]
 pub fn needs_whole_object(Mistake { message, .. }: &Mistake) -> bool {
     message.contains("expected an object") || message.starts_with("missing field")
-}
-
-impl Violation {
-    /// Returns true if this reason of a verdict only repeats the violation.
-    #[must_use]
-    pub fn is_repeated_by(&self, reason: &str) -> bool {
-        reason.ends_with(&self.what)
-    }
 }
 
 impl HolderTerm {
@@ -315,6 +311,12 @@ impl TracedEvent {
     #[must_use]
     pub fn logged(&self) -> Option<&str> {
         self.value().strip_prefix("stderr: ")
+    }
+
+    /// If this fact tells what a real program has done, and is no claim, returns words such as "exits with status 1".
+    #[must_use]
+    pub fn program_action(&self) -> Option<&str> {
+        if self.kind == EventKind::Fact { self.value().strip_prefix("program ") } else { None }
     }
 }
 

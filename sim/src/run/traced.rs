@@ -63,12 +63,6 @@ impl TracedEvent {
             || (matches!(self.kind, Sent | Delivered | Fired | Fact) && self.value.is_empty())
     }
 
-    /// If this fact tells what a real program has done, and is no claim, returns words such as "exits with status 1".
-    #[must_use]
-    pub fn program_action(&self) -> Option<&str> {
-        if self.kind == EventKind::Fact { self.value().strip_prefix("program ") } else { None }
-    }
-
     /// Returns the call that the event makes or answers.
     #[must_use]
     pub const fn call(&self) -> Option<CallId> {

@@ -179,7 +179,7 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judge
         (Observed::Violated | Observed::Stalled, _) => {
             let reason = outcome.violation.as_ref().map_or_else(
                 || "a property failed".to_owned(),
-                |violation| format!("{} failed: {}", violation.invariant, violation.what),
+                |violation| format!("{} failed: {}", violation.invariant, violation.sentence()),
             );
             judgement.add(Verdict::Failed, reason);
         }

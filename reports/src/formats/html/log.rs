@@ -22,7 +22,9 @@ pub(super) fn section(explanation: &Explanation) -> Markup {
                 tbody {
                     @for entry in &log.entries {
                         @let (kind, text) = match entry.kind {
-                            LogKind::Fault => ("fault", explanation.node_names.put_into(&entry.text)),
+                            // An entry without a process is the simulator's own, and lists the nodes of a fault.
+                            LogKind::Fault if entry.process.is_empty() => ("fault", explanation.node_names.translate(&entry.text)),
+                            LogKind::Fault => ("fault", entry.text.clone()),
                             LogKind::Call => ("call", entry.text.clone()),
                             LogKind::Warning => ("warning", entry.text.clone()),
                             _ => ("log", entry.text.clone()),

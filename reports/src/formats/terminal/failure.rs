@@ -5,6 +5,7 @@ use crate::explanation::{Explanation, Step};
 use crate::formatting::{format_instant, format_time, observed_text, property_id, property_title};
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
+use interregnum_core::NodeId;
 use interregnum_sim::run::outcome::Observed;
 use interregnum_sim::run::stored_text::Replayer;
 use interregnum_sim::run::verdict::Verdict;
@@ -148,7 +149,7 @@ pub(super) fn verdict_and_commands(
             let nodes: Vec<_> = violation
                 .nodes
                 .iter()
-                .map(|node| explanation.node_names.put_into(&format!("n{node}")))
+                .map(|node| explanation.node_names.of_node(NodeId(*node)))
                 .collect();
             let on =
                 if nodes.is_empty() { String::new() } else { format!(" on {}", nodes.join(", ")) };
