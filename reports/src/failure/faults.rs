@@ -4,7 +4,7 @@ use super::evidence::last_lines;
 use super::node_names::NodeNames;
 use super::values::round_times;
 use crate::formatting::format_count;
-use interregnum_core::{NodeId, NodeSet, Span, store};
+use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
@@ -86,19 +86,10 @@ fn describe(
     whom: &str,
     length: &str,
 ) -> String {
-    let class = fault
-        .loss
-        .as_ref()
-        .and_then(|loss| Some((loss.only.as_ref()?.class.as_deref()?, loss.ratio)));
     let what = match change {
         None if let Some(words) = describe_socket_fault(fault, whom, length) => words,
         None if fault.is_sigterm() => {
             format!("SIGTERM on {whom}{length}")
-        }
-        None if let Some((class, ratio)) =
-            class.filter(|it| store::faults::ALL.contains(&it.0)) =>
-        {
-            format!("{} on {whom}{length}, in {ratio} of the cases", class.replace('-', " "))
         }
         Some(change) if change.switch_off => {
             format!("change of members to {whom}, then the removed nodes are switched off")
@@ -116,7 +107,11 @@ fn describe(
             )
         }
         None => {
-            format!("{} on {whom}{length}{}", fault.kind_name().replace('_', " "), details(fault))
+            format!(
+                "{} on {whom}{length}{}",
+                fault.label().replace(['_', '-'], " "),
+                details(fault)
+            )
         }
     };
     format!("at {}: {what}", Span::nanos(*at_ns))
@@ -151,8 +146,11 @@ fn describe_socket_fault(fault: &Fault, whom: &str, length: &str) -> Option<Stri
 
 /// Returns the fields of a fault that its kind and its nodes do not tell.
 fn details(fault: &Fault) -> String {
-    let Ok(Value::Object(mut fields)) = serde_json::to_value(fault) else { return String::new() };
-    let own = fields.remove(fault.kind_name()).and_then(|own| own.as_object().cloned());
+    let Ok(Value::Object(mut fields)) = fault.to_string().parse::<Value>() else {
+        return String::new();
+    };
+    let own =
+        fields.remove(&fault.label().replace('-', "_")).and_then(|own| own.as_object().cloned());
     let is_told = |(name, value): &(String, Value)| match name.as_str() {
         "at" | "for" | "when" | "dice" | "why" | "limits" | "groups" => false,
         "reached_by" => value != "all",
