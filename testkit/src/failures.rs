@@ -4,7 +4,7 @@ use interregnum_reports::format_count;
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::check::without_expected_results;
-use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::outcome::{Outcome, Violation};
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;
@@ -62,7 +62,7 @@ impl<'k> Failures<'k> {
             format!("  known failure ({}): {text}\n", runs(*count, *seed))
         });
         let new = self.new.iter().map(|(Signature { by, what, .. }, first, count)| {
-            let what = first.violation.as_ref().map_or(what, |violation| &violation.what);
+            let what = first.violation.as_ref().map_or(what.as_str(), Violation::sentence);
             let what = what.lines().next().unwrap_or_default();
             format!("  new failure ({}): `{by}`: {what:.200}\n", runs(*count, first.seed))
         });

@@ -69,7 +69,12 @@ impl ShrunkScenario {
             .map(|(fault, number)| (fault, target_of_fault(&shrunk.outcome, number)))
             .unzip();
         let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
-            format!("{}, at {}: {}", violation.invariant, TrueTime(violation.at_ns), violation.what)
+            format!(
+                "{}, at {}: {}",
+                violation.invariant,
+                TrueTime(violation.at_ns),
+                violation.sentence()
+            )
         });
         let shows = if shrunk.gave_up { format!("{shows}.{STOPPED_AT_BUDGET}") } else { shows };
         let file = path.display().to_string();

@@ -251,6 +251,7 @@ fn a_failure_names_its_node_once_and_keeps_the_words_of_the_user() {
         (PROGRAMS_RUN.id, "n2 (node-2) exits", "n2 (node-2) exits"),
         ("always: sum", "on n1 (db-1), n0 is odd", "on db-1, n0 is odd"),
         ("own", "n1 has read `n0` and `db-1 (db-1)`", "db-1 has read `n0` and `db-1 (db-1)`"),
+        ("own", "on n1 (leader), n0 is late", "on db-1 (leader), db-0 is late"),
         ("own", "a torn file; its last lines: 7, 8", "a torn file; its last lines: 7, 8"),
     ] {
         let outcome = violated(property, stored);

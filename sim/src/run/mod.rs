@@ -393,7 +393,9 @@ impl<'r, S: System> Run<'r, S> {
             resume_unwind(panic);
         }
         let Some(process) = self.cluster.stepping_process() else { resume_unwind(panic) };
-        let description = format!("{process}: {message}");
+        let description =
+            stored_text::Statement::Panic { process: &process.to_string(), message: &message }
+                .to_string();
         let mut failure = Failure::new(&PANIC, description.clone());
         failure.nodes.insert(process.node);
         // This replaces a failure that a check found in the same step, because the run cannot continue after a panic.

@@ -3,6 +3,7 @@
 //! The lines must stay in that text, because tests recognise their known failures by words in them.
 
 use super::node_number;
+use crate::check::assertions::ALWAYS;
 use crate::check::common::{PANIC, PROGRAMS_RUN};
 use crate::run::outcome::Violation;
 use crate::run::traced::LAST_LINES;
@@ -78,6 +79,9 @@ impl<'t> Statement<'t> {
         if property == PROGRAMS_RUN.id {
             let (host, action) = rest.split_once(") ")?;
             return Some(Self::Program { node: node_named(start)?, host, action });
+        }
+        if !property.starts_with(ALWAYS) {
+            return None;
         }
         let node = node_named(start.strip_prefix("on ")?)?;
         let (host, message) = rest.split_once("), ")?;
