@@ -12,7 +12,7 @@ use interregnum_core::consensus::LogSlot;
 use interregnum_core::kv::Kv;
 use interregnum_core::paxos::{
     AcceptorRules, Ballot, CorrectRules, Damage, Fact, LearnerRules, Lease, Paxos, ProposerRules,
-    ReaderRules, ReplyCount, RequestProgress, Rules, SnapshotStage,
+    ReaderRules, ReplyCount, RequestProgress, Rules, SnapshotStage, Timer,
 };
 use interregnum_core::{Fingerprint, LocalTime, Machine, NodeId, Span};
 
@@ -268,6 +268,9 @@ interregnum_sim::planted_bugs! {
     "E8" = "lease-on-wall-clock": "Paxos never reads a wall clock";
     "H3" = "host-drops-notices": "each node runs a single process, so there are no notices to drop";
 }
+
+/// The only timer ends a round of the election, and no lease. This line fails to compile if Paxos gets another timer.
+const _: fn(Timer) = |Timer::Round| ();
 
 /// Paxos sends no notices that could be lost. This line fails to compile if it ever does.
 const _: fn(&<Paxos<Kv, CorrectRules> as Machine>::Notice) -> ! = |notice| match *notice {};

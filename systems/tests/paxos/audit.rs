@@ -1,6 +1,5 @@
 //! Tests that exempt bugs really cannot occur, and that an audit notices planted bugs that are not caught.
 
-use interregnum_core::paxos::Timer;
 use interregnum_paxos::internals::EXEMPT;
 use interregnum_paxos::{MUTANTS, register};
 use interregnum_sim::campaign::Seeds;
@@ -25,17 +24,6 @@ fn try_bug(bug: &PreparedBug) -> BugTrial {
     let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("threads");
     let seeds = Seeds { first: 0, count: 3 };
     try_planted_bug(bug, seeds, &pool, &NoMonitor).expect("the simulation is in order")
-}
-
-/// Ending a lease by a timer is not possible: the only timer ends an election round. A test of the core shows that
-/// leases end although no timer fires.
-#[test]
-fn no_timer_ends_a_lease() {
-    let ends_a_round = |timer| match timer {
-        Timer::Round => true,
-    };
-    assert!(ends_a_round(Timer::Round));
-    assert!(EXEMPT.iter().any(|exempt| exempt.id == "paxos/lease-ends-by-timer"));
 }
 
 /// Leases on wall clocks are not possible: no source file of the machine reads a wall clock.
