@@ -1,4 +1,4 @@
-//! Runs the commands in the examples for long campaigns on one or many machines, for two seconds each.
+//! Runs the commands in the examples for long campaigns on one or many machines, with small budgets.
 #![cfg(unix)]
 
 use crate::fixtures::{FAILS_EARLY, Folder, failing};
@@ -51,22 +51,24 @@ fn bash(folder: &Path, args: &[&str], variables: &[(&str, &str)]) -> Ended {
     let path = format!("{}/bin:{}", folder.display(), std::env::var("PATH").unwrap());
     let mut command = Command::new("bash");
     command.current_dir(folder).args(args).env("PATH", path).env_remove("INTERREGNUM_SEED");
-    command.env("SCENARIOS", "scenarios").env("FOR", "2s").envs(variables.iter().copied());
+    command.env("SCENARIOS", "scenarios").envs(variables.iter().copied());
     process::run(&mut command)
 }
 
 /// Returns the shell commands of a page, one string for each block.
 fn shell_blocks(page: &str) -> Vec<String> {
     let blocks = page.split("```bash\n").skip(1).filter_map(|rest| rest.split_once("```"));
-    blocks.map(|(block, _)| block.replace("--for 8h", "--for 2s")).collect()
+    blocks.map(|(block, _)| block.replace("--for 8h", "--seeds 8")).collect()
 }
 
 #[test]
 fn the_campaigns_in_the_readme_find_a_bug() {
     let folder = example_folder();
-    fs::create_dir(folder.join("docs")).unwrap();
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples");
-    symlink(examples, folder.join("docs/examples")).unwrap();
+    // With a budget of time, a busy computer might not reach the bug.
+    let script = include_str!("../docs/examples/fuzz.sbatch");
+    let time_budget = r#"--for "${FOR:-8h}""#;
+    assert!(script.contains(time_budget), "{script}");
+    folder.write("docs/examples/fuzz.sbatch", script.replace(time_budget, "--seeds 160"));
     let mut blocks =
         shell_blocks(include_str!("../README.md").split_once("## Campaigns").unwrap().1);
     let manual = shell_blocks(include_str!("../docs/fuzzing.md"));

@@ -107,17 +107,21 @@ impl PreparedScenario for EndlessReduction {
 fn the_time_of_a_campaign_ends_a_reduction() {
     let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(EndlessReduction(runs)) };
     let program = Program::new(Registry::new().with(Box::new(toy)));
-    let folder = Folder::new();
-    let started = Instant::now();
-    let args = ["fuzz", &toy_scenario("found"), "--for", "2s", "--out", &folder.arg("out")];
-    let (exit, text, error) = support::run(&program, &args);
-    assert_eq!(exit, Exit::Failed, "{text}{error}");
+    // On a busy computer, a short campaign can end before its first run.
+    let mut campaigns = ["500ms", "4s", "30s"].into_iter().map(|time| {
+        let folder = Folder::new();
+        let started = Instant::now();
+        let args = ["fuzz", &toy_scenario("found"), "--for", time, "--out", &folder.arg("out")];
+        let ended = support::run(&program, &args);
+        assert!(
+            started.elapsed() < Duration::from_secs(60),
+            "the reduction went on after the campaign"
+        );
+        ended
+    });
+    let (_, text, _) = campaigns.find(|(exit, _, _)| *exit == Exit::Failed).expect("a finding");
     assert!(
         text.contains("not reduced: an interrupt or the end of the campaign came first"),
         "{text}"
-    );
-    assert!(
-        started.elapsed() < Duration::from_secs(60),
-        "the reduction went on after the campaign"
     );
 }

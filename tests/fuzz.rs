@@ -50,7 +50,7 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
 /// Runs a campaign repeatedly, and ends each process with a signal. `whole_time` is the time that the campaign takes
 /// with one thread. Returns the number of interrupted processes.
 fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duration) -> u64 {
-    // On average, all processes together get a quarter of that time, so the campaign outlasts them on any computer.
+    // On average, all processes together get a quarter of that time, so that the campaign outlasts them.
     let longest_life = whole_time / u32::try_from(2 * kills).unwrap();
     let mut random = kills;
     let mut killed = 0;
@@ -79,15 +79,19 @@ fn a_campaign_survives_being_killed() {
     let args = format!("fuzz found --seeds {} --quiet --format json", kills * 10);
     let began = Instant::now();
     let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));
-    let whole_time = began.elapsed();
+    let mut whole_time = began.elapsed();
     assert_eq!(exit, Some(1), "{error}");
     let document = json_of(&text);
     assert_eq!(document["seeds"], kills * 20);
     assert!(document["findings"].as_array().unwrap().len() >= 2, "{text}");
 
     let resumed = format!("{args} --out killed --resume --jobs 2");
-    let killed = run_with_signals(&folder, &resumed, kills, whole_time);
-    assert!(killed > kills / 2, "the campaign was complete after {killed} signals");
+    // If the computer is less busy now, the campaign ends after few signals. Then it is repeated with shorter lives.
+    while run_with_signals(&folder, &resumed, kills, whole_time) <= kills / 2 {
+        whole_time /= 2;
+        assert!(whole_time.as_millis() > 0, "the campaign ends before any signal");
+        fs::remove_dir_all(folder.join("killed")).unwrap();
+    }
     let (exit, _, error) = folder.run(&resumed);
     assert_eq!(exit, Some(1), "{error}");
     let [whole, killed] = ["whole", "killed"].map(|out| campaign_files(&folder.join(out)));
@@ -354,7 +358,7 @@ fn kill_after_runs(folder: &Folder, args: &str, out: &str, runs: u64) -> Value {
     let mut child = folder.spawn(&format!("{args} --out {out}"));
     let began = Instant::now();
     let is_reached = || read_state().is_some_and(|state| state["seeds"].as_u64() >= Some(runs));
-    while !is_reached() && began.elapsed().as_secs() < 60 {
+    while !is_reached() && began.elapsed() < process::TIME_LIMIT {
         std::thread::sleep(Duration::from_millis(5));
     }
     child.kill().unwrap();

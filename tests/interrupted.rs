@@ -2,11 +2,11 @@
 #![cfg(target_os = "linux")]
 
 use crate::fixtures::{ENDLESS, Folder, PLANTED, failing, json_of};
-use crate::process::{Ended, piped, wait_for};
+use crate::process::{Ended, TIME_LIMIT, piped, wait_for};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Starts the command, sends it the signal of Ctrl-C, and waits for its end.
 fn run_interrupted(folder: &Folder, args: &str) -> Ended {
@@ -33,7 +33,26 @@ fn wait_for_run(pid: &str) {
     while !handles() {
         std::thread::sleep(Duration::from_millis(5));
     }
-    std::thread::sleep(Duration::from_millis(300));
+    wait_for_work(pid, Duration::from_millis(300));
+}
+
+/// Waits until the process has used this much further CPU time. Unlike a sleep, this allows for a busy computer.
+fn wait_for_work(pid: &str, work: Duration) {
+    let end = cpu_time(pid) + work;
+    let began = Instant::now();
+    while cpu_time(pid) < end {
+        assert!(began.elapsed() < TIME_LIMIT, "the process does not work");
+        std::thread::sleep(Duration::from_millis(5));
+    }
+}
+
+/// Returns the CPU time that a running process has used outside of the kernel.
+fn cpu_time(pid: &str) -> Duration {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
+    // After the name, proc_pid_stat(5) lists the state first, and `utime` twelfth, in hundredths of a second.
+    let fields: Vec<_> = stat.rsplit_once(") ").unwrap().1.split(' ').collect();
+    assert_ne!(fields[0], "Z", "the process has ended");
+    Duration::from_millis(10) * fields[11].parse::<u32>().unwrap()
 }
 
 #[test]
@@ -150,7 +169,7 @@ fn an_interrupt_during_the_recording_is_reported() {
     let waits = [1, 5, 25].map(Duration::from_secs).into_iter();
     let mut attempts = waits.map(|wait| {
         let child = folder.spawn(args);
-        std::thread::sleep(wait);
+        wait_for_work(&child.id().to_string(), wait);
         signal(&child, "-INT");
         let (exit, _, error) = wait_for(child);
         (exit, folder.read_json("out/results.json"), error)

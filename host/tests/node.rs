@@ -101,16 +101,40 @@ impl Caller {
         }
     }
 
-    /// Repeats a call until the node answers, and returns the answer.
-    fn call<T: Encodable>(&mut self, call: u64) -> T {
+    fn send(&mut self, call: u64) -> CallId {
+        self.call_count += 1;
+        let id = CallId(1 << 32 | self.call_count);
+        assert!(self.client.call(id, &encode(&call).unwrap()));
+        id
+    }
+
+    /// Waits for an answer to the call `first` or to a later call. Late answers to earlier calls are dropped.
+    fn answer_since<T: Encodable>(&self, first: CallId, limit: Duration) -> Option<T> {
         loop {
-            self.call_count += 1;
-            let id = CallId(1 << 32 | self.call_count);
-            assert!(self.client.call(id, &encode(&call).unwrap()));
-            if let Ok((_, reply)) = self.answers.recv_timeout(Duration::from_secs(2)) {
-                return decode(&reply).unwrap();
+            let (id, reply) = self.answers.recv_timeout(limit).ok()?;
+            if id.0 >= first.0 {
+                return Some(decode(&reply).unwrap());
             }
         }
+    }
+
+    /// Repeats a call until the node answers, and returns the answer.
+    fn call<T: Encodable>(&mut self, call: u64) -> T {
+        let first = self.send(call);
+        loop {
+            if let Some(answer) = self.answer_since(first, Duration::from_millis(200)) {
+                return answer;
+            }
+            self.send(call);
+        }
+    }
+
+    /// Lets a [`Sum`] add a number exactly once, however slow the node is. Returns the new sum.
+    fn add(&mut self, number: u64) -> u64 {
+        // Calls are lost until the node listens, and adding 0 can be repeated.
+        self.call::<u64>(0);
+        let id = self.send(number);
+        self.answer_since(id, Duration::from_secs(60)).expect("an answer")
     }
 }
 
@@ -123,7 +147,7 @@ fn connections_without_the_key_have_no_effect() {
     DataFolder::create(&data, IDENTITY, &[]).unwrap();
     let counters = start_node(&data, address, &keys);
     let mut caller = Caller::new(address, IDENTITY.cluster, &keys);
-    let before: u64 = caller.call(5);
+    let before = caller.add(5);
 
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
@@ -252,7 +276,7 @@ fn a_folder_belongs_to_one_node_and_cannot_be_copied() {
     let keys = Keys::not_secret();
     let address = free_address();
     start_node(&data, address, &keys);
-    assert_eq!(Caller::new(address, IDENTITY.cluster, &keys).call::<u64>(2), 42);
+    assert_eq!(Caller::new(address, IDENTITY.cluster, &keys).add(2), 42);
 }
 
 #[cfg(unix)]
@@ -283,11 +307,8 @@ fn keys_can_be_changed() {
     let address = free_address();
     DataFolder::create(&data, IDENTITY, &[]).unwrap();
     start_node(&data, address, &both);
-    assert_eq!(Caller::new(address, IDENTITY.cluster, &keys).call::<u64>(1), 1);
-    assert_eq!(
-        Caller::new(address, IDENTITY.cluster, &Keys::read(&new).unwrap()).call::<u64>(1),
-        2
-    );
+    assert_eq!(Caller::new(address, IDENTITY.cluster, &keys).add(1), 1);
+    assert_eq!(Caller::new(address, IDENTITY.cluster, &Keys::read(&new).unwrap()).add(1), 2);
 }
 
 #[test]

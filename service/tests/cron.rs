@@ -1,9 +1,8 @@
 //! The recipe for jobs from cron and systemd timers.
 
-use crate::support::{Cluster, Process, wait_for};
+use crate::support::{Cluster, LONG_TERM, Process, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP, SIGTERM};
-use std::time::Duration;
-use std::{fs, thread};
+use std::fs;
 
 /// Starts a script with the options of the examples, and with a shorter hold.
 fn start_job(cluster: &Cluster, node: usize, hold: &str, script: &str) -> Process {
@@ -20,33 +19,33 @@ fn start_job(cluster: &Cluster, node: usize, hold: &str, script: &str) -> Proces
 
 #[test]
 fn a_short_job_runs_once_in_each_tick() {
-    let cluster = Cluster::start("2s");
-    for tick in 1..=2 {
-        let jobs = [0, 1, 2].map(|node| {
-            thread::sleep(Duration::from_millis(300));
-            start_job(&cluster, node, "3s", "echo >> ../runs; exit 5")
-        });
-        let mut codes = jobs.map(|mut job| job.exit_code().unwrap());
-        codes.sort();
-        assert_eq!((codes, cluster.read("runs").len()), ([5, 75, 75], tick));
+    let cluster = Cluster::start(LONG_TERM);
+    let script = "echo >> ../runs; exit 5";
+    let mut first = start_job(&cluster, 0, "1h", script);
+    wait_for("the end of the job", || {
+        (cluster.read("runs").len() == 1 && first.children().is_empty()).then_some(())
+    });
+    for late_node in [1, 2] {
+        assert_eq!(start_job(&cluster, late_node, "1h", script).exit_code(), Some(75));
     }
     // The hold does not delay a shutdown.
-    let mut job = start_job(&cluster, 0, "1h", "echo >> ../runs");
-    wait_for("the end of the job", || {
-        (cluster.read("runs").len() == 3 && job.children().is_empty()).then_some(())
-    });
-    job.signal(SIGTERM);
-    assert_eq!(job.exit_code(), Some(0));
+    first.signal(SIGTERM);
+    assert_eq!((first.exit_code(), cluster.read("runs").len()), (Some(5), 1));
+    // At the end of a hold, the role is free for the next tick.
+    for (tick, node) in [(2, 1), (3, 2)] {
+        let code = start_job(&cluster, node, "300ms", script).exit_code();
+        assert_eq!((code, cluster.read("runs").len()), (Some(5), tick));
+    }
 }
 
 #[test]
 fn an_interrupted_job_is_not_run_again_after_another_node_has_finished_it() {
-    let cluster = Cluster::start("2s");
+    let cluster = Cluster::start("4s");
     let mut first = start_job(&cluster, 0, "1s", "echo a >> ../runs; exec sleep 300");
     cluster.await_text("runs", "a");
     cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
     wait_for("a late timer", || {
-        (start_job(&cluster, 1, "1s", "echo b >> ../runs").exit_code() == Some(0)).then_some(())
+        (start_job(&cluster, 1, "100ms", "echo b >> ../runs").exit_code() == Some(0)).then_some(())
     });
     cluster.services[0].as_ref().unwrap().signal(SIGCONT);
     assert_eq!((first.exit_code(), &*cluster.read("runs")), (Some(76), "a\nb\n"));

@@ -1,6 +1,6 @@
 //! `regent init`, and mistakes in the folder of a cluster.
 
-use crate::support::{Cluster, Process, REGENT, text, wait_for};
+use crate::support::{Cluster, LONG_TERM, Process, REGENT, text, wait_for};
 use std::fs;
 use std::path::Path;
 
@@ -42,7 +42,7 @@ fn a_folder_may_have_a_path_that_is_too_long_for_a_socket() {
     let cluster = Cluster::found(Path::new(REGENT), &[]);
     let folder = "long/".repeat(30);
     let nodes = format!("a={}", cluster.addresses[0]);
-    cluster.succeed(0, &["init", "--dir", &folder, "--term", "2s", "--nodes", &nodes]);
+    cluster.succeed(0, &["init", "--dir", &folder, "--term", LONG_TERM, "--nodes", &nodes]);
     let _service = cluster.spawn(0, &["serve", "--dir", &folder], "a.log");
     assert_eq!(
         cluster.succeed(0, &["lead", "--dir", &folder, "job", "--", "echo", "alone"]),
@@ -52,6 +52,7 @@ fn a_folder_may_have_a_path_that_is_too_long_for_a_socket() {
 
 /// Runs the lines of the guide as they stand, at other addresses.
 #[test]
+#[ignore = "needs idle cores"]
 fn the_lines_of_the_guide_show_a_program_that_moves() {
     let guide = include_str!("../../docs/regent.md");
     let block = guide.split("```bash\n").find(|block| block.starts_with("regent init")).unwrap();

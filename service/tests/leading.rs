@@ -1,6 +1,6 @@
 //! The options, exit codes and signals of `regent lead`.
 
-use crate::support::{Cluster, REGENT, ROLE, text};
+use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, text};
 use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
@@ -10,16 +10,16 @@ use std::process::Command;
 
 #[test]
 fn exit_codes_and_output_are_those_of_the_program() {
-    let cluster = Cluster::start("2s");
+    let cluster = Cluster::start(LONG_TERM);
     let output = cluster
         .run(0, &["lead", "größe 1", "--", "sh", "-c", "echo $REGENT_ROLE $REGENT_NODE; exit 7"]);
     assert_eq!((output.status.code(), &*text(&output.stdout)), (Some(7), "größe 1 a\n"));
     cluster.fail(0, &["lead", ROLE, "--", "sh", "-c", "kill -40 $$"], 168, "leads in epoch");
     cluster.fail(0, &["lead", ROLE, "--", "./missing"], 127, "./missing: No such file");
     cluster.fail(0, &["lead", ROLE, "--", "./key"], 126, "./key: Permission denied");
-    for grace in ["1001ms", "1000001\u{b5}s", "1000001\u{3bc}s"] {
+    for grace in ["3001ms", "3000001\u{b5}s", "3000001\u{3bc}s"] {
         let lead = ["lead", ROLE, "--grace", grace, "--", "true"];
-        cluster.fail(0, &lead, 2, "at most half the term, 1s");
+        cluster.fail(0, &lead, 2, "at most half the term, 3s");
     }
     cluster.fail(
         0,
@@ -31,7 +31,7 @@ fn exit_codes_and_output_are_those_of_the_program() {
 
 #[test]
 fn try_and_timeout_give_up_only_while_the_role_is_taken() {
-    let mut cluster = Cluster::start("2s");
+    let mut cluster = Cluster::start(LONG_TERM);
     for node in [0, 1, 1, 2] {
         cluster.succeed(node, &["lead", ROLE, "--try", "--", "true"]);
     }
@@ -57,7 +57,7 @@ fn try_and_timeout_give_up_only_while_the_role_is_taken() {
 
 #[test]
 fn signals_reach_the_program_and_end_a_waiting_lead() {
-    let cluster = Cluster::start("2s");
+    let cluster = Cluster::start(LONG_TERM);
     let script = "trap 'echo got HUP' HUP; trap 'echo got USR1' USR1; trap 'exit 3' TERM; echo ready; while :; do sleep 0.05; done";
     let mut leader = cluster.spawn(0, &["lead", ROLE, "--", "sh", "-c", script], "leader.log");
     cluster.await_text("leader.log", "ready");
@@ -77,7 +77,7 @@ fn signals_reach_the_program_and_end_a_waiting_lead() {
 
 #[test]
 fn a_program_gets_its_grace_before_the_next_one_starts() {
-    let cluster = Cluster::start("4s");
+    let cluster = Cluster::start(LONG_TERM);
     let script = "trap 'sleep 0.3; echo saved; exit' TERM; echo ready; sleep 300 & wait";
     let mut leader = cluster.spawn(
         0,
@@ -142,20 +142,20 @@ fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
 
 #[test]
 fn a_worker_behind_a_shell_gets_the_signal_and_its_grace() {
-    let cluster = Cluster::start("4s");
+    let cluster = Cluster::start(LONG_TERM);
     let worker =
         "trap 'sleep 0.3; echo saved; exit' TERM; echo ready; while :; do sleep 0.05; done";
     // The second worker ignores the signal. The first process gets as long as it needs.
     let stubborn = "trap '' TERM; echo ready; exec sleep 300";
-    let slow = "trap 'sleep 1.5; echo saved; exit 3' TERM; echo ready; sleep 300 & wait";
+    let slow = "trap 'sleep 0.7; echo saved; exit 3' TERM; echo ready; sleep 300 & wait";
     let cases = [
-        (SIGTERM, format!("sh -c \"{worker}\"; true"), 143, true),
-        (SIGINT, format!("sh -c \"{worker}\" & wait"), 130, true),
-        (SIGTERM, format!("sh -c \"{stubborn}\"; true"), 143, false),
-        (SIGTERM, slow.to_owned(), 3, true),
+        (SIGTERM, format!("sh -c \"{worker}\"; true"), "2s", 143, true),
+        (SIGINT, format!("sh -c \"{worker}\" & wait"), "2s", 130, true),
+        (SIGTERM, format!("sh -c \"{stubborn}\"; true"), "200ms", 143, false),
+        (SIGTERM, slow.to_owned(), "200ms", 3, true),
     ];
-    for (sent, script, code, is_saved) in cases {
-        let lead = ["lead", ROLE, "--grace", "1s", "--", "sh", "-c", &script];
+    for (sent, script, grace, code, is_saved) in cases {
+        let lead = ["lead", ROLE, "--grace", grace, "--", "sh", "-c", &script];
         let mut lead = cluster.spawn(0, &lead, "lead.log");
         cluster.await_text("lead.log", "ready");
         lead.signal(sent);

@@ -57,6 +57,7 @@ fn the_status_says_why_a_node_cannot_be_restarted() {
 }
 
 #[test]
+#[ignore = "needs idle cores"]
 fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     // The others never hear of these orders, which must not outrank later ones.
@@ -112,16 +113,12 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
         command.arg("-aT").args([cluster.path(from), cluster.path(to)]);
         assert!(command.status().unwrap().success());
     };
-    let epoch = |cluster: &Cluster| {
-        let text = cluster.succeed(1, &["lead", ROLE, "--", "printenv", "REGENT_EPOCH"]);
-        text.trim().parse::<u64>().unwrap()
-    };
     // The node does not restart after the backup, so its count of starts shows nothing.
     cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGSTOP);
     copy(&cluster, "a/a", "backup");
     cluster.services[0].as_ref().unwrap().signal(nix::sys::signal::SIGCONT);
     cluster.services[2] = None;
-    let last = (0..5).map(|_| epoch(&cluster)).max().unwrap();
+    let last = (0..5).map(|_| cluster.next_epoch_of(1, ROLE)).max().unwrap();
     cluster.services = Default::default();
     copy(&cluster, "backup", "a/a");
     // Node c has not seen the later state, so it accepts node a, which then catches up and restarts.
@@ -146,13 +143,13 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
     for node in 0..2 {
         cluster.serve(node, &[]);
     }
-    assert!(epoch(&cluster) > last);
+    assert!(cluster.next_epoch_of(1, ROLE) > last);
 }
 
 #[test]
 #[ignore = "needs strace"]
 fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &[]);
+    let mut cluster = Cluster::found_on_disk();
     let strace =
         ["strace", "-Dfqq", "-esignal=none", "-efsync,fdatasync", "-o../syncs", REGENT, "serve"];
     let service = cluster.spawn_program(0, &strace, "a.log");

@@ -1,6 +1,6 @@
 //! `status`, `watch`, `move`, `drain`, the log and the metrics.
 
-use crate::support::{Cluster, REGENT, ROLE, get, text, wait_for};
+use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, get, text, wait_for};
 use nix::sys::signal::Signal::SIGSTOP;
 use serde_json::{Value, json};
 use std::io::{Read as _, Write as _};
@@ -159,7 +159,7 @@ fn silent_clients_do_not_keep_a_scrape_waiting() {
 
 #[test]
 fn a_missing_cgroup_is_shown_and_can_be_refused() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
     let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve(0, &["--no-cgroups", "--metrics", &address.to_string()]);
     cluster.serve(1, &[]);

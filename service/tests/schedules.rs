@@ -1,6 +1,6 @@
 //! The schedules that break simpler designs. `docs/regent.md` names the simulated scenario of each.
 
-use crate::support::{Cluster, REGENT, ROLE, Start, is_running, signal, wait_for};
+use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, Start, is_running, signal, text, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::fd::OwnedFd;
@@ -49,7 +49,7 @@ fn the_service_kills_the_program_of_a_killed_lead() {
 /// This shows that the tests can see two programs at once.
 #[test]
 fn without_a_cgroup_the_daemon_of_a_killed_lead_lives_on() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
     cluster.serve_all(&["--no-cgroups"]);
     let first = cluster.lead_everywhere();
     cluster.leads[0] = None;
@@ -238,17 +238,11 @@ fn a_new_generation_waits_for_the_term_that_the_old_one_really_had() {
 #[test]
 fn unused_roles_are_deleted_and_their_epochs_go_on() {
     let cluster = Cluster::start("2s");
-    let epoch = |role| {
-        cluster
-            .succeed(1, &["lead", role, "--", "printenv", "REGENT_EPOCH"])
-            .trim()
-            .parse::<u64>()
-            .unwrap()
-    };
+    let epoch = |role| cluster.next_epoch_of(1, role);
     let last = [epoch(ROLE), epoch(ROLE), epoch(ROLE)];
     assert!(last.is_sorted_by(|one, next| one < next), "{last:?}");
     wait_for("the deletion", || {
-        cluster.succeed(1, &["status"]).contains("No program wants a role").then_some(())
+        text(&cluster.run(1, &["status"]).stdout).contains("No program wants a role").then_some(())
     });
     assert!(epoch(ROLE) > last[2] && epoch("another") > last[2]);
 }
@@ -267,8 +261,13 @@ fn the_255th_program_of_a_node_is_refused() {
         socket
     };
     let mut programs: Vec<_> = (0..254).map(join).collect();
-    let lead = ["lead", ROLE, "--timeout", "200ms", "--", "true"];
-    cluster.fail(0, &lead, 69, "this node has 254 programs");
+    cluster.fail(
+        0,
+        &["lead", ROLE, "--timeout", "1m", "--", "true"],
+        69,
+        "this node has 254 programs",
+    );
     writeln!(programs[7], r#""done""#).unwrap();
+    let lead = ["lead", ROLE, "--timeout", "200ms", "--", "true"];
     wait_for("a free number", || (cluster.run(0, &lead).status.code() == Some(75)).then_some(()));
 }

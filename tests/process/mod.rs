@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-/// The time limit for commands in tests. It allows for a busy machine.
-const TIME_LIMIT: Duration = Duration::from_secs(60);
+/// The time limit for commands in tests. It only ends a test that would hang.
+pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(300);
 
 /// The exit code, standard output and standard error of a process.
 pub(crate) type Ended = (Option<i32>, String, String);

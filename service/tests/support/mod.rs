@@ -9,6 +9,7 @@ pub(crate) use process::{Process, is_running, signal};
 
 use links::Links;
 use network::Network;
+use nix::sys::statvfs::{FsFlags, statvfs};
 use serde_json::Value;
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -26,6 +27,8 @@ pub(crate) const NODES: [&str; 3] = ["a", "b", "c"];
 /// The computers, each with the name of its node.
 pub(crate) const COMPUTERS: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 pub(crate) const ROLE: &str = "job";
+/// The term for tests in which no role may be lost by accident. A program then survives three seconds without a processor.
+pub(crate) const LONG_TERM: &str = "6s";
 
 /// A program that is hard to stop: it ignores SIGTERM and starts a daemon. All its processes hold a lock, so the kernel
 /// tells the next program if one of them is left.
@@ -74,6 +77,21 @@ pub(crate) fn get(address: SocketAddr, request: &str) -> String {
 /// Returns the number in a variable of the environment.
 pub(crate) fn number_in(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().unwrap())
+}
+
+/// Returns a new folder, if possible in memory. A node takes its disk for hanging after about a twentieth of the term, and
+/// a sync takes longer than that while other programs write much.
+fn fast_folder() -> TempDir {
+    const MEMORY: &str = "/dev/shm";
+    // In a container, this file system is often small and cannot hold programs.
+    if let Ok(memory) = statvfs(MEMORY)
+        && memory.blocks_available() >= (1 << 30) / memory.fragment_size()
+        && !memory.flags().contains(FsFlags::ST_NOEXEC)
+        && let Ok(folder) = tempfile::tempdir_in(MEMORY)
+    {
+        return folder;
+    }
+    tempfile::tempdir().unwrap()
 }
 
 /// Creates a cgroup below that of this process, if the computer allows that.
@@ -127,12 +145,17 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Founds a cluster with these options of `regent init`. No service runs yet.
     pub(crate) fn found(binary: &Path, options: &[&str]) -> Self {
-        Self::found_with(binary, options, false)
+        Self::found_with(binary, options, fast_folder(), false)
+    }
+
+    /// Founds a cluster in the usual temporary folder, so that its writes to a real disk can be measured.
+    pub(crate) fn found_on_disk() -> Self {
+        Self::found_with(Path::new(REGENT), &[], tempfile::tempdir().unwrap(), false)
     }
 
     /// Founds a cluster whose nodes have network namespaces.
     pub(crate) fn found_on_network(options: &[&str]) -> Self {
-        Self::found_with(Path::new(REGENT), options, true)
+        Self::found_with(Path::new(REGENT), options, tempfile::tempdir().unwrap(), true)
     }
 
     /// Starts a cluster whose nodes have network namespaces and host names. Computer `d` has only the two files.
@@ -164,7 +187,13 @@ impl Cluster {
     /// Runs a short job on a node, and returns its epoch.
     #[track_caller]
     pub(crate) fn next_epoch(&self, node: usize) -> u64 {
-        let job = ["lead", "other", "--timeout", "1m", "--", "printenv", "REGENT_EPOCH"];
+        self.next_epoch_of(node, "other")
+    }
+
+    /// Like [`Self::next_epoch`], for a job with this role.
+    #[track_caller]
+    pub(crate) fn next_epoch_of(&self, node: usize, role: &str) -> u64 {
+        let job = ["lead", role, "--timeout", "1m", "--", "printenv", "REGENT_EPOCH"];
         // A job that loses its role before its end runs again.
         self.succeed(node, &job).lines().last().unwrap().parse().unwrap()
     }
@@ -173,7 +202,7 @@ impl Cluster {
         self.network.as_ref().unwrap()
     }
 
-    fn found_with(binary: &Path, options: &[&str], has_network: bool) -> Self {
+    fn found_with(binary: &Path, options: &[&str], folder: TempDir, has_network: bool) -> Self {
         static COUNT: AtomicU8 = AtomicU8::new(0);
         // Each cluster has loopback addresses of its own, so that ports never collide.
         let number = COUNT.fetch_add(1, Relaxed);
@@ -182,7 +211,6 @@ impl Cluster {
         let [a, b, c] = if has_network { [10, 0, 0] } else { loopback };
         let addresses =
             [1, 2, 3, 4, 5, 6].map(|host| (Ipv4Addr::new(a, b, c, host), 17_400).into());
-        let folder = tempfile::tempdir().unwrap();
         for name in &COMPUTERS {
             fs::create_dir(folder.path().join(name)).unwrap();
         }
