@@ -108,18 +108,20 @@ fn the_time_of_a_campaign_ends_a_reduction() {
     let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(EndlessReduction(runs)) };
     let program = Program::new(Registry::new().with(Box::new(toy)));
     // On a busy computer, a short campaign can end before its first run.
-    let mut campaigns = ["500ms", "4s", "30s"].into_iter().map(|time| {
+    let mut campaigns = [1, 5, 25].into_iter().map(|seconds| {
+        let time = format!("{seconds}s");
         let folder = Folder::new();
         let started = Instant::now();
-        let args = ["fuzz", &toy_scenario("found"), "--for", time, "--out", &folder.arg("out")];
+        let args = ["fuzz", &toy_scenario("found"), "--for", &time, "--out", &folder.arg("out")];
         let ended = support::run(&program, &args);
         assert!(
-            started.elapsed() < Duration::from_secs(60),
+            started.elapsed() < Duration::from_secs(seconds + 58),
             "the reduction went on after the campaign"
         );
         ended
     });
-    let (_, text, _) = campaigns.find(|(exit, _, _)| *exit == Exit::Failed).expect("a finding");
+    let (exit, text, error) = campaigns.find(|(exit, _, _)| *exit != Exit::Nothing).expect("a run");
+    assert_eq!(exit, Exit::Failed, "{text}{error}");
     assert!(
         text.contains("not reduced: an interrupt or the end of the campaign came first"),
         "{text}"

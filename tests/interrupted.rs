@@ -41,7 +41,7 @@ fn wait_for_work(pid: &str, work: Duration) {
     let end = cpu_time(pid) + work;
     let began = Instant::now();
     while cpu_time(pid) < end {
-        assert!(began.elapsed() < TIME_LIMIT, "the process does not work");
+        assert!(began.elapsed() < TIME_LIMIT, "the process uses no CPU time");
         std::thread::sleep(Duration::from_millis(5));
     }
 }

@@ -121,11 +121,13 @@ impl Caller {
     /// Repeats a call until the node answers, and returns the answer.
     fn call<T: Encodable>(&mut self, call: u64) -> T {
         let first = self.send(call);
+        let mut wait = Duration::from_millis(200);
         loop {
-            if let Some(answer) = self.answer_since(first, Duration::from_millis(200)) {
+            if let Some(answer) = self.answer_since(first, wait) {
                 return answer;
             }
             self.send(call);
+            wait *= 2;
         }
     }
 
@@ -318,12 +320,12 @@ fn synced_records_outlast_a_full_journal_and_a_damaged_one_is_refused() {
     let keys = Keys::not_secret();
     DataFolder::create(&data, IDENTITY, &[]).unwrap();
     // The journal has room for 256 syncs.
-    for sums in [1..=300, 301..=302] {
+    let mut last = 0;
+    for call_count in [300, 2] {
         let address = free_address();
         start_node(&data, address, &keys);
         let mut caller = Caller::new(address, IDENTITY.cluster, &keys);
-        let mut last = *sums.start() - 1;
-        for _ in sums {
+        for _ in 0..call_count {
             // A call that was repeated counts twice.
             let sum: u64 = caller.call(1);
             assert!(sum > std::mem::replace(&mut last, sum));

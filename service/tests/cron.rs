@@ -3,6 +3,7 @@
 use crate::support::{Cluster, LONG_TERM, Process, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP, SIGTERM};
 use std::fs;
+use std::time::Instant;
 
 /// Starts a script with the options of the examples, and with a shorter hold.
 fn start_job(cluster: &Cluster, node: usize, hold: &str, script: &str) -> Process {
@@ -33,7 +34,9 @@ fn a_short_job_runs_once_in_each_tick() {
     assert_eq!((first.exit_code(), cluster.read("runs").len()), (Some(5), 1));
     // At the end of a hold, the role is free for the next tick.
     for (tick, node) in [(2, 1), (3, 2)] {
-        let code = start_job(&cluster, node, "300ms", script).exit_code();
+        let started_at = Instant::now();
+        let code = start_job(&cluster, node, "700ms", script).exit_code();
+        assert!(started_at.elapsed().as_millis() >= 700, "the hold has ended early");
         assert_eq!((code, cluster.read("runs").len()), (Some(5), tick));
     }
 }

@@ -149,7 +149,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
 #[test]
 #[ignore = "needs strace"]
 fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
-    let mut cluster = Cluster::found_on_disk();
+    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &[]);
     let strace =
         ["strace", "-Dfqq", "-esignal=none", "-efsync,fdatasync", "-o../syncs", REGENT, "serve"];
     let service = cluster.spawn_program(0, &strace, "a.log");

@@ -120,7 +120,7 @@ fn a_drained_node_stays_drained_after_a_restart() {
 
 #[test]
 fn metrics_show_the_leader_and_escape_names() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
     let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve(0, &["--metrics", &address.to_string()]);
     let metrics = || get(address, "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n");

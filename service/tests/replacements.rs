@@ -75,7 +75,8 @@ fn a_program_runs_on_while_the_cluster_grows_and_shrinks() {
 #[test]
 #[ignore = "needs cgroup v2"]
 fn two_programs_never_run_at_once_while_nodes_are_replaced_and_killed() {
-    let mut cluster = Cluster::start("1s");
+    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
+    cluster.serve_all(&[]);
     cluster.require_cgroups();
     cluster.lead_everywhere();
     replace_under_kills(&mut cluster, number_in("REGENT_REPLACEMENTS", 4));

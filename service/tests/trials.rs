@@ -133,7 +133,8 @@ fn two_programs_never_run_at_once() {
     let seed = number_in("REGENT_SEED", 0);
     let mut threads = Vec::new();
     for index in 0..MAX_CLUSTERS {
-        let mut cluster = Cluster::found(Path::new(REGENT), &["--term", &format!("{TERM_MS}ms")]);
+        let mut cluster =
+            Cluster::found_on_disk(Path::new(REGENT), &["--term", &format!("{TERM_MS}ms")]);
         cluster.require_cgroups();
         cluster.add_links();
         let rng = ProcessRng::new(seed * MAX_CLUSTERS + index);

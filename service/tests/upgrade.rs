@@ -26,7 +26,7 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
         assert_eq!(cluster.spawn_program(0, &lead, "behind.log").exit_code(), Some(69));
         cluster.await_text("behind.log", message);
     };
-    let mut old = Cluster::found(Path::new(&previous), &["--term", "2s"]);
+    let mut old = Cluster::found_on_disk(Path::new(&previous), &["--term", "2s"]);
     old.serve_all(&[]);
     lead_behind(&old, REGENT, "upgrade the service");
     drop(old);
@@ -42,7 +42,7 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
 #[ignore = "needs REGENT_PREVIOUS"]
 fn nodes_are_replaced_once_all_services_are_upgraded() {
     let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
-    let mut cluster = Cluster::found(Path::new(&previous), &["--term", "1s"]);
+    let mut cluster = Cluster::found_on_disk(Path::new(&previous), &["--term", "1s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     cluster.lead_everywhere();
@@ -103,7 +103,7 @@ fn a_program_runs_on_while_all_services_are_restarted() {
 
 /// Starts a cluster with the command `previous`, and replaces its services one by one with those of this version.
 fn replace_all_services(previous: &Path, replaces_c: bool) -> Cluster {
-    let mut cluster = Cluster::found(previous, &["--term", "4s"]);
+    let mut cluster = Cluster::found_on_disk(previous, &["--term", "4s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     if replaces_c {

@@ -79,8 +79,8 @@ pub(crate) fn number_in(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().unwrap())
 }
 
-/// Returns a new folder, if possible in memory. A node takes its disk for hanging after about a twentieth of the term, and
-/// a sync takes longer than that while other programs write much.
+/// Returns a new folder, if possible in memory. A node treats its disk as hung after about a twentieth of the term. On a
+/// busy disk, a sync can take longer.
 fn fast_folder() -> TempDir {
     const MEMORY: &str = "/dev/shm";
     // In a container, this file system is often small and cannot hold programs.
@@ -148,9 +148,9 @@ impl Cluster {
         Self::found_with(binary, options, fast_folder(), false)
     }
 
-    /// Founds a cluster in the usual temporary folder, so that its writes to a real disk can be measured.
-    pub(crate) fn found_on_disk() -> Self {
-        Self::found_with(Path::new(REGENT), &[], tempfile::tempdir().unwrap(), false)
+    /// Founds a cluster in the usual temporary folder, so that writes can be measured, and kills can hit a sync.
+    pub(crate) fn found_on_disk(binary: &Path, options: &[&str]) -> Self {
+        Self::found_with(binary, options, tempfile::tempdir().unwrap(), false)
     }
 
     /// Founds a cluster whose nodes have network namespaces.
