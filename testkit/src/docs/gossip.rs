@@ -3,6 +3,7 @@ use interregnum_testkit::prelude::*;
 /// A node that tells all nodes the highest id that it has heard of, ten times a second.
 #[derive(Debug)]
 pub struct Gossip {
+    /// The highest id that the node has heard of since its start.
     pub highest: NodeId,
 }
 
