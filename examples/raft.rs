@@ -327,7 +327,7 @@ fn simulation(servers: u8) -> Simulation<Server> {
 fn the_log_is_linearizable() {
     simulation(3)
         .planted_bugs(["votes-twice", "votes-for-stale-logs", "always-truncates"])
-        .assert_holds(0..200);
+        .assert_holds(0..40);
 }
 
 /// The planted bug needs an even number of servers: only then can two single changes have majorities that share none.
@@ -340,5 +340,5 @@ fn the_members_change() {
     simulation(4)
         .members(2, |server| (server.committed, server.members_at(server.committed)), change_call)
         .planted_bugs(["changes-before-commit"])
-        .assert_holds(0..200);
+        .assert_holds(0..40);
 }

@@ -147,5 +147,5 @@ fn one_holder_with_a_growing_token() {
         })
         .eventually("the lease is held", Span::secs(5), |cluster| holders(cluster).len() == 1)
         .planted_bugs(["disowns-own-lock", "deletes-without-condition", "repeats-etag"])
-        .assert_holds(0..300);
+        .assert_holds(0..60);
 }

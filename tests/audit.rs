@@ -148,7 +148,16 @@ fn a_failed_run_is_stored_as_a_shrunk_scenario() {
     fs::write(&file, scenario).unwrap();
     let file = file.display().to_string();
     let out = folder.join("out");
-    let args = ["run", &file, "--seeds", "0..40", "--out", &out.display().to_string(), "--quiet"];
+    let args = [
+        "run",
+        &file,
+        "--seeds",
+        "0..4",
+        "--out",
+        &out.display().to_string(),
+        "--quiet",
+        "--reduction=5%",
+    ];
     let (exit, text, notes) = interregnum(&args);
     assert_eq!(exit, Exit::Failed, "{text}");
     let stored = shrunk_scenario(&out).display().to_string();
@@ -171,8 +180,15 @@ fn failures_of_scenarios_with_equal_file_names_are_stored_separately() {
         folder.write(&format!("{duration}/{name}"), &scenario);
     }
     for _ in 0..2 {
-        let args =
-            ["run", &folder.arg("20s"), &folder.arg("30s"), "--quiet", "--out", &folder.arg("out")];
+        let args = [
+            "run",
+            &folder.arg("20s"),
+            &folder.arg("30s"),
+            "--quiet",
+            "--out",
+            &folder.arg("out"),
+            "--reduction=5%",
+        ];
         let (exit, text, _) = interregnum(&args);
         assert_eq!(exit, Exit::Failed, "{text}");
         let files = fs::read_dir(folder.join("out/regressions")).unwrap();

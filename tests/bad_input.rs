@@ -244,7 +244,7 @@ fn a_folder_in_place_of_a_result_file_is_reported() {
         "error: out/results.json: this is a folder, not a file; --out needs a writable folder, and creates it if it \
          does not exist\n"
     );
-    let args = "audit --mutant paxos/duels --seeds 1 --out audit --quiet";
+    let args = "audit --mutant paxos-lease/minority-quorum --seeds 1 --out audit --quiet";
     run(&folder, args);
     replace_by_folder("audit/audit.json");
     let (_, _, error) = run(&folder, args);

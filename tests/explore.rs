@@ -210,9 +210,17 @@ fn a_reduction_saves_states_and_does_not_change_the_verdict() {
     assert_eq!((exit, &result["states"]), (Some(0), &json!(1116)));
 }
 
+#[test]
+fn a_planted_bug_is_found_without_any_one_reduction() {
+    for reduction in REDUCTIONS {
+        assert_found(&["minority-quorum"], &format!("--without {reduction}"));
+    }
+}
+
 /// Tries all planted bugs of `paxos`. Without two of the reductions, most searches are too slow for a debug build, so
 /// only bugs with few states are tried.
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn planted_bugs_are_found_without_any_one_reduction() {
     let few = ["accept-is-no-promise", "acknowledges-early", "minority-quorum"];
     for reduction in REDUCTIONS {

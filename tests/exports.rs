@@ -1,6 +1,6 @@
 //! Tests of the trace formats for other tools: Chrome trace events and ShiViz logs.
 
-use crate::fixtures::interregnum;
+use crate::fixtures::{Folder, interregnum, json_of};
 use interregnum::Exit;
 use interregnum_sim::run::outcome::TraceLine;
 use regex_lite::Regex;
@@ -19,13 +19,29 @@ fn replay(form: &str, more: &[&str]) -> String {
 /// Traces are for readers who do not know the Rust types behind them.
 #[test]
 fn traces_contain_no_rust_types() {
+    assert_no_rust_types(Some("1s"));
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn long_traces_contain_no_rust_types() {
+    assert_no_rust_types(None);
+}
+
+/// Reads a trace of each system under random faults. `fault_time` replaces the length of the faults in its file.
+fn assert_no_rust_types(fault_time: Option<&str>) {
     let systems = ["disk-paxos", "leadership", "paxos", "paxos-lease", "recovery", "register"];
     for system in systems {
-        let scenario = format!("scenarios/{system}/swarm.json");
-        let (_, text, _) = interregnum(&["replay", &scenario, "--seed", "2"]);
-        assert!(text.lines().count() > 100, "{scenario}: {text}");
+        let file = std::fs::read_to_string(format!("scenarios/{system}/swarm.json")).unwrap();
+        let mut scenario = json_of(&file);
+        if let Some(time) = fault_time {
+            scenario["chaos"]["for"] = time.into();
+        }
+        let folder = Folder::with("swarm.json", scenario);
+        let (_, text, _) = interregnum(&["replay", &folder.arg("swarm.json"), "--seed", "2"]);
+        assert!(text.lines().count() > 100, "{system}: {text}");
         let line = text.lines().find(|line| line.contains("Phantom") || line.contains("Map {"));
-        assert_eq!(line, None, "{scenario}");
+        assert_eq!(line, None, "{system}");
     }
 }
 

@@ -102,7 +102,8 @@ fn printed_command_lines_work_in_bash() {
         fs::write(folder.path().join(name), failing(PLANTED).to_string()).unwrap();
         let mut out = OsStr::new("--out=out").to_owned();
         out.push(name);
-        let (_, text, _) = process::run(folder.command("run").arg(out).arg("--").arg(name));
+        let (_, text, _) =
+            process::run(folder.command("run --reduction 5%").arg(out).arg("--").arg(name));
         let lines: Vec<_> = text.lines().filter(|line| line.starts_with("interregnum ")).collect();
         assert_eq!(lines.len(), 2, "one for the smallest scenario, one for the run: {text}");
         for line in lines {

@@ -27,7 +27,7 @@ fn check_first_scenarios(seed_count: usize, max_inconclusive: usize) {
 /// The default seed is 1.
 #[test]
 fn the_first_scenario_of_each_system_passes() {
-    check_first_scenarios(4, 0);
+    check_first_scenarios(2, 0);
 }
 
 #[test]

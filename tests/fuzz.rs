@@ -76,7 +76,7 @@ fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duratio
 fn a_campaign_survives_being_killed() {
     let folder = failing_scenarios();
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(8, |kills| kills.parse().unwrap());
-    let args = format!("fuzz found --seeds {} --quiet --format json", kills * 10);
+    let args = format!("fuzz found --seeds {} --reduction 5% --quiet --format json", kills * 10);
     let began = Instant::now();
     let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));
     let mut whole_time = began.elapsed();
@@ -311,7 +311,7 @@ fn comparable_results(folder: &Folder, out: &str) -> Value {
 #[test]
 fn merged_parts_equal_the_whole_campaign() {
     let folder = failing_scenarios();
-    let args = "fuzz found --seeds 7 --quiet --out";
+    let args = "fuzz found --seeds 7 --reduction 0% --quiet --out";
     assert_eq!(folder.run(&format!("{args} whole")).0, Some(1));
     for part in ["0", "1", "2"] {
         assert_eq!(folder.run(&format!("{args} {part} --shard {part}/3")).0, Some(1));

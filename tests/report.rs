@@ -58,9 +58,11 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
     let runs = made.keys().filter(|name| name.starts_with("runs/")).count();
     assert!(runs >= 1, "runs that do not fit on the main page have their own: {:?}", made.keys());
 
-    let audit = ["audit", "paxos", "--mutant", paxos, "--mutant", "paxos/blank-votes"];
+    let audit = ["audit", "paxos", "--mutant", paxos, "--mutant", "paxos/leads-one-promise-short"];
     let made = check_rewritten(&audit, "audit.json");
-    for page in ["runs/paxos-ignores-reported-value.html", "runs/paxos-blank-votes.html"] {
+    for page in
+        ["runs/paxos-ignores-reported-value.html", "runs/paxos-leads-one-promise-short.html"]
+    {
         assert!(made["index.html"].contains(page) && made[page].contains("id=\"step1"), "{page}");
     }
     let broken = check_rewritten(&["audit", "toy"], "audit.json");
@@ -74,7 +76,7 @@ fn a_folder_contains_one_report() {
     let out = folder.arg("out");
     let in_out = |name: &str| folder.join("out").join(name);
     let names = || read_files(&in_out("")).into_keys().collect::<Vec<_>>();
-    let audit = ["audit", "paxos", "--mutant", "paxos/blank-votes", "--out", &out];
+    let audit = ["audit", "paxos", "--mutant", "paxos/leads-one-promise-short", "--out", &out];
     let (exit, _, note) = interregnum(&audit);
     assert_eq!(exit, Exit::Passed);
     assert!(note.ends_with(&format!("report: {out}/index.html\n")), "{note}");
@@ -145,7 +147,14 @@ fn a_report_is_not_written_beside_other_results() {
     let why = format!("error: {others}: these are other results than {these}, and");
     assert!(error.starts_with(&why) && error.contains("use --out with another folder"), "{error}");
     assert_eq!(read_files(&folder.join("two")), before);
-    let audit = ["audit", "paxos", "--mutant", "paxos/blank-votes", "--out", &folder.arg("audit")];
+    let audit = [
+        "audit",
+        "paxos",
+        "--mutant",
+        "paxos/leads-one-promise-short",
+        "--out",
+        &folder.arg("audit"),
+    ];
     assert_eq!(interregnum(&audit).0, Exit::Passed);
     let (exit, _, error) = interregnum(&["report", &one, "--out", &folder.arg("audit")]);
     assert!(
@@ -187,7 +196,7 @@ fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
     let folder = Folder::new();
     let out = folder.join("out");
     let [one, other] = ["deposed", "found"].map(toy_scenario);
-    let lease = ["audit", "paxos-lease", "--mutant", "paxos-lease/held-from-receipt"];
+    let lease = ["audit", "paxos-lease", "--mutant", "paxos-lease/minority-quorum"];
     for (args, taken, expected_text) in [
         (lease.to_vec(), "regressions", "1 caught"),
         ([&lease[..], &["--explore"]].concat(), "histories", "L2 found"),

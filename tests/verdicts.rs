@@ -65,12 +65,14 @@ fn an_outdated_history_is_searched_again() {
 
 #[test]
 fn a_file_may_expect_the_consequence_of_a_planted_bug() {
-    for (text, consequence) in [
-        (include_str!("../scenarios/audit/election/no-wait-after-start.json"), "L1"),
-        (include_str!("../scenarios/audit/recovery/keeps-its-newest.json"), "FS12"),
+    for (text, consequence, seed) in [
+        (include_str!("../scenarios/audit/election/no-wait-after-start.json"), "L1", "0"),
+        (include_str!("../scenarios/audit/recovery/keeps-its-newest.json"), "FS12", "9"),
     ] {
         let mut fields = json_of(text);
         fields["expect"]["invariant"] = json!(consequence);
+        // With a seed that shows no such failure, `run` would search for one, which takes seconds.
+        fields["seed"] = json!(seed);
         assert_ends(&folder_with(fields), "run a.json", 0, &format!("{consequence} violated"));
     }
 }

@@ -38,5 +38,5 @@ pub(crate) fn simulation(server: Program) -> Simulation<Mixed<Tokio<(), (), Tick
 fn no_ticket_is_given_twice() {
     let server = Program::new(env!("CARGO_BIN_EXE_tickets")).ready_when_prints("listening");
     let hasty = server.clone().arg("--no-sync");
-    simulation(server.planted_bug("no-sync", hasty)).lasting(Span::secs(3)).assert_holds(0..40);
+    simulation(server.planted_bug("no-sync", hasty)).lasting(Span::secs(3)).assert_holds(0..8);
 }

@@ -17,4 +17,5 @@ mod recovery;
 mod register;
 
 mod common;
+mod conformance;
 mod support;

@@ -9,6 +9,8 @@ use interregnum_sim::run::verdict::{Judgement, judge};
 use interregnum_sim::scenario::{Mistake, Scenario};
 use interregnum_sim::system::{Setup, SufficientSets, System, Tolerance, Workload};
 use serde_json::{Value, json};
+use std::env;
+use std::ops::Range;
 use std::sync::LazyLock;
 
 /// Returns a scenario of this system with these fields.
@@ -85,6 +87,12 @@ pub(crate) fn assert_refused(scenario: &Value, values: &[(&str, Value)]) {
         let is_named = |at: &String| at == path || at.starts_with(&format!("{path}."));
         assert!(mistakes.iter().any(is_named), "{path} {value}: {mistakes:?}");
     }
+}
+
+/// Returns the first `count` seeds. The nightly run multiplies their number by `INTERREGNUM_SCALE`.
+pub(crate) fn seeds(count: u64) -> Range<u64> {
+    let scale = env::var("INTERREGNUM_SCALE").map_or(1, |text| text.parse().expect("a number"));
+    0..count * scale
 }
 
 pub(crate) fn run(scenario: &Value, seed: u64) -> Outcome {

@@ -9,7 +9,17 @@ use interregnum_sim::explore::{Model, Search, SearchEnd, SearchResult, StateKey,
 
 #[test]
 fn the_number_of_states_is_that_of_tlc_and_stateright() {
-    for (managers, states) in [(3, 288), (5, 8_832), (7, 296_448)] {
+    assert_state_counts(&[(3, 288), (5, 8_832)]);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn seven_managers_have_as_many_states_as_in_tlc_and_stateright() {
+    assert_state_counts(&[(7, 296_448)]);
+}
+
+fn assert_state_counts(expected: &[(u8, u64)]) {
+    for &(managers, states) in expected {
         let results = search(&TwoPhase { managers, hasty: false });
         for result in &results {
             assert!(result.is_complete(), "{:?}", result.end);

@@ -13,8 +13,18 @@ struct Promises {
 
 #[test]
 fn random_work_keeps_synced_files_and_brings_no_lost_bytes_back() {
+    check_random_work(0..15);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn much_more_random_work_keeps_the_same_promises() {
+    check_random_work(15..150);
+}
+
+fn check_random_work(seeds: std::ops::Range<u64>) {
     for level in [Level::Linux, Level::Posix, Level::Wasi] {
-        for seed in 0..150 {
+        for seed in seeds.clone() {
             let mut computer = Computer::new(level, seed);
             for name in NAMES {
                 computer.open(name);

@@ -68,6 +68,7 @@ fn ends_for_a_fault(errors: &mut BTreeMap<(NodeId, Life), u32>, line: &Line) -> 
 
 /// `INTERREGNUM_SCALE` is the number of seeds, and `REGENT_SEED` the first one, so that a long range can run in parts.
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn the_promise_holds_under_random_faults() {
     let first = env::var("REGENT_SEED").map_or(0, |text| text.parse().expect("a seed is a number"));
     // With the tolerated error in both directions, the fastest clock gains 1.1 / 0.9 - 1 on the slowest.

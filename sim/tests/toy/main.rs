@@ -112,11 +112,21 @@ fn the_watchdog_resets_a_node_whose_worker_is_paused() {
 
 #[test]
 fn random_faults_reveal_only_the_planted_bug() {
+    assert_only_the_bug_fails(0..10);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn many_more_random_faults_reveal_only_the_planted_bug() {
+    assert_only_the_bug_fails(10..200);
+}
+
+fn assert_only_the_bug_fails(seeds: std::ops::Range<u64>) {
     let mut scenario = base_scenario();
     scenario["chaos"] = serde_json::json!({ "for": "10s" });
     let correct = prepare(false, scenario.clone());
     let faulty = prepare(true, scenario);
-    for seed in 0..200 {
+    for seed in seeds {
         let outcome = correct.run(seed);
         assert_eq!(outcome.observed, Observed::Held, "seed {seed}: {:?}", outcome.violation);
         assert_eq!(outcome, correct.run(seed), "seed {seed}");

@@ -1,7 +1,7 @@
 //! Tests that the service passes under unusual conditions: one node, a small window, a slow or lossy network.
 
 use super::scenario;
-use crate::support::{constant, held, warnings};
+use crate::support::{constant, held, seeds, warnings};
 use serde_json::{Value, json};
 
 fn assert_holds(fields: &Value, seeds: std::ops::Range<u64>) {
@@ -29,7 +29,7 @@ fn renewals_leave_room_for_requests_in_a_window_of_one() {
         "settings": { "log": { "window": 1 } },
         "duration": "40s",
     });
-    assert_holds(&fields, 0..3);
+    assert_holds(&fields, seeds(1));
 }
 
 #[test]
@@ -61,6 +61,7 @@ fn assert_no_session_expires_behind_requests(roles: u32, users: u32) {
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn a_request_may_wait_for_the_log_to_repeat_a_lost_message() {
     let fields = json!({
         "cluster": { "nodes": 3 },

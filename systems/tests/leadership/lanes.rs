@@ -3,30 +3,24 @@
 use super::scenario;
 use crate::support::{from_file, held, run};
 use serde_json::json;
-use std::collections::BTreeMap;
 
 const CUT_OFF: &str = include_str!("../../../scenarios/leadership/watcher-cut-off.json");
-
-/// Returns the number of seconds without a leader of the only role, by reason. Each is a sum over several seeds.
-fn leaderless_seconds(text: &str) -> BTreeMap<String, u64> {
-    let scenario = from_file(text);
-    let mut reasons = BTreeMap::new();
-    for seed in 0..6 {
-        let outcome = held(&scenario, seed);
-        let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
-        for (why, ns) in role.time_without_holder(outcome.virtual_ns) {
-            *reasons.entry(why.to_owned()).or_default() += ns / 1_000_000_000;
-        }
-    }
-    reasons
-}
 
 /// Clients on an isolated node still wait for the role in the log, and may be elected.
 #[test]
 fn reports_name_elected_clients_that_were_not_reached() {
-    let reasons = leaderless_seconds(CUT_OFF);
-    let not_reached = reasons.get("elected but not reached").copied();
-    assert!(not_reached > Some(5), "{reasons:?}");
+    let scenario = from_file(CUT_OFF);
+    let mut seconds = 0;
+    for seed in 0..6 {
+        let outcome = held(&scenario, seed);
+        let role = outcome.lanes.iter().find(|lane| lane.name == "role 0").expect("a role");
+        let reasons = role.time_without_holder(outcome.virtual_ns);
+        seconds += reasons.get("elected but not reached").map_or(0, |ns| ns / 1_000_000_000);
+        if seconds > 5 {
+            break;
+        }
+    }
+    assert!(seconds > 5, "{seconds}");
 }
 
 #[test]

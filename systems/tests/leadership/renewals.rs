@@ -40,8 +40,18 @@ fn renewal_count(roles: u32) -> usize {
 
 #[test]
 fn renewals_do_not_grow_with_the_number_of_roles() {
-    let counts = [10, 100, 1_000].map(renewal_count);
-    println!("renewals with 10, 100 and 1,000 roles: {counts:?}");
+    assert_same_renewals(&[10, 100]);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn a_thousand_roles_need_no_more_renewals() {
+    assert_same_renewals(&[10, 100, 1_000]);
+}
+
+fn assert_same_renewals(role_counts: &[u32]) {
+    let counts: Vec<_> = role_counts.iter().copied().map(renewal_count).collect();
+    println!("renewals with {role_counts:?} roles: {counts:?}");
     let few = counts.iter().min().unwrap();
     let many = counts.iter().max().unwrap();
     assert!(*few > 100 && many - few <= few / 10, "{counts:?}");

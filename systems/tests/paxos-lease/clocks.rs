@@ -108,6 +108,7 @@ fn a_search_without_time_refuses_a_machine_that_reads_a_clock() {
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn one_node_holds_the_lease_in_every_order_of_events() {
     let bounds = SearchBounds { time: time(1, 0, None), ..TWO_REQUESTS };
     assert_search_finds(3, "accept-ignores-promise", "L2", ticks(2), bounds);
@@ -121,6 +122,7 @@ fn half_of_four_nodes_are_no_majority() {
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn a_holder_with_a_slow_clock_needs_a_margin() {
     let terms = Terms { grant: Span::nanos(5), rate: Ppm(250_000) };
     let bounds = SearchBounds { time: time(4, 250_000, None), ..TWO_REQUESTS };

@@ -12,6 +12,20 @@ use serde_json::json;
 /// This bug violates L2 in two ways. A shrunk run must fail in the same way as the original.
 #[test]
 fn a_shrunk_run_fails_in_the_same_way() {
+    assert_eq!(shrink_failures(1).len(), 1);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn different_failures_stay_different_when_they_are_shrunk() {
+    let mut signatures = shrink_failures(12);
+    signatures.sort();
+    signatures.dedup();
+    assert!(signatures.len() > 1, "all runs failed in the same way: {signatures:?}");
+}
+
+/// Shrinks up to `count` failing runs, and requires that each keeps its signature. Returns the signatures.
+fn shrink_failures(count: usize) -> Vec<Signature> {
     let isolate_holder =
         |at: &str| json!({ "at": at, "for": "900ms", "partition": { "isolate": "holder" } });
     let scenario: Scenario = serde_json::from_value(json!({
@@ -34,8 +48,9 @@ fn a_shrunk_run_fails_in_the_same_way() {
         let Ok(shrunk) = shrink_run(&*subject, &scenario, &failed, &NoMonitor) else { continue };
         assert_eq!(signature(&shrunk.outcome), signature(&failed), "seed {seed}");
         signatures.push(signature(&failed));
+        if signatures.len() == count {
+            break;
+        }
     }
-    signatures.sort();
-    signatures.dedup();
-    assert!(signatures.len() > 1, "all runs failed in the same way: {signatures:?}");
+    signatures
 }

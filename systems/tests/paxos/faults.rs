@@ -1,6 +1,6 @@
 //! Tests of the nodes, records and clocks that faults hit.
 
-use crate::support::{from_file, judged, run, with};
+use crate::support::{from_file, judged, run, seeds, with};
 use interregnum_sim::run::outcome::{Observed, Outcome};
 use interregnum_sim::run::verdict::Verdict;
 use serde_json::{Value, json};
@@ -72,7 +72,7 @@ fn targets_are_sets() {
         crash("8s", json!([{ "fault": 1 }, { "fault": 2 }, "minority"])),
         crash("10s", json!(["leader", "follower"])),
     ]));
-    for seed in 0..20 {
+    for seed in seeds(4) {
         let nodes_hit = nodes_hit(&run(&scenario, seed));
         let sizes: Vec<_> = nodes_hit.iter().map(BTreeSet::len).collect();
         assert_eq!(sizes, [1, 2, 1, 5, 5], "{seed}: {nodes_hit:?}");

@@ -1,6 +1,8 @@
 //! Tests of Paxos in the simulator: targets of faults, the handling of reads, and mistakes in settings.
 
-use crate::support::{assert_refused, from_file, held, mistakes, prepare, property, run, with};
+use crate::support::{
+    assert_refused, from_file, held, mistakes, prepare, property, run, seeds, with,
+};
 use interregnum_sim::run::outcome::TraceLine;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -36,7 +38,7 @@ fn a_target_can_name_or_exclude_the_nodes_hit_by_another_fault() {
         ],
     });
     let prepared = prepare(&scenario);
-    for seed in 0..20 {
+    for seed in seeds(4) {
         let mut hit_nodes = Vec::new();
         prepared.trace(seed, &mut |line: TraceLine| {
             if line.kind == "fault-began" {

@@ -3,6 +3,7 @@
 
 use super::recording::CancelledAfter;
 use super::runs::random_faults;
+use crate::support::seeds;
 use interregnum_paxos::register;
 use interregnum_sim::campaign::shrink::{ShrinkError, ShrunkRun, count_failing_seeds, shrink_run};
 use interregnum_sim::check::Finding;
@@ -51,7 +52,7 @@ fn shrink(scenario: &LoadedScenario, failed: &Outcome) -> Result<ShrunkRun, Shri
 #[test]
 fn a_plan_written_out_is_the_same_run() {
     let scenario = load(&scenario_with_bug().to_string());
-    for seed in 0..12 {
+    for seed in seeds(3) {
         let explicit = scenario.prepared.explicit(seed).expect("every plan can be written out");
         assert!(explicit.chaos.is_none() && explicit.faults.len() > 1, "{seed}");
         let reloaded = load(&to_json(&explicit));

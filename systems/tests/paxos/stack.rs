@@ -1,7 +1,7 @@
 //! Paxos inside a stack. Each node runs two processes: a service that orders its own commands through Paxos, which
 //! uses the second volume, and a client process that restarts.
 
-use crate::support::prepare_for;
+use crate::support::{prepare_for, seeds};
 use interregnum_core::consensus::Consensus;
 use interregnum_core::kv::{Kv, KvCommand};
 use interregnum_core::paxos::{self, Config, Paxos, record};
@@ -188,13 +188,16 @@ fn planted_bugs_of_a_layer_are_caught_in_the_stack() {
         ("paxos/accept-is-no-promise", "A1"),
         ("paxos/lease-before-majority", "L2"),
     ] {
-        let mut caught = (0..60).filter_map(|seed| run(Some(bug), &scenario, seed).violation);
-        assert!(
-            caught.any(|caught| caught.invariant == property),
-            "{bug} is not caught by {property}"
-        );
+        let is_caught = |seed: &u64| {
+            let violation = run(Some(bug), &scenario, *seed).violation;
+            violation.is_some_and(|violation| violation.invariant == property)
+        };
+        let Some(seed) = (0..60).find(is_caught) else {
+            panic!("{bug} is not caught by {property}")
+        };
+        assert_eq!(run(None, &scenario, seed).observed, Observed::Held, "{seed}");
     }
-    for seed in 0..60 {
+    for seed in seeds(12) {
         let outcome = run(None, &scenario, seed);
         assert_eq!(outcome.observed, Observed::Held, "{seed}: {:?}", outcome.violation);
     }

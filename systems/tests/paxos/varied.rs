@@ -1,5 +1,6 @@
 //! Tests of the settings that a seed chooses at random.
 
+use crate::support::seeds;
 use interregnum_paxos::register;
 use interregnum_sim::registry::{LoadedScenario, Registry, load_scenario};
 use serde_json::{Value, json};
@@ -29,7 +30,7 @@ fn settings_differ_from_seed_to_seed() {
 #[test]
 fn a_run_with_written_out_settings_is_the_same() {
     let swarm = load(SWARM);
-    for seed in 0..12 {
+    for seed in seeds(3) {
         let explicit = swarm.prepared.explicit(seed).expect("every plan can be written out");
         let reloaded = load(&serde_json::to_string(&explicit).expect("a scenario is JSON"));
         let random_run = swarm.prepared.run(seed);

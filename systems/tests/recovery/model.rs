@@ -422,21 +422,24 @@ fn abandoned_work_stays_abandoned() {
 /// part.
 #[test]
 fn a_stable_state_is_not_abandoned() {
-    let four = Job {
-        nodes: 4,
-        rank_count: 3,
-        epoch_limit: 3,
-        restart_limit: 0,
-        save_limit: 1,
-        ..BASE_JOB
-    };
-    let five = Job { nodes: 5, epoch_limit: 2, ..four };
-    let shrinking = Job { shrinks: true, epoch_limit: 2, ..four };
-    for job in [four, five, shrinking] {
-        let correct = Search::of(&job).depth_first();
-        assert_eq!(violation(&correct), None, "{:?}", correct.trace);
-        assert!(correct.distinct > 1_000, "{}", correct.distinct);
-    }
+    let five = Job { nodes: 5, epoch_limit: 2, ..FOUR_NODES };
+    assert_sound(&five);
     let faulty = Search::of(&Job { waits_for_stable: false, ..five }).depth_first();
     assert_eq!(violation(&faulty), Some("the job goes back to a state before the stable one"));
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn a_stable_state_outlasts_a_third_epoch_and_a_shrinking_job() {
+    assert_sound(&FOUR_NODES);
+    assert_sound(&Job { shrinks: true, epoch_limit: 2, ..FOUR_NODES });
+}
+
+const FOUR_NODES: Job =
+    Job { nodes: 4, rank_count: 3, epoch_limit: 3, restart_limit: 0, save_limit: 1, ..BASE_JOB };
+
+fn assert_sound(job: &Job) {
+    let correct = Search::of(job).depth_first();
+    assert_eq!(violation(&correct), None, "{:?}", correct.trace);
+    assert!(correct.distinct > 1_000, "{}", correct.distinct);
 }

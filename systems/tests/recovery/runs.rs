@@ -1,6 +1,6 @@
 //! Tests the system in the simulator: the mistakes in settings, and the cost of a fault.
 
-use crate::support::{assert_refused, held, property, run, scenario_of, with};
+use crate::support::{assert_refused, held, property, run, scenario_of, seeds, with};
 use serde_json::{Value, json};
 
 pub(super) fn scenario(nodes: u8, faults: Value) -> Value {
@@ -31,7 +31,7 @@ fn one_fault_costs_one_epoch() {
         let mut scenario = scenario(4, faults);
         // Without a spare, all nodes are healed in the calm phase, so that no node is replaced then.
         scenario["settings"] = json!({ "ranks": 4 });
-        for seed in 0..5 {
+        for seed in seeds(1) {
             let outcome = held(&scenario, seed);
             assert_eq!(outcome.counts["epochs"], 2, "{part:?}, seed {seed}");
         }

@@ -24,14 +24,23 @@ fn simulation(program: Program) -> Simulation<Process> {
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn default_faults_find_the_mistakes_of_an_engine() {
     let mistakes = ["no-sync", "wrong-file", "rename-before-sync", "unsynced-recovery"];
     simulation(with_mistakes(&mistakes)).assert_holds_for(TIME);
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
 fn errors_find_a_second_sync_of_an_engine() {
     simulation(with_mistakes(&["second-sync"])).further_faults(ERRORS).assert_holds_for(TIME);
+}
+
+/// The two tests above print the seeds that catch these mistakes.
+#[test]
+fn known_seeds_find_a_missing_sync_and_a_second_sync() {
+    simulation(with_mistakes(&["no-sync"])).assert_holds(4..5);
+    simulation(with_mistakes(&["second-sync"])).further_faults(ERRORS).assert_holds(16..17);
 }
 
 #[test]

@@ -269,7 +269,8 @@ fn one_node_is_not_called_nodes() {
     for case in audit.rows.iter_mut().flat_map(|row| &mut row.case) {
         case.nodes = 1;
     }
-    let summaries = vec![summary; MAX_SCENARIOS];
+    // The last run does not fit on the main page, so it gets a page of its own.
+    let summaries = vec![summary; MAX_RECORDED_RUNS + 1];
     let files =
         of_run(&CommandResults::of(&summaries), None, "1.0.0").into_iter().chain(of_audit(&audit));
     for ReportFile { path, text } in files.filter(|file| file.path.ends_with(".html")) {

@@ -513,8 +513,18 @@ fn crowded_history(seed: u64, create_write: fn(u8, u8) -> Op) -> History {
 
 #[test]
 fn fifty_concurrent_processes_can_be_judged() {
+    judge_crowded_histories(0..1);
+}
+
+#[test]
+#[ignore = "is slow, so it runs every night"]
+fn more_histories_of_fifty_processes_can_be_judged() {
+    judge_crowded_histories(1..4);
+}
+
+fn judge_crowded_histories(seeds: std::ops::Range<u64>) {
     for create_write in [Op::Write as fn(u8, u8) -> Op, Op::Exchange] {
-        for seed in 0..4 {
+        for seed in seeds.clone() {
             let mut history = crowded_history(seed, create_write);
             let checker = run_checker(&history, CheckerBudget::default());
             assert_eq!(
