@@ -94,7 +94,6 @@ mod node;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
 
-use interregnum_net as net;
 pub use interregnum_net::{
     Computers, Error, Hosts, Id, Inbound, Message, Network, OptionName, Outbound, Packet,
     PrintedRun, Protocol, SIMULATED, decode_address, earlier, encode_address, frames, hosts,

@@ -3,8 +3,8 @@
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, Output};
-use crate::net::Options;
 use crate::{Error, Network, OptionName, Protocol};
+use interregnum_net::Options;
 use libc::*;
 use nix::errno::Errno;
 

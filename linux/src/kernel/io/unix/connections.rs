@@ -7,7 +7,7 @@ use crate::kernel::io::readiness::ALL_EVENTS;
 use crate::kernel::io::sockets::family_of;
 use crate::kernel::io::{Object, ObjectId};
 use crate::kernel::tasks::Pid;
-use crate::net::MAX_BACKLOG;
+use interregnum_net::MAX_BACKLOG;
 use libc::*;
 use nix::errno::Errno;
 use std::mem::offset_of;

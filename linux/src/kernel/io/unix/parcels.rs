@@ -6,8 +6,8 @@ use crate::kernel::call::Outcome;
 use crate::kernel::io::ObjectId;
 use crate::kernel::io::transfers::{Delivery, Envelope};
 use crate::kernel::tasks::Pid;
-use crate::net::{decode_control, encode_control};
 use crate::tracer::errno;
+use interregnum_net::{decode_control, encode_control};
 use libc::*;
 use nix::errno::Errno;
 
