@@ -90,6 +90,7 @@ pub(crate) fn assert_refused(scenario: &Value, values: &[(&str, Value)]) {
 }
 
 /// Returns the first `count` seeds. The nightly run multiplies their number by `INTERREGNUM_SCALE`.
+#[expect(clippy::disallowed_methods, reason = "the variable chooses seeds, and changes no run")]
 pub(crate) fn seeds(count: u64) -> Range<u64> {
     let scale = env::var("INTERREGNUM_SCALE").map_or(1, |text| text.parse().expect("a number"));
     0..count * scale

@@ -25,10 +25,10 @@ impl Machine for Gossip {
                 cx.broadcast(*nodes, self.highest);
                 cx.arm((), PERIOD);
             }
-            Input::Message { message, .. } => {
-                if message > self.highest || cx.has_bug("accepts-lower-ids") {
-                    self.highest = message;
-                }
+            Input::Message { message, .. }
+                if message > self.highest || cx.has_bug("accepts-lower-ids") =>
+            {
+                self.highest = message;
             }
             _ => {}
         }

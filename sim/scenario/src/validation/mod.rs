@@ -120,11 +120,11 @@ impl ScenarioChecker<'_> {
             let message = format!("found `{}`, expected at most 500000", scenario.clocks.rate_ppm);
             self.add("clocks.rate_ppm", message, None);
         }
-        if let Some(chaos) = &scenario.chaos {
-            if chaos.lasts.0 == Span::ZERO {
-                let help = "say how long: \"60s\"; or leave out `chaos`";
-                self.add_with_help("chaos.for", "no faults are chosen in 0s", help);
-            }
+        if let Some(chaos) = &scenario.chaos
+            && chaos.lasts.0 == Span::ZERO
+        {
+            let help = "say how long: \"60s\"; or leave out `chaos`";
+            self.add_with_help("chaos.for", "no faults are chosen in 0s", help);
         }
         self.check_random_kinds();
     }
