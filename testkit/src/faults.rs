@@ -28,8 +28,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// use std::collections::BTreeMap;
     ///
@@ -107,8 +106,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .faults([
@@ -134,8 +132,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .lasting(Span::secs(2))

@@ -364,8 +364,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// // The machine asks `cx.has_bug("accepts-lower-ids")` when it gets a message.
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
@@ -399,8 +398,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .invariant("node 2 keeps its own id", (), |(), cluster| {
@@ -482,8 +480,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .needs_all_nodes()

@@ -88,8 +88,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # mod gossip { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/gossip.rs")); }
-    /// # use gossip::Gossip;
+    /// # use interregnum_gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .invariant("each id belongs to a node", (), |(), cluster| {
