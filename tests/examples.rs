@@ -58,7 +58,7 @@ fn bash(folder: &Path, args: &[&str], variables: &[(&str, &str)]) -> Ended {
 /// Returns the shell commands of a page, one string for each block.
 fn shell_blocks(page: &str) -> Vec<String> {
     let blocks = page.split("```bash\n").skip(1).filter_map(|rest| rest.split_once("```"));
-    blocks.map(|(block, _)| block.replace("--for 8h", "--seeds 8")).collect()
+    blocks.map(|(block, _)| block.replace("--for 8h", "--seeds 8 --reduction 5%")).collect()
 }
 
 #[test]
@@ -166,7 +166,8 @@ fn the_example_for_kubernetes_finds_a_bug() {
     assert!(manifest.contains(COMPLETE) && manifest.contains("backoffLimitPerIndex: "));
     let run = |container: &str, index: &str| {
         let variables = [("JOB_COMPLETION_INDEX", index), ("JOB", "fuzz-29384720")];
-        let script = script_of(manifest, container).replace("--for \"$FOR\"", "--seeds 100");
+        let script =
+            script_of(manifest, container).replace("--for \"$FOR\"", "--seeds 100 --reduction 5%");
         let (exit, out, error) = bash(folder.path(), &["-c", &script], &variables);
         assert_eq!(exit, Some(1), "{error}");
         out

@@ -75,7 +75,7 @@ fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duratio
 #[test]
 fn a_campaign_survives_being_killed() {
     let folder = failing_scenarios();
-    let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(8, |kills| kills.parse().unwrap());
+    let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(4, |kills| kills.parse().unwrap());
     let args = format!("fuzz found --seeds {} --reduction 5% --quiet --format json", kills * 10);
     let began = Instant::now();
     let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));

@@ -364,6 +364,7 @@ impl Reply {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+    use proptest::string::string_regex;
     use proptest::test_runner::{Config, RngSeed};
 
     /// Returns the reply with these fields, and the form that it lacks for `request`.
@@ -412,9 +413,9 @@ mod tests {
 
         #[test]
         fn a_line_reaches_only_the_receiver_that_it_names(
-            dest in "[nc][0-9]{1,4}|\\PC{0,3}",
-            kind in "(echo|generate|read|cas|acquire)_ok|error|\\PC{0,3}",
-            fields in r#"(,"(value|messages|token|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#,
+            dest in string_regex("[nc][0-9]{1,4}|\\PC{0,3}").unwrap(),
+            kind in string_regex("(echo|generate|read|cas|acquire)_ok|error|\\PC{0,3}").unwrap(),
+            fields in string_regex(r#"(,"(value|messages|token|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#).unwrap(),
         ) {
             let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
             match parse_line(line.as_bytes(), 3) {

@@ -414,7 +414,9 @@ fn a_message_that_leads_to_the_failure_is_never_left_out() {
 }
 
 fn text() -> impl Strategy<Value = String> {
-    r"([(){}\[\],;: .…é\\'\x22]|Some\(|v?4294967354|1\.0001m?s|s31|a: A|call-1\.2|Synced|life 1){0,40}"
+    let pattern = r"([(){}\[\],;: .…é\\'\x22]|Some\(|v?4294967354|1\.0001m?s|s31|a: A|call-1\.2|Synced|life 1){0,40}";
+    // A bare pattern would be compiled again for each value.
+    prop::string::string_regex(pattern).unwrap()
 }
 
 proptest! {

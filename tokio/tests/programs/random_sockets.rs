@@ -526,11 +526,11 @@ fn compare_cases(seeds: Range<u64>) {
 
 #[test]
 fn random_calls_have_the_results_of_linux() {
-    compare_cases(0..200);
+    compare_cases(0..100);
 }
 
 #[test]
 #[ignore = "takes a minute, so it runs every night"]
 fn many_more_random_calls_have_the_results_of_linux() {
-    compare_cases(200..1500);
+    compare_cases(100..1500);
 }

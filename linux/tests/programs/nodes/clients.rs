@@ -136,7 +136,9 @@ fn programs_change_the_defaults_whatever_the_order_of_calls() {
     for seed in 0..10 {
         let plan = alone.explicit(seed).unwrap();
         assert_eq!(plan.duration.unwrap().0, Span::secs(5));
-        assert!(plan.faults.iter().all(|fault| fault.label() == fault.kind_name()));
+        assert!(
+            plan.faults.iter().all(|fault| fault.socket_fault().is_none() && !fault.is_sigterm())
+        );
     }
     failure(clients().random_sigterms(), &["`random_sigterms` needs nodes that run real programs"]);
 }
