@@ -137,6 +137,7 @@ impl NodeSet {
     }
 
     /// Adds `node`. Returns true if it was not in the set.
+    #[inline]
     pub const fn insert(&mut self, node: NodeId) -> bool {
         let before = self.0;
         self.0 |= Self::bit(node);
@@ -144,6 +145,7 @@ impl NodeSet {
     }
 
     /// Removes `node`. Returns true if it was in the set.
+    #[inline]
     pub const fn remove(&mut self, node: NodeId) -> bool {
         let before = self.0;
         self.0 &= !Self::bit(node);
@@ -152,6 +154,7 @@ impl NodeSet {
 
     /// Returns true if `node` is in the set.
     #[must_use]
+    #[inline]
     pub const fn contains(self, node: NodeId) -> bool {
         self.0 & Self::bit(node) != 0
     }
