@@ -54,6 +54,8 @@ fn crates_of_the_command(options: &[&str]) -> BTreeMap<String, BTreeSet<String>>
     let mut dependency = COMMAND;
     let mut is_in_command = false;
     for line in text.lines() {
+        // Cargo marks a crate that its own tests lead back to.
+        let line = line.trim_end_matches(" (*)");
         let Some((depth, name_and_features)) = line.split_once(' ') else { continue };
         let name = name_and_features.split(' ').next().unwrap();
         // Each member of the workspace has its own tree, which begins at depth 0.
