@@ -122,7 +122,7 @@ fn the_example_workflow_opens_one_issue_for_each_bug() {
     let workflow = include_str!("../docs/examples/fuzz.yml");
     let run_step = |name: &str, run: &str| {
         let script = script_of(workflow, name).replace("${{ matrix.part }}", "3");
-        let script = script.replace("--for \"$FOR\"", "--seeds 16");
+        let script = script.replace("--for \"$FOR\"", "--seeds 16 --reduction 5%");
         let variables = [("GITHUB_RUN_ID", run), ("GITHUB_STEP_SUMMARY", "summary.md")];
         let (exit, _, error) = bash(folder.path(), &["-eo", "pipefail", "-c", &script], &variables);
         assert_eq!(exit, Some(1), "{error}");
