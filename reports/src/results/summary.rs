@@ -477,6 +477,8 @@ impl ScenarioSummary {
                 what.clone()
             } else if self.runs == 1 {
                 format!("at {first} {what}")
+            } else if *first_ns == 0 {
+                format!("in {runs} of {} runs: {what}", self.runs)
             } else {
                 format!("in {runs} of {} runs, from {first} at the earliest: {what}", self.runs)
             }

@@ -1,6 +1,6 @@
 //! The counts and findings of one [`CheckRule`](super::CheckRule).
 
-use crate::check::{Failure, HighlightKind, Property, PropertyCounts, Report};
+use crate::check::{Failure, HighlightKind, Property, PropertyCounts, Remark, Report};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{NodeId, Span};
 
@@ -13,6 +13,7 @@ pub struct Judge {
     pub(super) tallies: Vec<PropertyCounts>,
     /// The first of each property, because faults may excuse some properties and not others.
     pub(super) held_back: Vec<Failure>,
+    pub(super) remarks: Vec<Remark>,
     failures: Vec<Failure>,
     highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
 }
@@ -25,6 +26,7 @@ impl Judge {
             now: TrueTime::ZERO,
             tallies: properties.iter().map(PropertyCounts::new).collect(),
             held_back: Vec::new(),
+            remarks: Vec::new(),
             failures: Vec::new(),
             highlights: Vec::new(),
         }
@@ -84,6 +86,16 @@ impl Judge {
         if self.held_back.iter().all(|held| held.property.id != failure.property.id) {
             self.held_back.push(failure);
         }
+    }
+
+    /// Calls [`Report::note`] when the run ends without a failure.
+    pub fn note(&mut self, text: String) {
+        self.remarks.push(Remark::Note(text));
+    }
+
+    /// Calls [`Report::untested`] when the run ends without a failure.
+    pub fn untested(&mut self, reason: String) {
+        self.remarks.push(Remark::Untested(reason));
     }
 
     /// Marks an event on the timeline, such as a change of leader.

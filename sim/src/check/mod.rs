@@ -239,6 +239,13 @@ impl DerefMut for Failure {
     }
 }
 
+/// A finding of a check that is no failure.
+#[derive(Clone, Debug)]
+pub(crate) enum Remark {
+    Note(String),
+    Untested(String),
+}
+
 /// Collects the findings of checks.
 #[derive(Debug, Default)]
 pub struct Report {
@@ -246,6 +253,7 @@ pub struct Report {
     /// A failure that counts only if the faults have not changed for a time, by default that of a recovery.
     pub(crate) failure_if_stable: Option<(Failure, Option<Span>)>,
     pub(crate) highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
+    pub(crate) remarks: Vec<Remark>,
     /// The properties that are not judged in this run.
     pub(crate) excused: Vec<&'static str>,
     /// Those of the `excused` properties that have failed since this list was last emptied.
@@ -301,6 +309,18 @@ impl Report {
     pub fn fail_if_stable_for(&mut self, quiet_time: Span, failure: Failure) {
         self.has_findings = true;
         self.failure_if_stable.get_or_insert((failure, Some(quiet_time)));
+    }
+
+    /// Adds a note to the result, about something that the check has let pass. Summaries count the runs with each text,
+    /// so the text should have no times or counts.
+    pub fn note(&mut self, text: String) {
+        self.remarks.push(Remark::Note(text));
+    }
+
+    /// Makes the run inconclusive, because the check has seen too little. A scenario still passes if most of its runs
+    /// pass, and then shows the reason like a [note](Self::note).
+    pub fn untested(&mut self, reason: String) {
+        self.remarks.push(Remark::Untested(reason));
     }
 
     /// Returns the first failure, if there is one.

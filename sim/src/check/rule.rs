@@ -132,6 +132,7 @@ impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
         self.judge.now = view.now();
         self.rule.finish(view, &mut self.judge);
         self.judge.pass_on(report);
+        report.remarks.append(&mut self.judge.remarks);
         for failure in self.judge.held_back.drain(..) {
             report.fail(failure);
         }

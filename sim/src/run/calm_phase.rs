@@ -89,7 +89,10 @@ impl<S: System> Run<'_, S> {
             .fold(self.system.calm_bound(self.setup), Span::max);
         let within = self.setup.scenario.calm.within.map_or(bound, |within| within.0.max(bound));
         self.timeline.schedule(now.after(within), ScheduledEvent::End);
-        self.with_clients(|workload, context| workload.on_calm(context));
+        self.with_clients(|workload, context| {
+            workload.on_healed(nodes);
+            workload.on_calm(context);
+        });
     }
 
     /// Records the healed nodes for the outcome, so that a scenario file can list them.

@@ -10,8 +10,8 @@ use super::stored_text::{TimeLineRow, Untested};
 use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use super::view::RunView;
 use crate::check::planted_bugs::DEVIATIONS;
-use crate::check::{Check, Failure, PropertyCounts, finding};
-use crate::check::{Finding, Highlight, Property, PropertyKind};
+use crate::check::{Check, Failure, PropertyCounts, Remark, finding};
+use crate::check::{Finding, Highlight, Property, PropertyKind, Remark};
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use crate::run::traced::TracedFault;
@@ -56,6 +56,7 @@ impl RunView<'_> {
         let (idle_faults, mut caveats) = report.without_effect(now);
         caveats.splice(0..0, self.caveats(&report, &properties, &seen));
         caveats.extend(self.untested_parts(&report, &observed, &counts));
+        caveats.extend(caveats_of_checks(&seen.remarks, &observed));
         let periods = self.periods();
         let scenario = self.scenario;
         let leader_lane = seen.highlights.leader_lane();
@@ -270,6 +271,26 @@ impl RunView<'_> {
         let settings = self.system.unworkable_settings();
         (failure.is_liveness_failure() && !settings.is_empty()).then(|| join_mistakes(&settings))
     }
+}
+
+fn caveats_of_checks(remarks: &[Remark], observed: &Observed) -> Vec<Caveat> {
+    let mut caveats = Vec::new();
+    for remark in remarks {
+        let caveat = match remark {
+            Remark::Note(text) => {
+                Caveat { at_ns: 0, what: text.clone(), ends_claims: false, kinds: Vec::new() }
+            }
+            Remark::Untested(reason) if *observed == Observed::Held => {
+                Untested::Check { reason }.caveat()
+            }
+            Remark::Untested(_) => continue,
+        };
+        // A summary counts each caveat as one run.
+        if !caveats.contains(&caveat) {
+            caveats.push(caveat);
+        }
+    }
+    caveats
 }
 
 /// Returns the results of all properties. Each is judged by its checks, and the one that requires service also by

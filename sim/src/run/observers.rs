@@ -2,7 +2,7 @@
 //! and the trace.
 
 use crate::check::assertions::AssertionCounts;
-use crate::check::{Check, Failure, Report, View};
+use crate::check::{Check, Failure, Remark, Report, View};
 use crate::check::{Curve, Highlight, HighlightKind, PropertyCounts, ReportTable, RoleLane};
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
@@ -98,6 +98,7 @@ pub(super) struct Observations {
     pub(super) excused: Vec<&'static str>,
     pub(super) claims_ended: Option<(TrueTime, EndOfClaims)>,
     pub(super) waived_failures: LiteMap<&'static str, TrueTime>,
+    pub(super) remarks: Vec<Remark>,
     /// All counts that are not zero.
     pub(super) counts: BTreeMap<String, u64>,
     /// The counts of the checks, including those that are zero.
@@ -414,6 +415,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             excused: take(&mut self.report.excused),
             claims_ended: self.claims_ended,
             waived_failures: take(&mut self.waived_failures),
+            remarks: take(&mut self.report.remarks),
             counts: self.all_counts(),
             counts_of_checks: Vec::new(),
             highlights: take(&mut self.highlights),

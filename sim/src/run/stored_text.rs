@@ -95,6 +95,7 @@ impl<'t> Replayer<'t> {
 const BUG_NEVER_ACTED: &str = "the planted bug never acted, so the run does not test it";
 const NO_RANDOM_FAULT: &str =
     "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
+const TESTED_TOO_LITTLE: &str = "too little was tested: ";
 /// The reason for a fault without an effect whose time never came.
 pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
 
@@ -103,6 +104,7 @@ pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
 pub(super) enum Untested<'t> {
     PlantedBug,
     RandomFaults,
+    Check { reason: &'t str },
     Fault { index: usize, reason: &'t str },
     Change { field: &'t str, reason: &'t str },
     Limit { count: &'t str, reason: &'t str },
@@ -113,6 +115,7 @@ impl fmt::Display for Untested<'_> {
         match self {
             Self::PlantedBug => f.write_str(BUG_NEVER_ACTED),
             Self::RandomFaults => f.write_str(NO_RANDOM_FAULT),
+            Self::Check { reason } => write!(f, "{TESTED_TOO_LITTLE}{reason}"),
             Self::Fault { index, reason } => write!(f, "fault {index} had no effect: {reason}"),
             Self::Change { field, reason } => {
                 write!(f, "workload.members.{field} had no effect: {reason}")
@@ -135,6 +138,8 @@ impl<'t> Untested<'t> {
             Self::PlantedBug
         } else if text == NO_RANDOM_FAULT {
             Self::RandomFaults
+        } else if let Some(reason) = text.strip_prefix(TESTED_TOO_LITTLE) {
+            Self::Check { reason }
         } else if let Some((index, reason)) = parts("fault ", " had no effect: ") {
             Self::Fault { index: index.parse().ok()?, reason }
         } else if let Some((field, reason)) = parts("workload.members.", " had no effect: ") {
@@ -147,7 +152,7 @@ impl<'t> Untested<'t> {
 
     /// Returns true if another seed may test it. Then it does not count against a scenario whose runs mostly passed.
     pub(super) const fn is_by_chance(self) -> bool {
-        matches!(self, Self::PlantedBug | Self::RandomFaults)
+        matches!(self, Self::PlantedBug | Self::RandomFaults | Self::Check { .. })
     }
 }
 

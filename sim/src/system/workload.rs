@@ -5,7 +5,7 @@ use crate::cluster::call_id;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Client;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use interregnum_core::{CallId, Machine, ProcessId, Span};
+use interregnum_core::{CallId, Machine, NodeSet, ProcessId, Span};
 
 /// The behaviour of the clients of a run.
 pub trait Workload<M: Machine> {
@@ -27,6 +27,12 @@ pub trait Workload<M: Machine> {
         reply: &M::Reply,
         context: &mut ClientContext<'_, M>,
     );
+
+    /// Called just before [`Workload::on_calm`], with the nodes that the calm phase heals. The set is empty if too few nodes
+    /// can serve.
+    fn on_healed(&mut self, nodes: NodeSet) {
+        let _ = nodes;
+    }
 
     /// Called when the faults are over. The system must answer calls made from now on.
     fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
