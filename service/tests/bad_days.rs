@@ -172,3 +172,24 @@ fn the_error_of_a_full_disk_reaches_the_operator() {
     cluster.succeed(1, &["drain", "c", "--undo"]);
     assert_eq!(cluster.read("b.log").matches("node c is no longer drained").count(), 1);
 }
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_node_starts_no_program_until_a_majority_has_told_it_the_drain_orders() {
+    let mut cluster = Cluster::found_on_network(&["--term", "1s"]);
+    cluster.serve_all(&[]);
+    cluster.join(3, &[]);
+    cluster.set_members(&[0, 1, 2, 3]);
+    // Each node reaches only node a. That is enough for a session, but two of four nodes are no majority.
+    for (node, other) in [(1, "10.0.0.3"), (1, "10.0.0.4"), (2, "10.0.0.4")] {
+        cluster.network().lose(node, &format!("ip saddr {other}"));
+    }
+    cluster.serve(3, &[]);
+    let _lead = cluster.spawn(3, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    cluster.await_text("lead.log", "no majority has told node d if it is drained");
+    // The waiting program does not block its role.
+    cluster.next_epoch_of(0, ROLE);
+    assert!(!cluster.read("lead.log").contains("leads"));
+    cluster.network().end_losses(2);
+    cluster.await_text("lead.log", "leads");
+}

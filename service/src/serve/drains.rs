@@ -85,8 +85,8 @@ impl Shared {
 
     /// Asks for the orders that this node has missed before a session, until a majority has answered or the session is over.
     ///
-    /// After one term, programs may start anyway. Otherwise, a node that reaches only the log's leader would win roles and
-    /// never use them.
+    /// A node that reaches only the log's leader would win roles and never use them. So after one term without a majority
+    /// of answers, its programs stop waiting for their roles.
     pub(super) fn learn_orders(&self, session: SessionId) {
         let started_at = now();
         let term = self.cluster.settings.term;
@@ -96,13 +96,16 @@ impl Shared {
         {
             let is_informed =
                 self.is_majority(&self.exchange_orders(None, |_| PeerRequest::Report));
-            if is_informed || now().since(started_at) > term {
-                let mut state = self.lock();
-                state.informed_session = state.informed_session.max(Some(session));
-            }
+            let mut state = self.lock();
             if is_informed {
-                return;
+                state.informed_session = state.informed_session.max(Some(session));
+                return self.publish(&mut state);
             }
+            if now().since(started_at) > term {
+                state.uninformed_session = state.uninformed_session.max(Some(session));
+                self.publish(&mut state);
+            }
+            drop(state);
             thread::sleep(duration(beat(term)));
         }
     }

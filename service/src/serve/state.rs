@@ -63,6 +63,8 @@ pub(super) struct State {
     pub(super) starts_at: LocalTime,
     /// The latest session for which this node has asked the others if it is drained.
     pub(super) informed_session: Option<SessionId>,
+    /// The latest session in which no majority has answered that question for a whole term.
+    pub(super) uninformed_session: Option<SessionId>,
     /// The number of changes of leaders since the service started.
     pub(super) change_count: u64,
 }
@@ -94,6 +96,7 @@ impl Shared {
             logged_states: BTreeMap::new(),
             starts_at: now(),
             informed_session: None,
+            uninformed_session: None,
             change_count: 0,
         });
         Self {
@@ -227,10 +230,17 @@ impl Shared {
     pub(super) fn publish(&self, state: &mut State) {
         let now = now();
         let is_drained = state.programs.is_drained();
+        let may_be_drained = state.uninformed_session > state.informed_session;
         self.log_node_states(state, now);
         for (part, life, program) in state.programs.iter_mut() {
             let Some((role, sender)) = program.role.zip(program.sender.as_ref()) else { continue };
-            let standing = self.standing(&state.table, (part, life), role, is_drained);
+            let mut standing = self.standing(&state.table, (part, life), role, is_drained);
+            // A program that has a deadline has led since before the service restarted, and keeps running.
+            if may_be_drained && !is_drained && program.kill_at.is_none() {
+                standing.is_drained = true;
+                standing.obstacle =
+                    Some(format!("no majority has told node {} if it is drained", self.own.name));
+            }
             if standing != program.standing {
                 sender.send(&Response::Standing(standing.clone()));
                 program.standing = standing;
