@@ -293,7 +293,7 @@ pub(crate) struct DrainOrder {
     pub(crate) is_drained: bool,
 }
 
-/// Returns the reading of the wall clock, by which orders that do not know of each other are ranked.
+/// Returns the reading of the wall clock in milliseconds.
 pub(crate) fn wall_clock_ms() -> u64 {
     u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(0)
 }

@@ -1,6 +1,6 @@
 //! Restarts, changes of the key, backups, and the cost of an idle node.
 
-use crate::support::{Cluster, NODES, REGENT, ROLE, is_running};
+use crate::support::{Cluster, NODES, REGENT, ROLE, is_running, text};
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
@@ -89,6 +89,23 @@ fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
     cluster.succeed(1, &["drain", "a", "--undo"]);
     cluster.serve(0, &[]);
     cluster.await_text("lead.log", "leads");
+}
+
+#[test]
+fn an_order_of_a_majority_outranks_that_of_a_single_node_whatever_the_clocks_say() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    for node in 1..3 {
+        cluster.serve(node, &[]);
+    }
+    cluster.await_status(1, "a majority", |status| status["nodes"][2]["state"] == "up");
+    cluster.succeed(1, &["drain", "a"]);
+    cluster.services = Default::default();
+    cluster.serve(0, &[]);
+    cluster.await_status(0, "the service", |_| true);
+    let undone = cluster.run(0, &["drain", "a", "--undo"]);
+    assert!(text(&undone.stderr).contains("no majority has stored the order"), "{undone:?}");
+    cluster.serve(1, &[]);
+    cluster.await_text("a.log", "node a is drained");
 }
 
 #[test]

@@ -14,6 +14,10 @@ use interregnum_host::now;
 use std::collections::BTreeMap;
 use std::thread;
 
+/// The least distance between the version of an order that a majority confirms and that of the order before it. The versions
+/// in between are for the orders that a node gets while it is cut off.
+const VERSION_GAP: u64 = 60_000;
+
 impl Shared {
     /// Stores the orders that are newer than the known ones, and follows that for this node even if that fails.
     pub(super) fn keep_orders(&self, orders: BTreeMap<String, DrainOrder>) -> Result<(), String> {
@@ -37,12 +41,24 @@ impl Shared {
         if must_save { self.save().map_err(|failure| failure.message) } else { Ok(()) }
     }
 
-    /// Returns an order that replaces the known one. The wall clock decides between orders that do not know of each other,
-    /// as when a node was drained while it was cut off.
-    pub(super) fn next_order(&self, name: &str, is_drained: bool) -> DrainOrder {
-        let lowest =
-            self.lock().programs.file.drain_orders.get(name).map_or(0, |known| known.version + 1);
-        DrainOrder { version: wall_clock_ms().max(lowest), is_drained }
+    /// Returns an order that replaces the known one. `has_majority` is true if a majority has just reported its orders.
+    ///
+    /// Such an order outranks all that a majority has stored, and also those that a minority has added to them.
+    pub(super) fn next_order(
+        &self,
+        name: &str,
+        is_drained: bool,
+        has_majority: bool,
+    ) -> DrainOrder {
+        let known =
+            self.lock().programs.file.drain_orders.get(name).map_or(0, |known| known.version);
+        let version = if has_majority {
+            // A service of an earlier release takes the version from its wall clock, even while it is cut off.
+            wall_clock_ms().max(known + VERSION_GAP)
+        } else {
+            known + 1
+        };
+        DrainOrder { version, is_drained }
     }
 
     /// Fails if a newer order says the opposite.
@@ -134,7 +150,8 @@ impl Shared {
                 Err(reason)
             };
         }
-        let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
+        let order =
+            order.unwrap_or_else(|| self.next_order(name, is_drained, self.is_majority(&answers)));
         self.require_current(name, order)?;
         // An older service knows no versions. After its upgrade, a stored order could replace a later one. So none is
         // stored for it, unless there is one to replace.
@@ -171,6 +188,7 @@ impl Shared {
         let name = self.name(target);
         let reasons = answers.reasons();
         let stored: NodeSet = answers.reports.keys().copied().collect();
+        let is_confirmed = stored.is_majority_of(self.roster().members());
         let state = self.lock().table.node_state(target, now());
         let obstacle = match (answers.reports.get(&target), answers.errors.get(&target)) {
             (Some(report), _) if report.is_drained != is_drained => return Err(replaced(&name)),
@@ -181,25 +199,30 @@ impl Shared {
                     "node {name} {effect}, but could not store the order: {reason}"
                 ));
             }
-            _ if !stored.is_majority_of(self.roster().members()) => {
-                Some("no majority has stored the order")
-            }
+            _ if !is_confirmed => Some("no majority has stored the order"),
             _ if state == NodeState::Down => None,
             _ if state == NodeState::Up => {
                 Some("it still renews its term; it follows the order from its next session on")
             }
             _ => Some("its term is not over; it follows the order at its next start"),
         };
-        let warning = |(node, error): (&NodeId, _)| {
-            format!("node {} has not stored the order: {error}", self.name(*node))
-        };
+        let mut warnings = Vec::new();
+        for (node, error) in &answers.errors {
+            warnings.push(format!("node {} has not stored the order: {error}", self.name(*node)));
+        }
+        if !is_confirmed {
+            warnings.push(
+                "no majority has stored the order, so an order that the other nodes know may replace it; repeat the \
+                 command when they answer".to_owned(),
+            );
+        }
         Ok(match obstacle {
             Some(obstacle) => Response::Pending {
                 reason: format!("node {name} does not answer, and {obstacle}{reasons}"),
                 order: Some(order),
             },
-            None if answers.errors.is_empty() => Response::Accepted,
-            None => Response::Warned { warnings: answers.errors.iter().map(warning).collect() },
+            None if warnings.is_empty() => Response::Accepted,
+            None => Response::Warned { warnings },
         })
     }
 }

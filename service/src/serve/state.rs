@@ -385,7 +385,7 @@ impl Shared {
             PeerRequest::Drain { is_drained, version } => {
                 let name = &self.own.name;
                 let order = version.map(|version| DrainOrder { version, is_drained });
-                let order = order.unwrap_or_else(|| self.next_order(name, is_drained));
+                let order = order.unwrap_or_else(|| self.next_order(name, is_drained, true));
                 self.keep_orders([(name.to_owned(), order)].into())?;
             }
         }
