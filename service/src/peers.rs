@@ -2,7 +2,7 @@
 
 use crate::address;
 use crate::cluster::Cluster;
-use crate::protocol::{NodeReport, PeerRequest};
+use crate::protocol::{NodeReport, PeerRequest, UNKNOWN_REQUEST};
 use crate::roster::Roster;
 use interregnum_core::{CallId, NodeId};
 use interregnum_host::{Client, Keys, names};
@@ -89,8 +89,7 @@ pub(crate) fn answer(
     call: &[u8],
     act: impl FnOnce(PeerRequest) -> Result<NodeReport, String>,
 ) -> Vec<u8> {
-    let request =
-        serde_json::from_slice(call).or(Err("this version does not know the request".to_owned()));
+    let request = serde_json::from_slice(call).or(Err(UNKNOWN_REQUEST.to_owned()));
     serde_json::to_vec(&request.and_then(act)).unwrap_or_default()
 }
 

@@ -7,7 +7,7 @@ use crate::procfs::ProcessStart;
 use crate::protocol::DrainOrder;
 use crate::roster::Roster;
 use crate::settings::Member;
-use interregnum_core::{Life, Span};
+use interregnum_core::{Life, NodeId, Span};
 use interregnum_host::HighWaterMark;
 use interregnum_host::names::{self, KnownNames};
 use serde::{Deserialize, Serialize};
@@ -38,6 +38,9 @@ pub(crate) struct ProgramFile {
     pub(crate) longest_term: Span,
     /// The newest nodes that this one knows, if they have changed. It is saved before the log follows a change.
     pub(crate) roster: Option<Roster>,
+    /// The ids that this node has promised to spares in this generation.
+    #[serde(default)]
+    pub(crate) reserved_ids: BTreeMap<NodeId, Member>,
     /// The start of the computer in which the programs ran.
     pub(crate) boot_id: String,
     /// The namespaces in which the ids and cgroups of the programs are valid.

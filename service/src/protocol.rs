@@ -15,6 +15,9 @@ use std::time::UNIX_EPOCH;
 /// The reason why a free role has no leader.
 pub(crate) const UNWANTED: &str = "no program wants the role";
 
+/// The error with which every release answers a [`PeerRequest`] of a later one.
+pub(crate) const UNKNOWN_REQUEST: &str = "this version does not know the request";
+
 /// A message to the service.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -253,6 +256,11 @@ pub(crate) enum PeerRequest {
         number: u64,
         nodes: Vec<Member>,
     },
+    /// Asks a member to keep an id for a spare, unless it keeps that id for another one.
+    Reserve {
+        id: NodeId,
+        spare: Member,
+    },
     /// Gives a spare its id, unless it has one.
     Admit {
         id: NodeId,
@@ -280,6 +288,8 @@ pub(crate) struct MemberReport {
     /// `None` until the node knows of a change.
     pub(crate) roster: Option<Roster>,
     pub(crate) spares: Vec<Spare>,
+    /// In the answer to [`PeerRequest::Reserve`], the spare for which the id is kept.
+    pub(crate) reserved_for: Option<Member>,
     /// The number of the requested probe once it has finished, and the nodes that did not answer it.
     pub(crate) probe: Option<(u64, Vec<Member>)>,
     /// The reason for the first of these, unless it is only silent.

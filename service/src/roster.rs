@@ -71,7 +71,7 @@ impl Roster {
         self.nodes.iter().filter(|(_, node)| node.is_member).map(|(id, _)| *id).collect()
     }
 
-    /// Returns true if this node is or was a member. Two commands at once may give two spares the same id.
+    /// Returns true if this node is or was a member. An earlier release may have given two spares the same id.
     pub(crate) fn has_admitted(&self, id: NodeId, name: &str) -> bool {
         self.nodes.get(&id).is_some_and(|node| node.name == name)
     }

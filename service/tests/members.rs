@@ -350,12 +350,10 @@ fn of_two_commands_at_once_the_loser_names_the_winner() {
         "members.log",
         &format!("another change came first, and the members are {}", members.trim()),
     );
-    // Both spares may have got the same id.
     let loser = if members.contains("d=") { "e" } else { "d" };
     cluster.await_status(0, "the other spare", |status| names(status, "spares") == [loser]);
-    let output = cluster.run(0, &["members", "a,b,c,d,e"]);
-    let remedy = format!("run `regent join {loser}=");
-    assert!(output.status.success() || text(&output.stderr).contains(&remedy), "{output:?}");
+    // The two spares have different ids.
+    cluster.succeed(0, &["members", "a,b,c,d,e"]);
 }
 
 #[test]

@@ -203,7 +203,10 @@ fn prepare(survey: &mut Survey<'_>, future: &[Member]) -> Result<Members, Failur
     for (node, own_id) in future.iter().zip(own_ids) {
         let (id, disk) = match own_id {
             Some(own) => own,
-            None => admit(survey, node, unused_ids.next(), &roster)?,
+            None => {
+                let id = reserve_id(survey, node, future, &mut unused_ids)?;
+                admit(survey, node, id, &roster)?
+            }
         };
         let member = eras::Member::new(DiskNumber(disk), node.name.clone(), node.address.clone());
         if let Some(other) = members.insert(id, member) {
@@ -217,17 +220,31 @@ fn prepare(survey: &mut Survey<'_>, future: &[Member]) -> Result<Members, Failur
     Ok(members)
 }
 
+/// Returns the first of these ids that the members keep for a spare.
+fn reserve_id(
+    survey: &mut Survey<'_>,
+    spare: &Member,
+    future: &[Member],
+    unused_ids: impl Iterator<Item = NodeId>,
+) -> Result<NodeId, Failure> {
+    for id in unused_ids {
+        if repeat(STARTING_TIME, || survey.reserve(id, spare, future))? {
+            return Ok(id);
+        }
+    }
+    Err(Failure::failed(format!(
+        "all {} ids of this generation are used; found the cluster anew with `regent init --again`",
+        NodeSet::CAPACITY
+    )))
+}
+
 /// Offers an id to a spare. Returns the id that it has afterwards, and the number of its disk.
 fn admit(
     survey: &mut Survey<'_>,
     spare: &Member,
-    id: Option<NodeId>,
+    id: NodeId,
     roster: &Roster,
 ) -> Result<(NodeId, u64), Failure> {
-    let id = id.ok_or_else(|| Failure::failed(format!(
-        "all {} ids of this generation are used; found the cluster anew with `regent init --again`",
-        NodeSet::CAPACITY
-    )))?;
     let request = PeerRequest::Admit { id, roster: roster.clone() };
     repeat(STARTING_TIME, || {
         survey.ask([&*spare.address].into_iter(), &request);

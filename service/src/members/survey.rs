@@ -3,8 +3,8 @@
 use crate::args::WantedNode;
 use crate::cluster::{Cluster, SETTINGS_FILE, suggestion};
 use crate::exit::Failure;
-use crate::peers::{self, Answers};
-use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare, TableReport};
+use crate::peers::{self, Answers, PeerError};
+use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare, TableReport, UNKNOWN_REQUEST};
 use crate::roster::Roster;
 use crate::settings::{Member, check_members};
 use interregnum_core::{NodeId, NodeSet};
@@ -337,6 +337,46 @@ impl Survey<'_> {
              start the service again",
             self.sender.0.settings.generation
         )
+    }
+
+    /// Asks the members to keep an id for a spare. Returns true if a majority does, so that no other command can give the id
+    /// away, and false if another spare came first. A member that is moving answers at its address in `future`.
+    pub(super) fn reserve(
+        &mut self,
+        id: NodeId,
+        spare: &Member,
+        future: &[Member],
+    ) -> Result<bool, Obstacle> {
+        let mut addresses = self.member_addresses();
+        addresses.extend(future.iter().map(|node| node.address.clone()));
+        let request = PeerRequest::Reserve { id, spare: spare.clone() };
+        self.ask(addresses.iter().map(String::as_str), &request);
+        let mut agreeing = NodeSet::EMPTY;
+        let mut has_rival = false;
+        for node in self.roster.members().iter() {
+            let report = self.report_of(node).and_then(|report| report.member.as_ref());
+            let Some(owner) = report.and_then(|report| report.reserved_for.as_ref()) else {
+                continue;
+            };
+            if owner == spare {
+                agreeing.insert(node);
+            } else {
+                has_rival = true;
+            }
+        }
+        if agreeing.is_majority_of(self.roster.members()) {
+            return Ok(true);
+        }
+        if has_rival {
+            return Ok(false);
+        }
+        // Earlier releases keep no ids. With them, `check_node` refuses the second spare that has an id.
+        let is_old =
+            |error: &PeerError| matches!(error, PeerError::Failed(text) if text == UNKNOWN_REQUEST);
+        if self.answers.errors.values().any(is_old) {
+            return Ok(true);
+        }
+        Err(Obstacle::Passing("a majority of the present members no longer answers".to_owned()))
     }
 
     /// Returns the ids that no node has, as far as the answers tell.

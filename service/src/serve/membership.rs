@@ -6,6 +6,7 @@ use crate::election::{Service, encode_stop};
 use crate::log;
 use crate::protocol::{MemberReport, Spare};
 use crate::roster::Roster;
+use crate::settings::Member;
 use interregnum_core::paxos::eras::Stop;
 use interregnum_core::{CallId, LocalTime, NodeId, Span};
 use interregnum_host::now;
@@ -82,6 +83,14 @@ impl Shared {
         let spares = &mut self.lock().membership.spares;
         spares.retain(|_, (_, at)| now().since(*at) < MEMORY);
         spares.insert(spare.node.address.clone(), (spare, now()));
+    }
+
+    /// Keeps an id for the first spare that asks for it, and returns that spare.
+    pub(super) fn reserve(&self, id: NodeId, spare: Member) -> Member {
+        let owner = self.lock().programs.file.reserved_ids.entry(id).or_insert(spare).clone();
+        // A full disk must not prevent its own replacement. A failed save is logged and repeated.
+        let _ = self.save();
+        owner
     }
 
     /// Passes a change on to the log.

@@ -166,6 +166,9 @@ fn await_earlier_generation(shared: &Shared) -> Result<(), Failure> {
     }
     let mut state = shared.lock();
     let file = &mut state.programs.file;
+    if is_first_start {
+        file.reserved_ids.clear();
+    }
     file.generation = generation;
     file.longest_term = file.longest_term.max(term);
     drop(state);

@@ -80,6 +80,7 @@ fn create(cluster: &Cluster, own: &Member, id: NodeId, roster: Roster) -> Result
     // No change is chosen before the founders have waited for the earlier generation, so this node need not.
     file.generation = cluster.settings.generation;
     file.roster = (roster.era > 0).then_some(roster);
+    file.reserved_ids.clear();
     file.save()?;
     init::create_node(cluster, &own.name, id)
 }

@@ -369,6 +369,11 @@ impl Shared {
                 });
             }
             PeerRequest::Admit { .. } => {}
+            PeerRequest::Reserve { id, spare } => {
+                let mut report = self.report();
+                report.member.get_or_insert_default().reserved_for = Some(self.reserve(id, spare));
+                return Ok(report);
+            }
             PeerRequest::Spare(spare) => self.note_spare(spare),
             PeerRequest::Probe { number, nodes } => {
                 let mut report = self.report();
