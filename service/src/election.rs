@@ -3,8 +3,8 @@
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::encoded::{EncodedMachineConfig, encode, encode_records};
 use interregnum_core::leadership::{
-    self, ChangingLog, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey,
-    RoleName, Terms,
+    self, Change, ChangingLog, Command, Config, CorrectRules, Epoch, LeadershipProcess,
+    ProcessLayout, RoleKey, RoleName, Session, Terms,
 };
 use interregnum_core::paxos::eras::{self, DiskNumber};
 use interregnum_core::{DiskPlace, Layers, Machine, NodeId, Ppm, Span, Window, paxos};
@@ -68,6 +68,22 @@ pub(crate) fn encode_stop(stop: eras::Stop) -> Vec<u8> {
     let client = ClientId(0);
     let request = RequestId(stop.era + 1);
     let call = paxos::Call::Submit { client, request, command: eras::Command::Stop(stop.into()) };
+    encode::<Call>(&Layers::Lower(call)).expect("a call has an encoding")
+}
+
+/// Returns the call with which node `me` reports that the session of `node` has had no further renewal for its whole
+/// duration. Only the leader of the log heeds it.
+pub(crate) fn encode_expiry(
+    me: NodeId,
+    request: RequestId,
+    node: NodeId,
+    session: &Session,
+) -> Vec<u8> {
+    // Client 0 changes the members.
+    let client = ClientId(u32::from(me.0) + 1);
+    let change = Change::Expire { node, session: session.id, seq: session.seq };
+    let command = eras::Command::App(Command { rules: CorrectRules, change });
+    let call = paxos::Call::Submit { client, request, command };
     encode::<Call>(&Layers::Lower(call)).expect("a call has an encoding")
 }
 

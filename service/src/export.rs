@@ -195,10 +195,12 @@ fn number_roles(recordings: &mut [Recording]) -> Vec<RoleName> {
     let number =
         |name| RoleId(u32::try_from(names.partition_point(|other| *other < name)).unwrap_or(0));
     for call in calls {
-        *call = with_role(call, number)
-            .map(encode_call)
-            .or_else(|| with_plain_disks(call).map(encode_stop))
-            .unwrap_or_default();
+        // The report of an expired session names no role and no disk, so it stays as it is.
+        if let Some(numbered) = with_role(call, number) {
+            *call = encode_call(numbered);
+        } else if let Some(stop) = with_plain_disks(call) {
+            *call = encode_stop(stop);
+        }
     }
     names
 }

@@ -1,10 +1,11 @@
 //! Recorded clusters, judged by the properties of `leadership`.
 
-use crate::support::{Cluster, REGENT, ROLE, text};
+use crate::support::{Cluster, REGENT, ROLE, text, wait_for};
 use serde_json::Value;
-use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
+use std::{fs, thread};
 
 #[test]
 #[ignore = "needs cgroup v2"]
@@ -64,6 +65,28 @@ fn a_real_replacement_is_judged() {
         run["counts"]["member_changes"] == 1 && run["counts"]["elections"].as_u64() >= Some(3),
         "{run}"
     );
+}
+
+#[test]
+#[ignore = "needs idle cores"]
+fn a_dead_node_loses_its_role_although_no_service_runs_for_a_whole_term() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1s", "--record"]);
+    cluster.serve_all(&[]);
+    let lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
+    cluster.await_text("lead.log", "leads");
+    cluster.kill_computer(0);
+    drop(lead);
+    wait_for("the end of the term of node a", || {
+        for node in 1..3 {
+            cluster.serve(node, &[]);
+        }
+        thread::sleep(Duration::from_millis(800));
+        cluster.services = Default::default();
+        let logs = cluster.read("b.log") + &cluster.read("c.log");
+        logs.contains("the term of node a ended without a renewal").then_some(())
+    });
+    let run = judge(&cluster, &["b", "c"]);
+    assert!(exercised(&run, "SI8") > 0, "{run}");
 }
 
 /// Moves the folders of these nodes to the computer of node `a`, and judges the recordings. Returns the run, which has passed.

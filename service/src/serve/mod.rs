@@ -7,6 +7,7 @@
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
 //! | `programs`, `kill_time` | the node's `regent lead` processes |
 //! | `clock_lag` | converts deadlines to the clock of a `regent lead` |
+//! | `silences` | lets sessions expire although the service keeps restarting |
 //! | `drains` | the orders of `regent drain` |
 //! | `membership`, `spare`, `probe` | the part of a member and of a new node in `regent members` |
 //! | `connections` | the local socket, with a thread for each connection |
@@ -21,6 +22,7 @@ mod membership;
 mod metrics;
 mod probe;
 mod programs;
+mod silences;
 mod spare;
 mod start;
 mod state;
@@ -110,6 +112,8 @@ fn start_chores(shared: &Arc<Shared>, counters: Arc<ConnectionCounters>) {
     let node = shared.node;
     let saver = Arc::clone(shared);
     thread::spawn(move || saver.keep_file_current());
+    let watcher = Arc::clone(shared);
+    thread::spawn(move || watcher.add_up_silences());
     thread::spawn(move || report_connection_problems(&roster, &counters));
     let waiting = Arc::clone(shared);
     thread::spawn(move || {

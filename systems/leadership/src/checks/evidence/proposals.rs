@@ -2,7 +2,7 @@
 
 use crate::planted_bugs::Planted;
 use crate::process::Process;
-use interregnum_core::consensus::{Consensus, LogEntry};
+use interregnum_core::consensus::{Consensus, LogEntry, Operation};
 use interregnum_core::leadership::{Change, LeadershipProcess, Message, Roles, SessionId};
 use interregnum_core::paxos::Record;
 use interregnum_core::paxos::eras::{self, Command, Stoppable};
@@ -26,7 +26,14 @@ pub(crate) fn proposed_change(event: &Event<'_, Process>) -> Option<Change> {
 }
 
 pub(crate) const fn change_in(entry: &LogEntry<Stoppable<Roles<Planted>>>) -> Option<Change> {
-    if let LogEntry::Order(Command::App(command)) = entry { Some(command.change) } else { None }
+    match entry {
+        // After a restart, `regent` reports expired sessions as a client of the log.
+        LogEntry::Order(Command::App(command))
+        | LogEntry::Request { operation: Operation::Command(Command::App(command)), .. } => {
+            Some(command.change)
+        }
+        _ => None,
+    }
 }
 
 /// Returns true if no deadline on `node` can come from a later renewal than this one. Returns false if that is unknown:
