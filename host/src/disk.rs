@@ -346,7 +346,12 @@ impl Worker {
                 transaction = disk.begin_transaction()?;
             }
             self.progress.add_durable_changes(batch.change_count);
-            self.journal.mark.raise(self.progress.own().changes);
+            let count = self.progress.own().changes;
+            if self.journal.syncs_mark && batch.patience == Some(Duration::ZERO) {
+                self.journal.mark.raise_durably(count);
+            } else if batch.change_count > 0 {
+                self.journal.mark.raise(count);
+            }
             for (number, ticket) in batch.syncs {
                 let outcome = DiskOutcome::Synced;
                 (self.on_completion)(Ok(Completion { number, ticket, outcome }));

@@ -183,6 +183,15 @@ impl DataFolder {
         })
     }
 
+    /// Makes each sync of the machine also sync the count of changes, so that an older copy of the journal is refused even
+    /// after a power failure. A sync then takes twice as long. The count is not synced for the records that may wait; see
+    /// [`NodeHooks::sync_interval`](crate::NodeHooks::sync_interval).
+    #[must_use]
+    pub fn with_synced_count(mut self) -> Self {
+        self.journal.syncs_mark = true;
+        self
+    }
+
     /// Returns the process and the cluster that the folder belongs to.
     #[must_use]
     pub const fn identity(&self) -> Identity {

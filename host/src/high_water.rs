@@ -1,11 +1,12 @@
 //! A count in a file of its own, which shows if another file has been replaced by its older self.
 //!
-//! The count is written after the other file is durable, so it is never too high. It is not synced: after a power failure it
-//! may be half a minute old. A damaged count is zero, and so refuses nothing.
+//! The count is written after the other file is durable, so it is never too high. Unless it is synced, it may be half a
+//! minute old after a power failure. A damaged count is zero, and so refuses nothing.
 
+use crate::disk::sync_folder;
 use interregnum_core::encoded::checksum;
-use std::fs::{self, OpenOptions};
-use std::io::Write as _;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 /// The highest count of changes that is known to have been durable.
@@ -33,7 +34,21 @@ impl HighWaterMark {
 
     /// Overwrites the count in place, which needs no room on the disk. If that fails, the old count is still true.
     pub fn raise(&self, count: u64) {
-        let file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.0);
-        let _ = file.and_then(|mut file| file.write_all(&content(count)));
+        let _ = self.write(count);
+    }
+
+    /// Overwrites the count like [`Self::raise`], and syncs it.
+    pub fn raise_durably(&self, count: u64) {
+        let is_new = !self.0.exists();
+        let _ = self.write(count).and_then(|file| file.sync_data());
+        if is_new && let Some(folder) = self.0.parent() {
+            let _ = sync_folder(folder);
+        }
+    }
+
+    fn write(&self, count: u64) -> io::Result<File> {
+        let mut file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.0)?;
+        file.write_all(&content(count))?;
+        Ok(file)
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Journal {
     pub(crate) id: u64,
     next_page: usize,
     pub(crate) mark: HighWaterMark,
+    /// See [`DataFolder::with_synced_count`](crate::DataFolder::with_synced_count).
+    pub(crate) syncs_mark: bool,
 }
 
 /// Returns the number of pages for an entry of this length.
@@ -80,7 +82,7 @@ impl Journal {
             for _ in 0..PAGE_COUNT {
                 file.write_all(&[0; PAGE_BYTES])?;
             }
-            let mut journal = Self { file, id, next_page: 0, mark: mark(path) };
+            let mut journal = Self { file, id, next_page: 0, mark: mark(path), syncs_mark: false };
             journal.restart(id)?;
             fs::rename(&new_path, path)?;
             io::Result::Ok(journal)

@@ -139,7 +139,7 @@ impl ProgramFile {
     pub(crate) fn save(mut self) -> Result<(), Failure> {
         let mark = mark(&self.path);
         self.save_count = self.count().max(mark.read()) + 1;
-        self.write().map(|()| mark.raise(self.save_count))
+        self.write().map(|()| mark.raise_durably(self.save_count))
     }
 
     /// Ranks the file of a later generation higher, even if an earlier release has written it without a count.

@@ -165,6 +165,16 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
 
 #[test]
 #[ignore = "needs strace"]
+fn the_counts_that_reveal_older_files_are_synced() {
+    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let strace = ["strace", "-Dfqqy", "-efdatasync", "-o../syncs", REGENT, "serve"];
+    let _service = cluster.spawn_program(0, &strace, "a.log");
+    cluster.await_text("syncs", "programs.count");
+    cluster.await_text("syncs", "journal.count");
+}
+
+#[test]
+#[ignore = "needs strace"]
 fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
     let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &[]);
     let strace =

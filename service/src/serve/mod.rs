@@ -66,7 +66,7 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     if start::is_without_id(&cluster, &own)? {
         spare::await_id((&cluster, &keys), &own, address)?;
     }
-    let folder = start::open_data(&cluster, &own)?;
+    let folder = start::open_data(&cluster, &own)?.with_synced_count();
     let node = folder.identity().process.node;
     let life = folder.life();
     let election =
