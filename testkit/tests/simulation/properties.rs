@@ -114,3 +114,23 @@ fn code_without_a_context_can_assert_and_have_planted_bugs() {
     always(false, "outside");
     assert!(!has_bug("miscounts"));
 }
+
+#[test]
+fn cargo_refuses_a_second_copy_of_the_assertions() {
+    let folder = concat!(env!("CARGO_TARGET_TMPDIR"), "/second-copy");
+    let original = concat!(env!("CARGO_MANIFEST_DIR"), "/../assertions");
+    fs::create_dir_all(format!("{folder}/src")).unwrap();
+    for file in ["build.rs", "src/lib.rs"] {
+        fs::write(format!("{folder}/{file}"), "").unwrap();
+    }
+    let manifest = fs::read_to_string(format!("{original}/Cargo.toml")).unwrap();
+    let mut lines = Vec::from_iter(manifest.lines().filter(|line| !line.contains("workspace")));
+    let dependency =
+        format!("first = {{ package = 'interregnum-assertions', path = '{original}' }}");
+    lines.extend(["[workspace]", "[dependencies]", &dependency]);
+    fs::write(format!("{folder}/Cargo.toml"), lines.join("\n")).unwrap();
+    let mut cargo = std::process::Command::new(env!("CARGO"));
+    cargo.args(["generate-lockfile", "--offline"]).current_dir(folder);
+    let errors = String::from_utf8(cargo.output().unwrap().stderr).unwrap();
+    assert!(errors.contains("the same links value"), "{errors}");
+}
