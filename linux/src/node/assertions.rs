@@ -9,9 +9,11 @@ use super::machine::Process;
 use crate::kernel::files::ASSERTIONS_PATH;
 use interregnum_core::{Assertion, Context};
 use interregnum_sim::check::Property;
+use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 /// The variable that tells an SDK where to write.
 pub(super) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
@@ -35,7 +37,8 @@ struct SdkLine {
 struct SdkAssertion {
     assert_type: AssertType,
     message: String,
-    condition: bool,
+    /// The SDK for Python writes any value that the program has passed.
+    condition: Value,
     hit: bool,
     /// False for `AlwaysOrUnreachable` and `Unreachable`.
     must_hit: bool,
@@ -95,7 +98,7 @@ fn parse(line: &str) -> Result<Option<SdkAssertion>, String> {
     if line.trim().is_empty() {
         return Ok(None);
     }
-    match serde_json::from_str::<SdkLine>(line) {
+    match serde_json::from_str::<SdkLine>(&to_strict_json(line)) {
         Ok(parsed) => Ok(parsed.antithesis_assert),
         Err(error) => Err(format!(
             "writes a line to {ASSERTIONS_PATH} that is not in the format of Antithesis: {}. The line is `{}`. To \
@@ -106,17 +109,51 @@ fn parse(line: &str) -> Result<Option<SdkAssertion>, String> {
     }
 }
 
+/// Turns into text what Python writes and `serde_json` refuses: numbers that are not finite, and lone surrogates, which
+/// stand for the bytes of a file name that is not UTF-8.
+fn to_strict_json(line: &str) -> String {
+    static TOKEN: LazyLock<Regex> = LazyLock::new(|| {
+        let surrogates = r"\\ud[89ab]..\\ud[c-f]..|(?<lone>\\ud[89a-f]..)";
+        Regex::new(&format!(r#"(?i:{surrogates})|\\.|"|NaN|-?Infinity"#)).expect("it is valid")
+    });
+    let mut is_in_text = false;
+    let strict = TOKEN.replace_all(line, |found: &Captures<'_>| {
+        let token = &found[0];
+        if token == "\"" {
+            is_in_text = !is_in_text;
+        } else if found.name("lone").is_some() {
+            return format!("\\{token}");
+        } else if !is_in_text {
+            return format!("\"{token}\"");
+        }
+        token.to_owned()
+    });
+    strict.into_owned()
+}
+
+/// Returns true if Python takes this value as true.
+fn is_truthy(condition: &Value) -> bool {
+    match condition {
+        Value::Null => false,
+        Value::Bool(is_true) => *is_true,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+    }
+}
+
 impl SdkAssertion {
     fn judge(self, message: &str, cx: &mut Context<'_, Process>) {
+        let is_true = is_truthy(&self.condition);
         match self.assert_type {
-            AssertType::Sometimes => sometimes(self.hit && self.condition, message, cx),
+            AssertType::Sometimes => sometimes(self.hit && is_true, message, cx),
             AssertType::Reachability if self.must_hit => sometimes(self.hit, message, cx),
             AssertType::Reachability => self.require(false, message, "it is reached", cx),
             AssertType::Always => {
                 if self.must_hit {
                     sometimes(self.hit, &format!("{message} (is reached)"), cx);
                 }
-                let is_true = self.condition;
                 self.require(is_true, message, "it is false", cx);
             }
         }

@@ -106,3 +106,12 @@ fn messages_are_limited_in_number_and_length() {
     let message = failure(alone(long), &[r"always: \u{1b}xxx", "xxx…"]);
     assert!(!message.contains(&"x".repeat(200)) && !message.contains('\x1b'), "{message}");
 }
+
+#[test]
+fn the_values_of_python_are_understood() {
+    let sound =
+        r#"for value in '[0]' 2 '"no"' NaN -Infinity; do line always true true $value x; done"#;
+    alone(script(sound)).assert_holds(0..1);
+    let empty_list = script(r#"line always true true '[]' '\udcff \"NaN \ud83d\ude00'"#);
+    failure(alone(empty_list), &["udcff", "NaN 😀", "it is false"]);
+}
