@@ -18,21 +18,29 @@
 //! assert!(!withdraw(&mut -1, 5));
 //! ```
 
+mod process;
+
 use std::cell::Cell;
 
 /// Fails the simulated run if `condition` is false.
 #[inline]
+#[track_caller]
 pub fn always(condition: bool, name: &'static str) {
     if let Some(simulator) = SIMULATOR.get() {
         simulator.always(condition, name);
+    } else if process::is_node() {
+        process::assert("always", condition, name);
     }
 }
 
 /// Requires that `condition` is true at least once in all runs of a test.
 #[inline]
+#[track_caller]
 pub fn sometimes(condition: bool, name: &'static str) {
     if let Some(simulator) = SIMULATOR.get() {
         simulator.sometimes(condition, name);
+    } else if process::is_node() {
+        process::assert("sometimes", condition, name);
     }
 }
 
@@ -40,7 +48,10 @@ pub fn sometimes(condition: bool, name: &'static str) {
 #[inline]
 #[must_use]
 pub fn has_bug(name: &'static str) -> bool {
-    SIMULATOR.get().is_some_and(|simulator| simulator.has_bug(name))
+    match SIMULATOR.get() {
+        Some(simulator) => simulator.has_bug(name),
+        None => process::is_node() && process::has_bug(name),
+    }
 }
 
 /// The receiver of the calls above. Only Interregnum implements this trait.

@@ -1,4 +1,4 @@
-//! Turns the lines that the SDKs of Antithesis write into assertions of the simulator.
+//! Turns the lines that the SDKs of Antithesis and `interregnum-assertions` write into assertions of the simulator.
 //!
 //! An SDK reports each assertion when it is first true and when it is first false. Most also list all assertions of a program at its
 //! start, in lines whose `hit` is false.
@@ -17,6 +17,8 @@ use std::sync::LazyLock;
 
 /// The variable that tells an SDK where to write.
 pub(super) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+/// The variable that tells `interregnum-assertions` the name of the planted bug.
+pub(super) const BUG_VARIABLE: &str = "INTERREGNUM_PLANTED_BUG";
 /// The SDK for Python prints this on the standard output, which a client otherwise has only for its replies.
 pub(super) const SDK_GREETING: &[u8] = b"Assertion output will be sent to: ";
 
@@ -27,10 +29,13 @@ const MAX_MESSAGE_CHARS: usize = 200;
 const MAX_DETAILS_CHARS: usize = 2_000;
 
 /// Lines without an assertion have the SDK's version, events, or hints for a search.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(expecting = "a JSON object")]
 struct SdkLine {
     antithesis_assert: Option<SdkAssertion>,
+    /// True if `has_bug` has returned true.
+    #[serde(default)]
+    interregnum_bug_acts: bool,
 }
 
 #[derive(Deserialize)]
@@ -78,7 +83,13 @@ impl Assertions {
         cx: &mut Context<'_, Process>,
     ) -> Result<(), String> {
         for line in self.open_lines.entry(thread).or_default().append(bytes) {
-            let Some(assertion) = parse(&String::from_utf8_lossy(&line))? else { continue };
+            let line = parse(&String::from_utf8_lossy(&line))?;
+            if line.interregnum_bug_acts
+                && let Some(bug) = cx.preview().planted_bug
+            {
+                cx.has_bug(bug);
+            }
+            let Some(assertion) = line.antithesis_assert else { continue };
             let message = escaped(&assertion.message, MAX_MESSAGE_CHARS);
             self.messages.insert(message.clone());
             if self.messages.len() > MAX_MESSAGES {
@@ -94,12 +105,12 @@ impl Assertions {
 }
 
 /// A line that cannot be read is an error, because it may hold a false assertion.
-fn parse(line: &str) -> Result<Option<SdkAssertion>, String> {
+fn parse(line: &str) -> Result<SdkLine, String> {
     if line.trim().is_empty() {
-        return Ok(None);
+        return Ok(SdkLine::default());
     }
     match serde_json::from_str::<SdkLine>(&to_strict_json(line)) {
-        Ok(parsed) => Ok(parsed.antithesis_assert),
+        Ok(parsed) => Ok(parsed),
         Err(error) => Err(format!(
             "writes a line to {ASSERTIONS_PATH} that is not in the format of Antithesis: {}. The line is `{}`. To \
              ignore the program's assertions, set {OUTPUT_VARIABLE} to /dev/null in its environment",
