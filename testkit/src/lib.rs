@@ -119,7 +119,7 @@ pub use faults::WallClocks;
 // Only `interregnum-linux` names these items, and they may change in any version.
 #[doc(hidden)]
 pub use frontend::{Conventions, Frontend, RustTest};
-pub use programs::{MAX_REDUCTION_RUNS, ProgramSupport};
+pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;

@@ -16,6 +16,9 @@ const CHAOS_TIME: Span = Span::secs(20);
 pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
 /// The most runs of a reduction with real programs. Each of them takes seconds.
 pub const MAX_REDUCTION_RUNS: u32 = 90;
+/// The probe of a program with a planted bug that ends so soon that it may never have worked.
+#[doc(hidden)]
+pub const ENDS_AT_START: &str = "ends-at-start";
 
 /// Everything that a test needs to know about the machines of real programs. `interregnum-linux` implements it.
 pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {

@@ -5,6 +5,7 @@ use crate::coverage::{Closure, Coverage};
 use crate::explanation::{explain, explain_refusal};
 use crate::failures::{Failures, known_as};
 use crate::interrupts::keeping_message;
+use crate::programs::ENDS_AT_START;
 use crate::requests::Requests;
 use interregnum_core::Machine;
 use interregnum_sim::campaign::shrink::Effort;
@@ -461,10 +462,10 @@ impl Test<'_> {
         if let Some(outcome) = &caught
             && let Some(violation) = &outcome.violation
             && violation.invariant == PROGRAMS_RUN.id
-            && outcome.was_never_ready()
+            && let Some(reason) = describe_failed_start(outcome)
         {
             return Err(format!(
-                "with the planted bug `{bug}`, a program never becomes ready, so the bug does not count as caught: {}",
+                "with the planted bug `{bug}`, {reason}, so the bug does not count as caught: {}",
                 violation.what
             ));
         }
@@ -483,6 +484,20 @@ impl Test<'_> {
             )),
             None => Err(describe_miss(bug, seeds, has_acted)),
         }
+    }
+}
+
+/// Returns the reason if a program may have failed for a mistake in its command, and not for its planted bug.
+fn describe_failed_start(outcome: &Outcome) -> Option<&'static str> {
+    let has_served = outcome.counts.get("served").is_some_and(|count| *count > 0);
+    if outcome.was_never_ready() {
+        Some("a program never becomes ready")
+    } else if !has_served && outcome.counts.contains_key(&format!("probe:{ENDS_AT_START}")) {
+        Some(
+            "a program ends at its start, and has no `ready_when_prints` to show that it has worked",
+        )
+    } else {
+        None
     }
 }
 
