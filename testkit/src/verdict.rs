@@ -69,7 +69,7 @@ impl<M: Machine> Simulation<M> {
     /// | --- | --- |
     /// | `INTERREGNUM_SEED` | runs only this seed |
     /// | `INTERREGNUM_SCENARIO` | runs this file with its seed, if it is for this system |
-    /// | `INTERREGNUM_BUG` | plants only this bug, so that its failure is explained; a test with only other bugs fails |
+    /// | `INTERREGNUM_BUG` | plants only this bug, so that its failure is explained; a test without it warns, or fails if the command names that test |
     /// | `INTERREGNUM_BUG=none` | runs only the sound version |
     /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
     /// | `INTERREGNUM_REDUCTION=400%` | gives the reduction of a failure four times the work; `0%` explains the run as it is |
@@ -169,11 +169,22 @@ fn requested_bug(system: &dyn AnySystem) -> Result<BugChoice, String> {
             warn("has no planted bugs, and ignores INTERREGNUM_BUG");
             Ok(BugChoice::All)
         }
-        None => Err(format!(
-            "INTERREGNUM_BUG={name}: this test has no such bug, only {known}. `{NO_BUG}` runs the test without them. \
-             For a bug of another test, name that test: `cargo test NAME`."
+        None if is_named_in_command() => Err(format!(
+            "INTERREGNUM_BUG={name}: this test has no such bug, only {known}. `{NO_BUG}` runs the test without them."
         )),
+        None => {
+            warn(&format!("ignores INTERREGNUM_BUG={name}, because its bugs are only {known}"));
+            Ok(BugChoice::All)
+        }
     }
+}
+
+/// Returns true if the user has asked for the running test by its name. `cargo nextest` names every test itself.
+fn is_named_in_command() -> bool {
+    let thread = thread::current();
+    let path = thread.name().unwrap_or("main");
+    let name = path.rsplit("::").next().unwrap_or(path);
+    variable("NEXTEST").is_none() && env::args_os().any(|word| word == path || word == name)
 }
 
 /// Prints a warning about the running test. `cargo test` would hide `eprintln!` if the test passes.

@@ -10,6 +10,7 @@ fn output_with(name: &str, value: &str) -> (bool, String) {
 /// Runs a test in a process of its own, with an environment variable.
 fn output_of(test_name: &str, name: &str, value: &str) -> (bool, String) {
     let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    test.env_remove("NEXTEST");
     let output = test.args([test_name, "--nocapture"]).env(name, value).output().unwrap();
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
@@ -56,6 +57,12 @@ fn a_mistyped_variable_is_an_error() {
         let (has_passed, text) = output_with(name, "rewnds");
         assert!(!has_passed && text.contains(expected), "{text}");
     }
+}
+
+#[test]
+fn the_bug_of_another_test_is_only_a_warning() {
+    let (has_passed, text) = output_of("budgets::a_clock", "INTERREGNUM_BUG", "harmful");
+    assert!(has_passed && text.contains("ignores INTERREGNUM_BUG=harmful"), "{text}");
 }
 
 /// The test fails by itself, because its second bug is harmless. Other tests run it with variables.
