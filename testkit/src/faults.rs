@@ -8,6 +8,7 @@ use interregnum_sim::scenario::{ChaosKind, Fault, Scenario, SocketFault};
 use interregnum_sim::system::NewsMessage;
 use std::borrow::Borrow;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// What a protocol assumes about wall clocks.
 #[derive(Clone, Copy, Debug)]
@@ -161,11 +162,20 @@ impl<M: Machine> Simulation<M> {
     /// Changes any field of the scenario, such as the delays of the network. A `clocks.rate_ppm` above zero also limits random
     /// faults of clocks.
     ///
+    /// `change` gets the scenario of all other calls, earlier and later ones. If it overrides a value that another method
+    /// sets, the test fails.
+    pub fn edit_scenario(mut self, change: impl Fn(&mut Scenario) + Send + Sync + 'static) -> Self {
+        self.requests.editors.push(Arc::new(change));
+        self
+    }
+
+    /// The older form of [`Self::edit_scenario`], whose place among the calls matters.
+    ///
     /// `change` is called at once, with the scenario of the calls so far. The fields that it changes keep their values,
     /// whatever is called later. If another method sets one of them to a different value, the test fails. To assign the
     /// value that a field has at that moment changes nothing, so a later call can still change that field.
     pub fn scenario(mut self, change: impl FnOnce(&mut Scenario)) -> Self {
-        let present = self.draft();
+        let present = self.requests.draft(self.name, self.founder_count);
         self.requests.edit(&present, change);
         self
     }

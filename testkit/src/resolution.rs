@@ -53,8 +53,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         chaos.kinds.as_deref().unwrap_or(resolved.fault_kinds).contains(&ChaosKind::PowerLoss)
     }
 
-    pub(crate) fn draft(&self) -> Draft {
-        self.requests.draft(self.name, self.founder_count)
+    fn draft(&self) -> Draft {
+        self.requests.completed(self.name, self.founder_count).draft(self.name, self.founder_count)
     }
 
     pub(crate) fn all_target_words(&self) -> impl Iterator<Item = &'static str> {

@@ -96,7 +96,7 @@ pub struct Turn {
 ///
 /// The methods can be called in any order. If two different methods contradict each other, the test fails and names both.
 /// A second call of the same method replaces its value, or adds to its list. Kinds of nodes are numbered in the order of
-/// their calls, and the closure of [`Self::scenario`] sees only the calls before it.
+/// their calls.
 ///
 /// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
 /// Tests leave out the second type parameter, which serves `interregnum --programs`.

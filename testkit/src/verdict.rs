@@ -119,7 +119,7 @@ impl<M: Machine> Simulation<M> {
 
     fn run_test(mut self, budget: Budget) -> Result<(), String> {
         let scenario = self.resolved().scenario.clone()?;
-        let requests = std::mem::take(&mut self.requests);
+        let requests = self.requests.completed(self.name, self.founder_count);
         let file = self.scenario_file.clone();
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);

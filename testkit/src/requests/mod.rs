@@ -10,12 +10,15 @@ use interregnum_sim::scenario::{
     SocketFault,
 };
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 const DEFAULT_CHAOS_TIME: Span = Span::secs(5);
 const DEFAULT_RANDOM_CHANGES: u8 = 4;
 
+type Editor = Arc<dyn Fn(&mut Scenario) + Send + Sync>;
+
 /// Each field is `None` until its method is called.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Requests {
     pub(crate) lasting: Option<Span>,
     pub(crate) faults: Option<Vec<Fault>>,
@@ -32,6 +35,8 @@ pub(crate) struct Requests {
     pub(crate) changes: Option<Vec<MemberChange>>,
     /// The changes that the closures of `scenario` have made, in their order.
     edits: Vec<Edit>,
+    /// The closures of `edit_scenario`.
+    pub(crate) editors: Vec<Editor>,
 }
 
 #[derive(Clone, Copy)]
@@ -139,6 +144,20 @@ impl Requests {
         self.edits.extend(Edit::between(&present.scenario, &changed));
     }
 
+    /// Returns these requests with the changes that the closures of `edit_scenario` make.
+    pub(crate) fn completed(&self, name: &str, founders: u8) -> Self {
+        let mut completed = self.clone();
+        for editor in &self.editors {
+            let present = completed.draft(name, founders);
+            completed.edit(&present, &**editor);
+        }
+        completed
+    }
+
+    const fn editing_method(&self) -> &'static str {
+        if self.editors.is_empty() { "scenario" } else { "edit_scenario" }
+    }
+
     /// Returns the scenario of a test without a file. `founders` is the number of nodes without the spares.
     pub(crate) fn draft(&self, name: &str, founders: u8) -> Draft {
         let mut scenario = Scenario::new(name);
@@ -182,7 +201,7 @@ impl Requests {
             changes.push((edit.listing_method().unwrap_or("changes"), edit));
         }
         for edit in self.edits.iter().filter(|edit| edit.would_change(file)) {
-            changes.push(("scenario", edit.clone()));
+            changes.push((self.editing_method(), edit.clone()));
         }
         changes
     }
@@ -239,7 +258,7 @@ impl Requests {
         // If a setting has an effect for a second time, an edit has undone it.
         for setting in settings {
             for edit in setting.edits_of(&draft.scenario) {
-                draft.contradict([setting.method(), "scenario"], &edit);
+                draft.contradict([setting.method(), self.editing_method()], &edit);
             }
         }
         draft
@@ -258,7 +277,7 @@ impl Requests {
             if let Some(method) = edit.listing_method()
                 && edit.drops_unseen_items(&json)
             {
-                draft.contradict([method, "scenario"], edit);
+                draft.contradict([method, self.editing_method()], edit);
             }
             edit.apply(&mut json);
         }

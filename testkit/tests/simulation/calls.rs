@@ -239,3 +239,18 @@ fn a_file_without_a_seed_gets_the_listed_faults_and_the_time() {
     file().lasting(Span::secs(1)).assert_holds(0..1);
     failure(file().lasting(Span::secs(2)), 0..1, &["`scenario_file` and `lasting`", path]);
 }
+
+#[test]
+fn an_edit_sees_the_calls_after_it() {
+    let postponed = bare().edit_scenario(|it| it.faults[0].at = Duration(Span::millis(700)));
+    postponed
+        .faults([crash_at(100)])
+        .lasting(Span::secs(1))
+        .invariant("n1 runs for long", (), |(), cluster| {
+            let has_run_long = cluster.get(NodeId(0))?.number == 30;
+            has_run_long.then_some(cluster.get(NodeId(1))?.number >= 29)
+        })
+        .assert_holds(0..1);
+    let unlimited = bare().edit_scenario(|it| it.duration = None).lasting(Span::secs(1));
+    failure(unlimited, 0..1, &["`lasting` and `edit_scenario`"]);
+}
