@@ -159,6 +159,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) seam_finder: Option<SeamFinder<M>>,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
+    /// `None` if the random faults decide it.
+    pub(crate) shows_dropped_writes: Option<bool>,
     pub(crate) properties: Vec<&'static Property>,
     /// The closures of invariants, by the ids of their properties.
     pub(crate) closures: BTreeMap<String, Closure>,
@@ -277,6 +279,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             seam_finder: None,
             has_ordered_links: false,
             needs_all_nodes: false,
+            shows_dropped_writes: None,
             properties: Vec::new(),
             closures: BTreeMap::new(),
             checks: Vec::new(),
@@ -420,15 +423,22 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             name,
             demand,
             move |property, own, scenario| {
-                let can_lose_power = own.can_lose_power(scenario);
+                let shows_dropped_writes =
+                    own.shows_dropped_writes.unwrap_or_else(|| own.can_lose_power(scenario));
                 Box::new(StateInvariant::new(
                     property,
                     memory.clone(),
                     Arc::clone(&holds),
-                    can_lose_power,
+                    shows_dropped_writes,
                 ))
             },
         )
+    }
+
+    /// Decides if [`Cluster::nodes`] includes a node whose crash has dropped a write of its last step. By default, it does so
+    /// in a test with random power failures, whose invariants must allow for lost writes anyway.
+    pub fn shows_dropped_writes(self, are_shown: bool) -> Self {
+        Self { shows_dropped_writes: Some(are_shown), ..self }
     }
 
     /// Requires that `holds` is true for each reply that a node sends. It gets a memory, the call and the reply.

@@ -42,8 +42,8 @@ impl<'a, M: Machine> Cluster<'a, M> {
     /// Returns the node that has crashed in the step that an invariant is judging, with its state at the end of that step.
     ///
     /// A crash can fall between two effects of a step. If the node has sent or written something by then, invariants are
-    /// called once more, and the node is still among [`Self::nodes`]. There is one exception: if the crash has dropped a
-    /// write, and the test has no random power failures, only this method returns the node.
+    /// called once more, and the node is still among [`Self::nodes`]. If the crash has dropped a write,
+    /// [`shows_dropped_writes`](crate::Simulation::shows_dropped_writes) decides that.
     #[must_use]
     pub fn crashed(self) -> Option<(NodeId, &'a M)> {
         let node = self.crashed?;
@@ -99,7 +99,7 @@ pub(crate) struct StateInvariant<T, F> {
     counts: PropertyCounts,
     memory: T,
     holds: Arc<F>,
-    can_lose_power: bool,
+    shows_dropped_writes: bool,
     /// True in a start, and in a step for the disk.
     is_passive: bool,
     is_calm: bool,
@@ -110,13 +110,13 @@ impl<T: Debug, F> StateInvariant<T, F> {
         property: &'static Property,
         memory: T,
         holds: Arc<F>,
-        can_lose_power: bool,
+        shows_dropped_writes: bool,
     ) -> Self {
         Self {
             counts: PropertyCounts::new(property),
             memory,
             holds,
-            can_lose_power,
+            shows_dropped_writes,
             is_passive: false,
             is_calm: false,
         }
@@ -171,9 +171,7 @@ where
 
     fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, M>, report: &mut Report) {
         let mut visible = view.nodes();
-        // To a later life, a dropped write looks like one that a power failure has lost. Without random power
-        // failures, an invariant may assume that each write in a state that it sees will last.
-        if step.has_dropped_write && !self.can_lose_power {
+        if step.has_dropped_write && !self.shows_dropped_writes {
             visible.remove(step.process.node);
         }
         let cluster = Cluster { view, visible, crashed: Some(step.process.node) };

@@ -68,7 +68,7 @@ fn an_invariant_sees_the_state_of_a_step_that_ends_in_a_crash() {
 }
 
 #[test]
-fn a_state_with_a_dropped_write_is_shown_only_if_power_can_fail() {
+fn a_state_with_a_dropped_write_is_shown_on_request_or_if_power_can_fail() {
     let script: Script = |node, input, cx| {
         if grant(node, &input, cx) {
             node.storage.set(3, cx);
@@ -79,6 +79,10 @@ fn a_state_with_a_dropped_write_is_shown_only_if_power_can_fail() {
         storage.is_ready().then(|| std::mem::replace(highest, *storage.value()) <= *highest)
     };
     granting(script).needs_all_nodes().invariant("stays", 0, value_stays).assert_holds(0..5);
+    let grants = || granting(script).invariant("only grants arrive", false, was_granted);
+    grants().shows_dropped_writes(true).assert_holds(0..5);
+    let hidden = grants().random_faults([ChaosKind::PowerLoss]).shows_dropped_writes(false);
+    failure(hidden, 0..20, &["`only grants arrive` violated"]);
     granting(script)
         .random_faults([ChaosKind::PowerLoss])
         .invariant("only grants arrive", false, was_granted)
