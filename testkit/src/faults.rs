@@ -181,12 +181,18 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Runs this scenario file, such as the reduced one of an earlier failure. Its own seed is run first. All properties must
-    /// hold, even if the file expects a failure.
+    /// hold, even if the file expects a failure. Planted bugs are not tried; for that, use [`Self::based_on_file`].
     ///
     /// A file with a `seed` is one recorded run, so other methods do not change it, and the test warns about them. To a file
     /// without a seed, the methods add their listed faults and changes, and the fields that the file leaves open. The file
     /// always decides if there are random faults, and how many nodes are spares.
     pub fn scenario_file(self, path: impl Into<PathBuf>) -> Self {
-        Self { scenario_file: Some(path.into()), ..self }
+        Self { scenario_file: Some(path.into()), is_regression: true, ..self }
+    }
+
+    /// Like [`Self::scenario_file`], for a file that describes the whole test. As in a test without a file, the runs must
+    /// catch each planted bug, and random faults must make each `sometimes` true.
+    pub fn based_on_file(self, path: impl Into<PathBuf>) -> Self {
+        Self { is_regression: false, ..self.scenario_file(path) }
     }
 }

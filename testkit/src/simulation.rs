@@ -143,6 +143,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) membership: Option<MemberFunctions<M>>,
     pub(crate) requests: Requests,
     pub(crate) scenario_file: Option<PathBuf>,
+    /// True if the faults of that file need not reach each rare case, nor catch each planted bug.
+    pub(crate) is_regression: bool,
     /// The counts of [`Self::needs`], by the names of their kinds.
     pub(crate) needed_nodes: BTreeMap<String, u8>,
     pub(crate) resolved: OnceLock<Resolved>,
@@ -267,6 +269,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             membership: None,
             requests: Requests::default(),
             scenario_file: None,
+            is_regression: false,
             needed_nodes: BTreeMap::new(),
             resolved: OnceLock::new(),
             connection_news: None,

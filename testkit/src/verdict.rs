@@ -81,7 +81,7 @@ impl<M: Machine> Simulation<M> {
     /// - If a run fails. The message explains the failure, and names an HTML report in cargo's `target` folder.
     /// - If no run has exercised a property, or more than a quarter of the runs are inconclusive, or a twentieth end at a
     ///   limit of the simulator.
-    /// - If no run catches one of the planted bugs, unless the scenario is a file.
+    /// - If no run catches one of the planted bugs, unless the test uses [`Self::scenario_file`].
     /// - If one of the known failures does not occur.
     ///
     /// # Examples
@@ -121,6 +121,7 @@ impl<M: Machine> Simulation<M> {
         let scenario = self.resolved().scenario.clone()?;
         let requests = self.requests.completed(self.name, self.founder_count);
         let file = self.scenario_file.clone();
+        let is_regression = self.is_regression;
         let known = self.known_failures.take();
         let closures = std::mem::take(&mut self.closures);
         let socket_faults = self.possible_socket_faults();
@@ -134,6 +135,7 @@ impl<M: Machine> Simulation<M> {
             effort: requested_effort()?,
             requests,
             file,
+            is_regression,
             known,
             closures,
             socket_faults,
@@ -212,6 +214,7 @@ struct Test<'t> {
     effort: Effort,
     requests: Requests,
     file: Option<PathBuf>,
+    is_regression: bool,
     /// `None` if the first failure ends the test.
     known: Option<Vec<&'static str>>,
     closures: BTreeMap<String, Closure>,
@@ -257,7 +260,7 @@ impl Test<'_> {
             let (coverage, failures) = self.require_no_failure(&loaded, Budget::of_seed(seed.0))?;
             // After a fix, the faults of a regression may miss. But a limit must not end its run before the bug.
             coverage.require_finished()?;
-            if requested_file.is_some() || budget.seeds.count == 0 {
+            if requested_file.is_some() || (self.is_regression && budget.seeds.count == 0) {
                 warn_if_missed(choice, &coverage);
                 return require_known(&failures, coverage.seeds);
             }
@@ -276,8 +279,8 @@ impl Test<'_> {
         }
         let scenario = &loaded.scenario;
         let (coverage, failures) = self.require_no_failure(loaded, budget)?;
-        // The faults of a file need not catch each bug.
-        let must_catch_bugs = self.file.is_none();
+        // The faults of a regression need not catch each bug.
+        let must_catch_bugs = !self.is_regression;
         if let BugChoice::Only(bug) = choice
             && must_catch_bugs
         {
@@ -290,6 +293,9 @@ impl Test<'_> {
             println!("  {time}");
         }
         self.require_enough(scenario, &coverage, &failures)?;
+        if !must_catch_bugs && scenario.mutant.is_none() && !self.system.mutants().is_empty() {
+            println!("  not tried (see `based_on_file`): the planted bugs");
+        }
         if !must_catch_bugs || !matches!(choice, BugChoice::All) {
             return Ok(());
         }
@@ -305,17 +311,18 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Reads the file of `scenario_file`, and combines it with the other calls of the test.
+    /// Reads the file of the test, and combines it with the other calls.
     fn read_own_file(&self, path: &Path) -> Result<Scenario, String> {
         let file = self.read(path)?;
+        let method = if self.is_regression { "scenario_file" } else { "based_on_file" };
         if file.seed.is_none() {
-            let combined = self.requests.draft_on_file(&file).finish();
+            let combined = self.requests.draft_on_file(&file, method).finish();
             return combined.map_err(|text| format!("{}: {text}", path.display()));
         }
         let ignored = Vec::from_iter(self.requests.methods_against(&file));
         if !ignored.is_empty() {
             warn(&format!(
-                "ignores `{}`, because `scenario_file` names a file with a seed, which is repeated unchanged: {}",
+                "ignores `{}`, because `{method}` names a file with a seed, which is repeated unchanged: {}",
                 ignored.join("` and `"),
                 path.display()
             ));
@@ -345,7 +352,7 @@ impl Test<'_> {
         failures: &Failures<'_>,
     ) -> Result<(), String> {
         // A few chosen faults need not reach each rare case.
-        let is_narrow = self.file.is_some() || scenario.chaos.is_none();
+        let is_narrow = self.is_regression || scenario.chaos.is_none();
         let is_declared = |id: &str| {
             id == Members::COUNT
                 || self.system.properties().iter().any(|property| property.id == id)

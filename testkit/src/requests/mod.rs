@@ -172,12 +172,12 @@ impl Requests {
     }
 
     /// Returns the scenario of a file, with the listed faults and the fields that the file leaves open.
-    pub(crate) fn draft_on_file(&self, file: &Scenario) -> Draft {
+    pub(crate) fn draft_on_file(&self, file: &Scenario, file_method: &str) -> Draft {
         let mut draft = self.apply(file.clone(), &self.settings_for_files());
         let blank = Scenario::new(&file.system);
         for (method, edit) in self.changes_to(file) {
             if !edit.only_appends() && edit.field_differs(file, &blank) {
-                draft.contradict(["scenario_file", method], &edit);
+                draft.contradict([file_method, method], &edit);
             }
         }
         draft

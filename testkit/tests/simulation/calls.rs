@@ -254,3 +254,16 @@ fn an_edit_sees_the_calls_after_it() {
     let unlimited = bare().edit_scenario(|it| it.duration = None).lasting(Span::secs(1));
     failure(unlimited, 0..1, &["`lasting` and `edit_scenario`"]);
 }
+
+#[test]
+fn a_test_that_is_based_on_a_file_must_catch_its_bugs_and_reach_its_rare_cases() {
+    let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/whole-test.json");
+    fs::write(path, to_formatted_json(&scenario_of(idle(1)).0)).unwrap();
+    let test = |script| simulation(1, script).invariant("true", (), |(), _| true);
+    let with_bug = || test(|_, _, cx| assert!(!cx.has_bug("trips"))).based_on_file(path);
+    with_bug().planted_bugs(["trips"]).assert_holds(0..10);
+    failure(with_bug().planted_bugs(["typo"]), 0..10, &["`node/typo` never acted"]);
+    let never = || test(|_, _, cx| cx.sometimes(false, "never"));
+    failure(never().based_on_file(path), 0..10, &["exercised `sometimes: never`"]);
+    never().planted_bugs(["typo"]).scenario_file(path).assert_holds(0..10);
+}
