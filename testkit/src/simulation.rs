@@ -583,7 +583,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         + Sync
         + 'static,
     ) -> Self {
-        let property = Property::interned(kind, name, demand, demand);
+        let is_plain = self.closures.get(name) == Some(&Closure::Plain);
+        let formula = if is_plain { Property::ONLY_CHECKED } else { demand };
+        let property = Property::interned(kind, name, demand, formula);
         self.checks.push(Box::new(move |own, scenario| new_check(property, own, scenario)));
         self.declare(property)
     }

@@ -138,3 +138,18 @@ fn cargo_refuses_a_second_copy_of_the_assertions() {
     let errors = String::from_utf8(cargo.output().unwrap().stderr).unwrap();
     assert!(errors.contains("the same links value"), "{errors}");
 }
+
+#[test]
+fn a_report_does_not_call_a_plain_invariant_exercised() {
+    let test = idle(1)
+        .random_faults([])
+        .invariant("plain", (), |(), _| true)
+        .invariant("applies", (), |(), _| Some(true))
+        .invariant("young", (), |(), cluster| cluster.all(|node| node.number < 3));
+    let message = failure(test, 0..1, &["young violated"]);
+    let page = fs::read_to_string(message.split("The report: ").nth(1).unwrap().trim()).unwrap();
+    for (id, result) in [(">plain<", "only checked"), (">applies<", "held")] {
+        let row = page.split("<tr").find(|row| row.contains(id)).unwrap();
+        assert!(row.contains(result), "{row}");
+    }
+}
