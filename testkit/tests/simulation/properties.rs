@@ -35,9 +35,7 @@ fn a_property_may_apply_in_few_runs() {
 
 /// n0 grants its third tick to n1, and crashes right after it has sent the grant.
 fn granting(script: Script) -> Simulation<Node> {
-    let crash = r#"{ "at": "0s", "for": "1s", "when": { "seam": "send", "side": "after" },
-                     "crash": { "target": { "node": 0 } } }"#;
-    simulation(2, script).faults([serde_json::from_str(crash).unwrap()])
+    simulation(2, script).faults([Fault::crash(0.into()).after("send").lasting(Span::secs(1))])
 }
 
 fn grant(node: &mut Node, input: &Input<Node>, cx: &mut Context<'_, Node>) -> bool {
