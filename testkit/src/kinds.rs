@@ -51,7 +51,7 @@ impl<M: Machine> Simulation<Mixed<M>> {
     }
 
     /// Names the faults that services ask for with `Context::has_fault`, in place of all faults of a store. They are
-    /// drawn at random, unless the kind `Loss` is left out.
+    /// drawn with the other random faults. Those of a service of your own need the kind `Loss` among these.
     ///
     /// # Panics
     /// If the only service so far is a store, and a store has no such fault.

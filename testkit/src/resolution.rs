@@ -35,7 +35,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     pub(crate) fn resolved(&self) -> &Resolved {
         self.resolved.get_or_init(|| Resolved {
             scenario: self.check_calls().and_then(|()| self.draft().finish()),
-            node_kinds: self.kinds_with_needs(),
+            node_kinds: self.completed_kinds(),
             fault_kinds: self.fault_kinds().leak(),
             listed_classes: self.all_classes().leak(),
             drawn_classes: self.drawn_classes().leak(),
@@ -126,9 +126,11 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         }
     }
 
-    fn kinds_with_needs(&self) -> Vec<NodeKind> {
+    fn completed_kinds(&self) -> Vec<NodeKind> {
         let mut kinds = self.node_kinds.0.clone();
         for kind in &mut kinds {
+            kind.is_store = self.has_store && kind.name == store::KIND;
+            kind.has_requested_faults = kind.is_store && self.named_service_faults.is_some();
             if let Some(count) = self.needed_nodes.get(kind.name) {
                 kind.needed = (*count).into();
             } else if self.needs_all_nodes {

@@ -4,6 +4,7 @@ use super::calls::StoreUser;
 use super::*;
 use interregnum_sim::registry::{LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::scenario::{LocatedMistake, to_formatted_json};
+use interregnum_testkit::store::faults;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -48,6 +49,21 @@ fn a_list_with_a_named_kind_gives_exactly_its_kinds() {
 fn without_named_kinds_the_faults_of_the_store_come_with_loss() {
     assert!(drawn(&["loss"]).contains("lost-answer"));
     assert_eq!(drawn(&["crash"]), ["crash"].into());
+}
+
+#[test]
+fn the_named_faults_of_a_store_need_no_loss_and_its_stalls_need_no_faults() {
+    let scenario = load("chaos", json!({ "for": "2s" })).unwrap().scenario;
+    let plans = |classes: &[&'static str]| {
+        let test = Simulation::<StoreUser>::of_kind("writer", 1, |_, _| ()).store();
+        let test = test.random_faults([ChaosKind::Pause]).service_faults(classes.iter().copied());
+        let system = register(test);
+        let prepared = system.prepare(&scenario).unwrap();
+        String::from_iter((0..20).map(|seed| to_formatted_json(&prepared.explicit(seed).unwrap())))
+    };
+    let with_fault = plans(&[faults::LOST_ANSWER]);
+    assert!(with_fault.contains("\"lost_answer\"") && !with_fault.contains("\"loss\""));
+    assert!(plans(&[]).contains("service-write"));
 }
 
 #[test]
