@@ -71,6 +71,13 @@ impl<M: Machine> Simulation<Mixed<M>> {
         self
     }
 
+    /// Names the kinds to which [`Self::ready_when`] and [`Self::keeps_ready`] apply, in place of the first kind. The ready
+    /// nodes of each kind are counted separately.
+    pub fn recovering_kinds(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
+        self.recovering_kinds.extend(names);
+        self
+    }
+
     fn with_kind<K: Machine>(
         mut self,
         kind: NodeKind,

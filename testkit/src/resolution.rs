@@ -168,6 +168,12 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 "`random_sigterms` needs nodes that run real programs. Remove the call.".to_owned()
             );
         }
+        for name in &self.recovering_kinds {
+            self.node_kinds.find(name)?;
+            if self.is_ready.is_none() && self.kept_ready == 0 {
+                return Err("`recovering_kinds` needs `ready_when` or `keeps_ready`.".to_owned());
+            }
+        }
         for (name, count) in &self.needed_nodes {
             let size = self.node_kinds.find(name)?.nodes.len();
             if !(1..=size).contains(&u32::from(*count)) {

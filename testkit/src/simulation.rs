@@ -136,6 +136,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) node_kinds: NodeKinds,
     pub(crate) is_ready: Option<fn(&M) -> bool>,
     pub(crate) kept_ready: u8,
+    /// The kinds to which those two fields apply. Empty for the first kind.
+    pub(crate) recovering_kinds: Vec<&'static str>,
     /// The number of nodes without the spares.
     pub(crate) founder_count: u8,
     pub(crate) allows_any_size: bool,
@@ -264,6 +266,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             node_kinds: NodeKinds(Vec::new()),
             is_ready: None,
             kept_ready: 0,
+            recovering_kinds: Vec::new(),
             founder_count: nodes,
             allows_any_size: false,
             membership: None,
@@ -317,13 +320,13 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     }
 
     /// Says when a node has recovered after a start. After the faults, a majority of ready nodes is healed, and
-    /// often the recovering ones besides. If too few are ready, all are healed. With kinds, this concerns the first one.
+    /// often the recovering ones besides. If too few are ready, all are healed. With kinds, see [`Simulation::recovering_kinds`].
     pub fn ready_when(self, is_ready: fn(&M) -> bool) -> Self {
         Self { is_ready: Some(is_ready), ..self }
     }
 
     /// Lets no fault stop a node unless this many others run and are ready. A protocol without a disk needs this.
-    /// With kinds, it concerns the first one.
+    /// With kinds, see [`Simulation::recovering_kinds`].
     pub fn keeps_ready(self, count: u8) -> Self {
         Self { kept_ready: count, ..self }
     }

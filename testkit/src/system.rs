@@ -74,8 +74,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     }
 
     fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
-        let is_ready = self.is_ready.or((self.kept_ready > 0).then_some(|_| true))?;
-        Some(Readiness::new(self.first_kind(setup.scenario), is_ready, self.kept_ready.into()))
+        self.readiness_in(setup.scenario)
     }
 
     fn system_id(&self) -> &'static str {
@@ -108,11 +107,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
             let message = "a test with kinds of nodes can have neither `members` nor `any_size`";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
-        if self.kept_ready > 0
-            && (self.membership.is_some()
-                || self.first_kind(setup.scenario).len() <= self.kept_ready.into())
+        if let Some(Readiness { kinds, at_least, .. }) = self.readiness_in(setup.scenario)
+            && at_least > 0
+            && (self.membership.is_some() || kinds.iter().any(|nodes| nodes.len() <= at_least))
         {
-            let message = "`keeps_ready` needs fixed members, and a count below their number; with kinds, only the first counts";
+            let message = "`keeps_ready` needs fixed members, and a count below their number in each recovering kind";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
         }
         let required = self.founder_count.saturating_add(setup.scenario.members().spares);
@@ -244,6 +243,23 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     pub(crate) fn first_kind(&self, scenario: &Scenario) -> NodeSet {
         self.node_kinds.0.first().map_or(NodeSet::first(scenario.cluster.nodes), |kind| kind.nodes)
+    }
+
+    pub(crate) fn readiness_in(&self, scenario: &Scenario) -> Option<Readiness<M>> {
+        let is_ready = self.is_ready.or((self.kept_ready > 0).then_some(|_| true))?;
+        let mut kinds = Vec::new();
+        for (name, nodes) in self.node_kinds.iter() {
+            if self.recovering_kinds.contains(&name) {
+                kinds.push(nodes);
+            }
+        }
+        if kinds.is_empty() {
+            kinds.push(self.first_kind(scenario));
+        }
+        let among = kinds.iter().flat_map(|nodes| nodes.iter()).collect();
+        let mut readiness = Readiness::new(among, is_ready, self.kept_ready.into());
+        readiness.kinds = kinds;
+        Some(readiness)
     }
 
     /// Describes a bug for `audit`, with the test's own scenario.

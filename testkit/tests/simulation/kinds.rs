@@ -60,3 +60,23 @@ fn faults_and_healing_can_name_a_kind() {
         &["not true within"],
     );
 }
+
+#[test]
+fn each_recovering_kind_keeps_its_own_nodes_ready() {
+    let test = || {
+        let script: Script = |_, _, _| {};
+        Simulation::<Node>::of_kind("worker", 2, move |_, _| script)
+            .kind::<Node>("cache", 2, move |_, _| script)
+            .faults([Fault::crash("cache".into()).at(Span::millis(100))])
+            .keeps_ready(1)
+            .invariant("a cache runs", (), |(), cluster| {
+                cluster
+                    .any(|node| node.get::<Node>().is_some_and(|node| node.number > 0))
+                    .then(|| cluster.nodes().count() >= 3)
+            })
+            .lasting(Span::millis(200))
+    };
+    failure(test(), 0..1, &["`a cache runs` violated"]);
+    test().recovering_kinds(["worker", "cache"]).assert_holds(0..1);
+    failure(test().recovering_kinds(["cahce"]), 0..1, &["did you mean `cache`"]);
+}
