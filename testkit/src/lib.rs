@@ -85,6 +85,7 @@
 //! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | `stalls` | the check that clients are served while the faults do not change |
 //! | `programs` | what differs if nodes run real programs |
 //! | `frontend` | the differences between a Rust test and `interregnum --programs` |
 //! | [`store`] | an object store as a service |
@@ -109,6 +110,7 @@ mod reply_checks;
 mod requests;
 mod resolution;
 mod simulation;
+mod stalls;
 mod state_checks;
 pub mod store;
 mod system;

@@ -43,14 +43,29 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         })
     }
 
-    /// Returns true if a run of `scenario` belongs to a test with random power failures. A reduced scenario lists its faults
-    /// and has a seed, and must be judged like the run from which it was made.
-    pub(crate) fn can_lose_power(&self, scenario: &Scenario) -> bool {
-        let resolved = self.resolved();
+    /// Returns the scenario of the test to which a run of `scenario` belongs. A reduced scenario lists its faults and has a
+    /// seed, and must be judged like the run from which it was made.
+    fn source_of<'s>(&'s self, scenario: &'s Scenario) -> Option<&'s Scenario> {
         let stands_alone = self.scenario_file.is_some() && scenario.seed.is_none();
-        let source = if stands_alone { Some(scenario) } else { resolved.scenario.as_ref().ok() };
+        if stands_alone { Some(scenario) } else { self.resolved().scenario.as_ref().ok() }
+    }
+
+    /// Returns true if the test has random power failures.
+    pub(crate) fn can_lose_power(&self, scenario: &Scenario) -> bool {
+        let source = self.source_of(scenario);
         let Some(chaos) = source.and_then(|source| source.chaos.as_ref()) else { return false };
-        chaos.kinds.as_deref().unwrap_or(resolved.fault_kinds).contains(&ChaosKind::PowerLoss)
+        chaos
+            .kinds
+            .as_deref()
+            .unwrap_or(self.resolved().fault_kinds)
+            .contains(&ChaosKind::PowerLoss)
+    }
+
+    /// Returns true if the user has chosen the nodes to heal, and not a reduction.
+    pub(crate) fn lists_healed_nodes(&self, scenario: &Scenario) -> bool {
+        let source =
+            if scenario.seed.is_none() { Some(scenario) } else { self.source_of(scenario) };
+        source.is_some_and(|source| source.calm.healed.is_some())
     }
 
     fn draft(&self) -> Draft {

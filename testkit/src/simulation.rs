@@ -7,6 +7,7 @@ use crate::programs::ProgramNodes;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
 use crate::resolution::Resolved;
+use crate::stalls::Stalls;
 use crate::state_checks::{Cluster, Committed, Eventually, StateInvariant};
 use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
@@ -642,24 +643,35 @@ impl<M: Machine> Simulation<M> {
         Self { custom_workload: Some(Box::new(move || Box::new(new()))), ..self }
     }
 
-    /// Requires that a client gets a result within this time after the faults.
-    pub fn serves_within(mut self, within: Span) -> Self {
-        self.calm_bound = self.calm_bound.max(within);
-        self.with_property(
-            Liveness,
-            "clients are served",
-            "after the faults",
-            move |property, _, _| Box::new(ClientsServed::new(property, within)),
-        )
+    /// Requires that a client gets a result within this time after the faults. The limit also applies while the faults do
+    /// not change, if they leave enough nodes running and connected.
+    pub fn serves_within(self, within: Span) -> Self {
+        self.with_service("clients are served", within, |_, _| 0)
     }
 
-    /// Requires that each client gets a result within this time after the faults. The time includes the clients' pauses.
-    pub fn serves_all_within(mut self, within: Span) -> Self {
+    /// Like [`Self::serves_within`], but after the faults each client needs a result. The time includes the clients' pauses.
+    pub fn serves_all_within(self, within: Span) -> Self {
+        self.with_service("all clients are served", within, Self::client_count)
+    }
+
+    /// `awaited` returns the number of clients that each need a result, or 0 if any client is enough.
+    fn with_service(
+        mut self,
+        name: &str,
+        within: Span,
+        awaited: fn(&Self, &Scenario) -> u32,
+    ) -> Self {
+        let demand = "after the faults";
+        let property = Property::interned(Liveness, name, demand, demand);
         self.calm_bound = self.calm_bound.max(within);
-        let name = "all clients are served";
-        self.with_property(Liveness, name, "after the faults", move |property, own, scenario| {
-            Box::new(ClientsServed::new(property, within).each_of(own.client_count(scenario)))
-        })
+        self.checks.push(Box::new(move |own, scenario| {
+            Box::new(ClientsServed::new(property, within).each_of(awaited(own, scenario)))
+        }));
+        self.checks.push(Box::new(move |own, scenario| {
+            let applies = !own.lists_healed_nodes(scenario);
+            Box::new(Stalls::new(property, within, own.readiness_in(scenario), applies))
+        }));
+        self.declare(property)
     }
 
     pub(crate) fn client_count(&self, scenario: &Scenario) -> u32 {

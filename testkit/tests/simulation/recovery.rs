@@ -107,3 +107,27 @@ fn an_old_reply_arrives_when_the_next_life_asks_with_its_number() {
         );
     }
 }
+
+#[test]
+fn clients_must_be_served_while_the_faults_do_not_change() {
+    fn answer<const SERVERS: u8>(_: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+        if let Input::Call { id, .. } = input
+            && cx.me().node.0 < SERVERS
+        {
+            cx.reply(id, 0);
+        }
+    }
+    fn without_first_node<M: Machine<Call = ()>>(test: Simulation<M>) -> Simulation<M> {
+        let crash = Fault::crash(0.into()).at(Span::secs(2)).lasting(Span::secs(5));
+        test.clients(2, |_| ()).faults([crash]).lasting(Span::secs(8)).serves_within(Span::secs(2))
+    }
+    let three = |script| without_first_node(simulation(3, script));
+    failure(three(answer::<1>), 0..1, &["although the faults have not changed"]);
+    three(answer::<3>).assert_holds(0..5);
+    three(answer::<1>).needs_all_nodes().assert_holds(0..5);
+    three(answer::<1>).ready_when(|_| false).assert_holds(0..5);
+    three(answer::<1>).edit_scenario(|it| it.calm.healed = Some(vec![0, 1])).assert_holds(0..5);
+    let script: Script = answer::<1>;
+    let front = Simulation::<Node>::of_kind("front", 1, move |_, _| script);
+    without_first_node(front.kind::<Node>("back", 3, move |_, _| script)).assert_holds(0..5);
+}
