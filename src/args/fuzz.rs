@@ -1,10 +1,11 @@
 //! The options of `interregnum fuzz`.
 
+use super::seeds::parse_range;
 use super::shard::{ShardChoice, parse_shard};
 use super::workload::WorkloadArgs;
 use super::{OutputArgs, ReductionArgs, parse_jobs};
 use clap::{ArgGroup, Args as ClapArgs};
-use interregnum_sim::campaign::parse_seed;
+use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
 use std::path::PathBuf;
 
@@ -21,9 +22,10 @@ pub(crate) struct FuzzArgs {
     /// of the events, evenly among systems.
     #[arg(long = "for", value_name = "TIME")]
     pub(crate) time: Option<Duration>,
-    /// Run each scenario with this many seeds. The results do not depend on --jobs.
-    #[arg(long, value_name = "N", value_parser = parse_seed_budget)]
-    pub(crate) seeds: Option<u64>,
+    /// Run each scenario with this many seeds, or with a range of them, counted from the first seed. The results do not
+    /// depend on --jobs.
+    #[arg(long, value_name = "N|A..B", value_parser = parse_seed_budget)]
+    pub(crate) seeds: Option<Seeds>,
     /// A number that chooses the first seed, such as a date (20261231) or a commit. Give another one each night to get
     /// other seeds. Default: the seeds 0, 1, 2 and so on.
     #[arg(long, value_parser = parse_seed, value_name = "N")]
@@ -53,8 +55,10 @@ pub(crate) struct FuzzArgs {
     pub(crate) verbose: bool,
 }
 
-fn parse_seed_budget(text: &str) -> Result<u64, &'static str> {
-    text.parse().ok().filter(|seeds| *seeds > 0).ok_or(
-        "expected a number of seeds, such as 1000, not a range; --seed chooses the first one",
-    )
+fn parse_seed_budget(text: &str) -> Result<Seeds, &'static str> {
+    let seeds = parse_range(text)?;
+    if seeds.count == 0 {
+        return Err("a campaign needs at least one seed");
+    }
+    Ok(seeds)
 }

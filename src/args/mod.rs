@@ -269,8 +269,8 @@ pub(crate) struct CompareArgs {
     /// Compare values of one setting in a single scenario: settings.checkpoint_every=5,10,20.
     #[arg(long, value_name = "FIELD=VALUE,...")]
     pub(crate) over: Option<SettingValues>,
-    /// A range of seeds, end excluded. Each seed gives another list of faults.
-    #[arg(long, value_parser = parse_range, default_value = "0..20", value_name = "A..B")]
+    /// A number of seeds, or a range without its end. Each seed gives another list of faults.
+    #[arg(long, value_parser = parse_range, default_value = "0..20", value_name = "N|A..B")]
     pub(crate) seeds: Seeds,
     /// The number of runs at the same time. Default: one for each processor.
     #[arg(long, short, value_name = "N", value_parser = parse_jobs)]

@@ -18,8 +18,8 @@ pub(crate) struct RunArgs {
     /// file, else the environment variable INTERREGNUM_SEED, else 1.
     #[arg(long, value_parser = parse_seed, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// A range of seeds, end excluded: 0..1000 has 1000 seeds.
-    #[arg(long, value_parser = parse_range, conflicts_with = "seed", value_name = "A..B")]
+    /// A number of seeds, or a range without its end: 1000 means 0..1000.
+    #[arg(long, value_parser = parse_range, conflicts_with = "seed", value_name = "N|A..B")]
     pub(crate) seeds: Option<Seeds>,
     /// The number of runs at the same time. Default: one for each processor.
     #[arg(long, short, value_name = "N", value_parser = parse_jobs)]

@@ -2,11 +2,12 @@
 
 use interregnum_sim::campaign::{Seeds, parse_seed};
 
-/// Parses `A..B`. The end is excluded.
+/// Parses `A..B`, whose end is excluded, or a count `N`, which stands for `0..N`.
 pub(super) fn parse_range(text: &str) -> Result<Seeds, &'static str> {
-    let (first, end) = text
-        .split_once("..")
-        .ok_or("a range of seeds is A..B without B; for one seed, use --seed N")?;
+    let Some((first, end)) = text.split_once("..") else {
+        let expected = "expected a number of seeds, such as 1000, or a range A..B without B";
+        return Ok(Seeds { first: 0, count: text.parse().map_err(|_| expected)? });
+    };
     let first = parse_seed(first)?;
     let end = parse_seed(end)?;
     let count = end.checked_sub(first).ok_or("the range ends before it begins")?;
@@ -49,7 +50,8 @@ mod tests {
     fn ranges_are_half_open() {
         assert_eq!(parse_range("0..0x10"), Ok(Seeds { first: 0, count: 16 }));
         assert_eq!(parse_range("5..5"), Ok(Seeds { first: 5, count: 0 }));
-        for wrong in ["5", "5..4", "..", "1..", "..1", "1..=2", "1...2", "1..2..3"] {
+        assert_eq!(parse_range("5"), parse_range("0..5"));
+        for wrong in ["0x5", "5..4", "..", "1..", "..1", "1..=2", "1...2", "1..2..3"] {
             assert!(parse_range(wrong).is_err(), "{wrong}");
         }
     }

@@ -106,7 +106,8 @@ impl<'s> CampaignPlan<'s> {
         // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
         let seed_from_number =
             |number| u64::try_from(Fingerprint::of(&number).0 >> 64).unwrap_or_default();
-        let first_seed = args.seed.map_or(0, seed_from_number);
+        let skipped = args.seeds.map_or(0, |seeds| seeds.first);
+        let first_seed = args.seed.map_or(0, seed_from_number).wrapping_add(skipped);
         let (paths, scenarios): (_, Vec<_>) = scenarios.into_iter().unzip();
         let given_count = scenarios.len();
         Ok(Self { program, args, paths, scenarios, given_count, first_seed, shard, pool })
@@ -241,7 +242,7 @@ impl<'s> CampaignPlan<'s> {
             merged: false,
             interrupted: true,
             stopped: Vec::new(),
-            planned: self.args.seeds.map(|seeds| self.planned_runs(seeds)),
+            planned: self.args.seeds.map(|seeds| self.planned_runs(seeds.count)),
             error: None,
         }
     }

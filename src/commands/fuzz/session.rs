@@ -185,7 +185,7 @@ impl<'s> CampaignSession<'s> {
     fn run_seeds(&mut self) -> Result<bool, String> {
         let CampaignPlan { args, given_count, first_seed, shard, pool, .. } = self.plan;
         let scenarios = &self.plan.scenarios[..*given_count];
-        let seeds = args.seeds.unwrap_or(u64::MAX);
+        let seeds = args.seeds.map_or(u64::MAX, |seeds| seeds.count);
         let fuzz = FuzzCampaign { scenarios, first: *first_seed, seeds, shard: *shard };
         let limit = self.status.time_limit();
         loop {

@@ -47,9 +47,9 @@ impl CampaignStatus {
             started: Instant::now(),
             earlier_time: Duration::from_secs(state.seconds),
             time_budget: args.time.map(|time| Duration::from_nanos(time.0.as_nanos())),
-            total_runs: args
-                .seeds
-                .map(|seeds| seeds.div_ceil(shard_count).saturating_mul(scenario_count as u64)),
+            total_runs: args.seeds.map(|seeds| {
+                seeds.count.div_ceil(shard_count).saturating_mul(scenario_count as u64)
+            }),
             earlier_runs: state.runs,
             shown_eighths: (line.prints_lines() && !args.verbose).then_some(Cell::new(0)),
             line,
