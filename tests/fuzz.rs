@@ -537,3 +537,22 @@ fn a_campaign_that_would_find_nothing_is_inconclusive() {
     assert_eq!(exit, Some(3), "{text}{error}");
     assert!(text.contains("planted bugs of paxos-lease was found in these scenarios"), "{text}");
 }
+
+#[test]
+fn an_unfinished_campaign_outlasts_another_seed() {
+    let folder = Folder::with("passing.json", PASSING);
+    let fuzz = |seed: &str| {
+        let (_, _, notes) =
+            folder.run(&format!("fuzz passing.json --seeds 2 --out out --resume --seed {seed}"));
+        (folder.read_json("out/fuzz.json")["first"].clone(), notes.contains("resuming"))
+    };
+    let killed = kill_after_runs(&folder, "fuzz passing.json --for 1h --seed 1", "out", 1);
+    let resumed = (killed["first"].clone(), true);
+    let unfinished = folder.read("out/journal");
+    assert_eq!(fuzz("auto"), resumed);
+    assert_ne!(fuzz("auto").0, killed["first"], "the campaign is complete now");
+
+    folder.write("out/journal", unfinished);
+    assert_ne!(fuzz("2").0, killed["first"]);
+    assert_eq!(fuzz("1"), resumed);
+}

@@ -26,16 +26,16 @@ pub(crate) struct FuzzArgs {
     /// depend on --jobs.
     #[arg(long, value_name = "N|A..B", value_parser = parse_seed_budget)]
     pub(crate) seeds: Option<Seeds>,
-    /// A number that chooses the first seed, such as a date (20261231) or a commit. Give another one each night to get
-    /// other seeds. Default: the seeds 0, 1, 2 and so on.
-    #[arg(long, value_parser = parse_seed, value_name = "N")]
-    pub(crate) seed: Option<u64>,
+    /// A number that chooses the first seed, such as the id of a job or a commit. `auto` chooses another number for each
+    /// new campaign, and keeps that of an unfinished one with --resume. Default: the seeds 0, 1, 2 and so on.
+    #[arg(long, value_parser = parse_campaign_seed, value_name = "N|auto")]
+    pub(crate) seed: Option<CampaignSeed>,
     /// The folder for findings and the report. Each finding is written at once. A folder that contains other files is
     /// refused.
     #[arg(long, default_value = "interregnum-fuzz", value_name = "DIR")]
     pub(crate) out: PathBuf,
     /// Continue the campaign in the --out folder. If that campaign has other scenarios, seeds or another version, a new
-    /// one starts.
+    /// one starts, and an unfinished one is set aside.
     #[arg(long)]
     pub(crate) resume: bool,
     /// Run only part K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the
@@ -53,6 +53,20 @@ pub(crate) struct FuzzArgs {
     /// seconds instead of eight times.
     #[arg(long, short, conflicts_with = "quiet")]
     pub(crate) verbose: bool,
+}
+
+/// The value of `--seed`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CampaignSeed {
+    Number(u64),
+    Auto,
+}
+
+fn parse_campaign_seed(text: &str) -> Result<CampaignSeed, &'static str> {
+    if text == "auto" {
+        return Ok(CampaignSeed::Auto);
+    }
+    parse_seed(text).map(CampaignSeed::Number)
 }
 
 fn parse_seed_budget(text: &str) -> Result<Seeds, &'static str> {

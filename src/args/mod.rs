@@ -12,7 +12,7 @@ mod shard;
 mod workload;
 
 pub(crate) use explore::{DEFAULT_MEMORY_MIB, ExploreArgs};
-pub(crate) use fuzz::FuzzArgs;
+pub(crate) use fuzz::{CampaignSeed, FuzzArgs};
 pub(crate) use new::{NewArgs, Template};
 pub(crate) use parser::{parse_args, parser};
 pub(crate) use run::RunArgs;

@@ -11,6 +11,7 @@ mod further_findings;
 mod journal;
 mod merge;
 mod report;
+mod resume;
 mod session;
 mod status;
 
@@ -18,25 +19,25 @@ pub(super) use merge::merge;
 
 use super::start_threads;
 use crate::Program;
-use crate::args::{FuzzArgs, OutputArgs, ShardChoice, verbosity};
+use crate::args::{CampaignSeed, FuzzArgs, ShardChoice, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
-use crate::files::write_error;
 use crate::input;
 use crate::io::Io;
-use crate::output::report_folder::{JOURNAL_FILE, remove_report};
+use crate::output::report_folder::remove_report;
 use findings::RETRY_SEEDS;
 use interregnum_core::Fingerprint;
+use interregnum_reports::ScenarioSummary;
 use interregnum_reports::fuzz::CampaignResults;
-use interregnum_reports::{ScenarioSummary, format_count, format_number};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, Shard};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
-use journal::{JournalContent, Schedule};
+use journal::Schedule;
 use rayon::ThreadPool;
 use report::report_results;
 use session::CampaignSession;
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 /// The input of a campaign. It does not change while the campaign runs.
 struct CampaignPlan<'s> {
@@ -63,6 +64,22 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CommandRe
     let (state, schedule) = session.run();
     let verbosity = verbosity(args.output.quiet, args.verbose);
     Ok(report_results(program, &state, &schedule, &args.out, args.output.format, verbosity, io))
+}
+
+/// Returns the first seed of a new campaign.
+fn first_seed(args: &FuzzArgs) -> u64 {
+    let skipped = args.seeds.map_or(0, |seeds| seeds.first);
+    let number = match args.seed {
+        None => return skipped,
+        Some(CampaignSeed::Number(number)) => number,
+        Some(CampaignSeed::Auto) => {
+            let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+            u64::try_from(now.as_nanos()).unwrap_or_default()
+        }
+    };
+    // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
+    let hash = u64::try_from(Fingerprint::of(&number).0 >> 64).unwrap_or_default();
+    hash.wrapping_add(skipped)
 }
 
 impl<'s> CampaignPlan<'s> {
@@ -103,11 +120,10 @@ impl<'s> CampaignPlan<'s> {
         {
             io.print_note_line(&format!("part {shard}, chosen by {variable}"));
         }
-        // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
-        let seed_from_number =
-            |number| u64::try_from(Fingerprint::of(&number).0 >> 64).unwrap_or_default();
-        let skipped = args.seeds.map_or(0, |seeds| seeds.first);
-        let first_seed = args.seed.map_or(0, seed_from_number).wrapping_add(skipped);
+        if args.seed == Some(CampaignSeed::Auto) && shard != Shard::WHOLE {
+            return Err("all parts of a campaign need the same --seed; give a number in place of `auto`, such as the id of the job".into());
+        }
+        let first_seed = first_seed(args);
         let (paths, scenarios): (_, Vec<_>) = scenarios.into_iter().unzip();
         let given_count = scenarios.len();
         Ok(Self { program, args, paths, scenarios, given_count, first_seed, shard, pool })
@@ -154,53 +170,6 @@ impl<'s> CampaignPlan<'s> {
         Ok((CampaignResults { merged, interrupted, stopped, planned, error, ..earlier }, schedule))
     }
 
-    /// Returns the state from which the campaign continues, if `--resume` is given and the journal belongs to this
-    /// campaign. Prints a note if earlier progress is lost or the journal is damaged.
-    fn load_journal(&self, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
-        let FuzzArgs { out, resume, output: OutputArgs { quiet, .. }, .. } = self.args;
-        let JournalContent { state: stored, damage } =
-            journal::read(out).map_err(|error| write_error(out, &error))?;
-        let runs = stored.as_ref().map_or(0, |(stored, _)| stored.runs);
-        if runs > 0 && !(*resume || *quiet) {
-            let out = out.display();
-            let runs = format_number(runs);
-            io.print_note_line(&format!(
-                "{out}: starting a new campaign instead of the one with {runs} runs; its findings are kept and tried \
-                 first. To continue it instead, use --resume."
-            ));
-        }
-        let to_resume = if *resume { stored } else { None };
-        let is_same_campaign = |(stored, _): &(CampaignResults, Schedule)| {
-            stored.campaign == self.identity() && stored.shards == [self.shard]
-        };
-        if to_resume.as_ref().is_some_and(|stored| !is_same_campaign(stored)) && !quiet {
-            io.print_note("starting a new campaign: the one in this folder has other scenarios, seeds, parts or another version\n");
-        }
-        let continued = to_resume.filter(is_same_campaign);
-        if let Some(damage) = damage {
-            let next = match &continued {
-                Some((state, _)) => format!(
-                    "the campaign continues from its last intact line, after {}",
-                    format_count(state.runs, "run")
-                ),
-                None => {
-                    "a new campaign starts; earlier findings are kept and tried first".to_owned()
-                }
-            };
-            let journal = out.join(JOURNAL_FILE);
-            io.print_note_line(&format!(
-                "{}: the journal is damaged: {damage}; {next}",
-                journal.display()
-            ));
-        } else if !quiet && let Some((state, _)) = &continued {
-            let runs = format_count(state.runs, "run");
-            io.print_note_line(&format!(
-                "resuming the campaign in this folder, which has made {runs}"
-            ));
-        }
-        Ok(continued)
-    }
-
     /// Returns the number of runs for this many seeds, including retries of earlier findings.
     fn planned_runs(&self, seeds: u64) -> u64 {
         let Self { scenarios, given_count, first_seed, shard, .. } = self;
@@ -226,7 +195,7 @@ impl<'s> CampaignPlan<'s> {
         }
         CampaignResults {
             of: self.program.version.clone(),
-            campaign: self.identity(),
+            campaign: self.identity(self.first_seed),
             first: self.first_seed,
             shards: vec![self.shard],
             runs: 0,
@@ -248,13 +217,12 @@ impl<'s> CampaignPlan<'s> {
     }
 
     /// Returns a hash of everything that identifies the campaign. Its length is not part of that.
-    fn identity(&self) -> Fingerprint {
+    fn identity(&self, first_seed: u64) -> Fingerprint {
         let hashes: String = self.scenarios[..self.given_count]
             .iter()
             .map(|loaded| format!("{}\n", loaded.hash))
             .collect();
         let version = &self.program.version;
-        let first_seed = self.first_seed;
         Fingerprint::of(format!("{version}\n{first_seed}\n{hashes}").as_str())
     }
 }

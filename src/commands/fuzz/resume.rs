@@ -1,0 +1,109 @@
+//! Decides whether a command continues a campaign of its folder, or starts a new one.
+//!
+//! Nightly jobs start each new campaign with `--resume` and another seed, so such a command cannot be refused. But it may
+//! be a mistake. So the journal of an unfinished campaign is set aside, and its own command can still continue it.
+
+use super::CampaignPlan;
+use super::journal::{self, Entry, Journal, JournalContent, Schedule};
+use crate::args::CampaignSeed;
+use crate::files::write_error;
+use crate::io::Io;
+use crate::output::report_folder::JOURNAL_FILE;
+use interregnum_reports::format_count;
+use interregnum_reports::fuzz::CampaignResults;
+use std::fs;
+
+/// The subfolder with the journal of the last unfinished campaign that another one has replaced.
+const SET_ASIDE_FOLDER: &str = "unfinished";
+
+impl CampaignPlan<'_> {
+    /// Returns the state from which the campaign continues, or `None` for a new campaign. Prints which of the two it is.
+    pub(super) fn load_journal(
+        &mut self,
+        io: &mut Io,
+    ) -> Result<Option<(CampaignResults, Schedule)>, String> {
+        let args = self.args;
+        let JournalContent { state: mut stored, damage } =
+            journal::read(&args.out).map_err(|error| write_error(&args.out, &error))?;
+        let continued = match stored.take_if(|(state, _)| self.continues(state)) {
+            Some(own) => Some(own),
+            None => self.restore_set_aside()?,
+        };
+        let mut next =
+            "a new campaign starts; earlier findings are kept and tried first".to_owned();
+        if let Some((state, _)) = &continued {
+            self.first_seed = state.first;
+            let runs = format_count(state.runs, "run");
+            next = format!("the campaign continues from its last intact line, after {runs}");
+            self.note(&format!("resuming the campaign in this folder, which has made {runs}"), io);
+        } else if let Some((state, _)) = &stored
+            && state.runs > 0
+        {
+            self.note(&self.describe_replacement(state), io);
+        }
+        if let Some(damage) = damage {
+            let journal = args.out.join(JOURNAL_FILE);
+            let journal = journal.display();
+            io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
+        }
+        if let Some((state, schedule)) = &stored
+            && state.interrupted
+            && state.runs > 0
+            && (state.campaign != self.identity(self.first_seed) || state.shards != [self.shard])
+        {
+            Journal::create(&args.out.join(SET_ASIDE_FOLDER), &Entry { state, schedule })?;
+            self.note("the other campaign is unfinished and was set aside; its own command with --resume continues it", io);
+        }
+        Ok(continued)
+    }
+
+    /// Returns true if this command continues the stored campaign.
+    fn continues(&self, stored: &CampaignResults) -> bool {
+        let keeps_seed = self.args.seed == Some(CampaignSeed::Auto) && stored.interrupted;
+        let first_seed = if keeps_seed { stored.first } else { self.first_seed };
+        self.args.resume
+            && stored.campaign == self.identity(first_seed)
+            && stored.shards == [self.shard]
+    }
+
+    /// Moves the journal that was set aside back into the folder, if this command continues its campaign.
+    fn restore_set_aside(&self) -> Result<Option<(CampaignResults, Schedule)>, String> {
+        let folder = self.args.out.join(SET_ASIDE_FOLDER);
+        let with_path = |error| write_error(&folder, &error);
+        let stored = journal::read(&folder).map_err(with_path)?.state;
+        let continued = stored.filter(|(state, _)| self.continues(state));
+        if continued.is_some() {
+            fs::rename(folder.join(JOURNAL_FILE), self.args.out.join(JOURNAL_FILE))
+                .map_err(with_path)?;
+        }
+        Ok(continued)
+    }
+
+    /// Says why a new campaign replaces the stored one.
+    fn describe_replacement(&self, stored: &CampaignResults) -> String {
+        let reason = if !self.args.resume {
+            "to continue a campaign, use --resume"
+        } else if self.args.seed == Some(CampaignSeed::Auto) && !stored.interrupted {
+            "that one is complete"
+        } else if stored.of != self.program.version {
+            "that one has another version"
+        } else if stored.campaign != self.identity(stored.first) {
+            "that one has other scenarios"
+        } else if stored.shards != [self.shard] {
+            "that one has another --shard"
+        } else {
+            "that one has other seeds"
+        };
+        let out = self.args.out.display();
+        let runs = format_count(stored.runs, "run");
+        format!(
+            "{out}: starting a new campaign instead of the one with {runs}, whose findings are tried first; {reason}"
+        )
+    }
+
+    fn note(&self, line: &str, io: &mut Io) {
+        if !self.args.output.quiet {
+            io.print_note_line(line);
+        }
+    }
+}
