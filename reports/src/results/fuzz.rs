@@ -4,6 +4,7 @@
 use crate::doubts::describe_inconclusive;
 use crate::formatting::{format_count, format_number};
 use crate::json::{CommandResults, CommandVerdict, FORMAT_VERSION};
+use crate::results::summary::PartSeeds;
 use crate::{KeptRun, RunRecord, ScenarioInfo, ScenarioSummary};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::fuzz::Shard;
@@ -245,6 +246,23 @@ impl CampaignResults {
     #[must_use]
     pub fn is_known(&self, id: &str) -> bool {
         self.known_findings().any(|summary| is_in_finding_folder(&summary.case.path, id))
+    }
+
+    /// Lists the seeds that have run in each scenario, if the campaign has several parts. Call it before a report is made.
+    pub fn list_seeds_of_parts(&mut self) {
+        if self.shards == [Shard::WHOLE] {
+            return;
+        }
+        let given_count = self.scenarios.len().saturating_sub(self.known);
+        for (number, summary) in self.scenarios.iter_mut().enumerate() {
+            let parts = summary.seeds_of_parts.get_or_insert_default();
+            // Merged results have the lists of their parts already.
+            let [own] = self.shards[..] else { continue };
+            // The seeds of an earlier finding are not divided among the parts.
+            let shard = if number < given_count { own } else { Shard::WHOLE };
+            let first = summary.seeds.first.wrapping_add(shard.index.into());
+            *parts = vec![PartSeeds { first, step: shard.of.into(), count: summary.runs }];
+        }
     }
 
     /// Returns the parts that are missing in a report on a campaign.
@@ -514,6 +532,24 @@ mod tests {
         let [finding] = &merged.findings[..] else { panic!("{:?}", merged.findings) };
         let seeds: Vec<_> = finding.seeds.iter().map(|run| run.seed).collect();
         assert_eq!((finding.seed, seeds), (40, vec![40, 2, 3, 51]));
+    }
+
+    #[test]
+    fn merged_parts_name_only_seeds_that_ran() {
+        let describe = |parts: &[(u32, u64)]| {
+            let mut named = Vec::new();
+            for &(index, count) in parts {
+                let mut part = passed_campaign(&[Shard { index, of: 2 }], None);
+                part.scenarios[0].seeds = interregnum_sim::campaign::Seeds { first: 0, count };
+                part.scenarios[0].runs = count;
+                named.push((index.to_string(), part));
+            }
+            merge_campaign(named).unwrap().0.scenarios[0].describe_seeds()
+        };
+        assert_eq!(describe(&[(0, 3), (1, 2)]), "5 seeds 0x0..0x5");
+        assert_eq!(describe(&[(0, 4), (1, 1)]), "5 seeds from 0x0 to 0x6, with gaps");
+        assert_eq!(describe(&[(1, 2)]), "2 seeds from 0x1 to 0x3, with gaps");
+        assert_eq!(describe(&[(0, 0), (1, 1)]), "seed 0x1");
     }
 
     #[test]

@@ -14,8 +14,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use sums::{add_counts, add_property};
 
+mod part_seeds;
 mod sums;
 
+pub(crate) use part_seeds::PartSeeds;
 pub(crate) use sums::combine_properties;
 
 /// The highest number of complete runs that are kept because they did not pass.
@@ -31,8 +33,11 @@ pub struct ScenarioSummary {
     /// The scenario.
     #[serde(flatten)]
     pub case: ScenarioInfo,
-    /// The requested seeds.
+    /// The requested seeds. In a campaign, these are its first seed and the number of runs.
     pub seeds: Seeds,
+    /// The seeds that each part has run, if a campaign has several parts. It lacks parts that an earlier version merged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seeds_of_parts: Option<Vec<PartSeeds>>,
     /// The number of runs.
     pub runs: u64,
     /// The number of runs that met the expectation.
@@ -141,6 +146,7 @@ impl ScenarioSummary {
         Self {
             case,
             seeds,
+            seeds_of_parts: None,
             runs: 0,
             passed: 0,
             failed: 0,
@@ -239,7 +245,9 @@ impl ScenarioSummary {
     /// Describes the seeds, and how many of them were run if that is not all.
     #[must_use]
     pub fn describe_seeds(&self) -> String {
-        if self.is_complete() {
+        if let Some(parts) = &self.seeds_of_parts {
+            part_seeds::describe(self.seeds, parts)
+        } else if self.is_complete() {
             self.seeds.to_string()
         } else {
             format!("{} of {}", self.runs, self.seeds)
@@ -358,6 +366,9 @@ impl ScenarioSummary {
             *sum = sum.saturating_add(added);
         }
         self.seeds.count = self.runs;
+        if let Some(parts) = &other.seeds_of_parts {
+            self.seeds_of_parts.get_or_insert_default().extend(parts);
+        }
         self.tally.merge(&other.tally);
         add_counts(&mut self.observed, &other.observed);
         add_counts(&mut self.counts, &other.counts);

@@ -22,7 +22,8 @@ pub(super) fn report_results(
     verbosity: Verbosity,
     io: &mut Io,
 ) -> Exit {
-    let results = with_stored_runs(state, out);
+    let mut results = with_stored_runs(state, out);
+    results.list_seeds_of_parts();
     let chaos_scenarios = schedule.chaos_scenarios.as_deref();
     let campaign = (&results, &schedule.course);
     let json =

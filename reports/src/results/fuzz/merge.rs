@@ -16,6 +16,7 @@ pub fn merge_campaign(
 ) -> Result<(CampaignResults, Vec<String>), String> {
     for (_, part) in &mut parts {
         explain_missing_end(part);
+        part.list_seeds_of_parts();
     }
     let separate = parts.iter().filter(|(_, part)| part.shards.len() == 1);
     let separate: BTreeSet<Shard> = separate.flat_map(|(_, part)| part.shards.clone()).collect();
