@@ -19,7 +19,7 @@ use super::{SimulatorFailure, VERIFIED_ONE_IN, run_checked, run_in_order};
 use crate::registry::LoadedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::Outcome;
-use crate::run::verdict::{Judgement, judge};
+use crate::run::verdict::{Judgement, Verdict, judge};
 use rayon::ThreadPool;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -194,12 +194,16 @@ impl FuzzCampaign<'_> {
             let planned = plan(number);
             let LoadedScenario { scenario, prepared, .. } = &self.scenarios[planned.scenario];
             let result = run_checked(&**prepared, planned.seed, planned.verified, monitor);
-            let outcome = result.map_err(|failure| (planned, failure))?;
-            Ok(outcome.map(|outcome| {
-                monitor.finished(&outcome);
-                let judgement = judge(scenario, &outcome);
-                JudgedRun { turn: planned, outcome, judgement }
-            }))
+            let Some(outcome) = result.map_err(|failure| (planned, failure))? else {
+                return Ok(None);
+            };
+            let judgement = judge(scenario, &outcome);
+            // The repetition may be incomplete, and the run would count as verified. A resumed campaign makes it again.
+            if planned.verified && monitor.is_cancelled() && judgement.verdict != Verdict::Failed {
+                return Ok(None);
+            }
+            monitor.finished(&outcome);
+            Ok(Some(JudgedRun { turn: planned, outcome, judgement }))
         };
         run_in_order(pool, monitor, count, make_run, |judged| {
             judged.map_or(ControlFlow::Break(()), &mut on_result)

@@ -286,7 +286,8 @@ fn run_in_order<T: Send, E: Send>(
 }
 
 /// Runs one seed, and repeats the run if it failed or if `twice` is set. If the two runs differ, the outcome violates
-/// [`REPEATABLE`](crate::check::common::REPEATABLE). Returns `None` if `monitor` cancelled a run.
+/// [`REPEATABLE`](crate::check::common::REPEATABLE). Returns `None` if `monitor` cancelled the first run. If it cancels
+/// only the repetition, the first outcome is returned, so that no failure is lost.
 ///
 /// # Errors
 /// Fails if the simulator panicked.
@@ -300,7 +301,7 @@ pub fn run_checked(
     if !twice && !outcome.is_failed() {
         return Ok(Some(outcome));
     }
-    let Some(repeated) = run_once(prepared, seed, monitor)? else { return Ok(None) };
+    let Some(repeated) = run_once(prepared, seed, monitor)? else { return Ok(Some(outcome)) };
     Ok(Some(match outcome == repeated || without_order(&outcome) == without_order(&repeated) {
         true => outcome,
         false => unrepeatable_outcome(prepared, outcome, &repeated, monitor),
@@ -326,7 +327,9 @@ pub use crate::compat::campaign::root::*;
 mod tests {
     use super::*;
     use crate::registry::fake::{FakeScenario, empty_outcome};
+    use crate::run::monitor::{Cancelled, NoMonitor};
     use crate::run::outcome::Observed;
+    use crate::run::trace::Recorder;
     use std::sync::atomic::AtomicU64;
 
     #[derive(Default)]
@@ -450,6 +453,31 @@ mod tests {
             _ => varying_outcome(seed),
         });
         assert_eq!(unrepeatable_runs(&fails, RepeatedRuns::Failed), [7], "seeds begin two below 0");
+    }
+
+    #[test]
+    fn a_failure_outlasts_the_cancellation_of_its_repetition() {
+        /// Fails in its first run. The second one is cancelled.
+        struct Interrupted(AtomicBool);
+        impl PreparedScenario for Interrupted {
+            fn run(&self, seed: u64) -> Outcome {
+                Outcome { observed: Observed::Stalled, ..empty_outcome(seed) }
+            }
+
+            fn trace(&self, seed: u64, _: &mut dyn Recorder) -> Outcome {
+                self.run(seed)
+            }
+
+            fn run_until(&self, seed: u64, _: &dyn Monitor) -> Result<Outcome, Cancelled> {
+                if self.0.swap(true, Ordering::Relaxed) {
+                    return Err(Cancelled { at_ns: 0, events: 0 });
+                }
+                Ok(self.run(seed))
+            }
+        }
+        let outcome =
+            run_checked(&Interrupted(AtomicBool::new(false)), 1, false, &NoMonitor).unwrap();
+        assert_eq!(outcome.unwrap().observed, Observed::Stalled);
     }
 
     fn varying_outcome(seed: u64) -> Outcome {
