@@ -1,7 +1,7 @@
 //! Tests of signals: the results so far are kept, and marked as incomplete.
 #![cfg(target_os = "linux")]
 
-use crate::fixtures::{ENDLESS, Folder, PLANTED, failing, json_of};
+use crate::fixtures::{ENDLESS, FAILS_EARLY, Folder, PLANTED, failing, json_of};
 use crate::process::{Ended, TIME_LIMIT, piped, wait_for};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -71,6 +71,16 @@ fn an_endless_run_can_be_interrupted() {
     let (exit, text, error) = run_interrupted(&folder, args);
     assert_eq!((exit, text.as_str()), (Some(3), ""), "{error}");
     assert!(error.contains("interrupted at") && error.contains("events"), "{error}");
+}
+
+#[test]
+fn an_interrupt_keeps_the_finished_runs_of_later_scenarios() {
+    let folder = Folder::with("endless.json", ENDLESS);
+    folder.write("found.json", failing(FAILS_EARLY));
+    let (exit, text, error) =
+        run_interrupted(&folder, "run endless.json found.json --jobs 2 --format json");
+    assert_eq!(exit, Some(1), "{error}");
+    assert_eq!(json_of(&text)["runs"].as_array().map(Vec::len), Some(1));
 }
 
 /// A loop that goes on after an interrupt would run the command again, until there are results.

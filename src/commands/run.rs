@@ -138,9 +138,14 @@ impl RunSession<'_> {
         let mut internal_error = None;
         let mut batch_results = VecDeque::new();
         for (number, (path, scenario)) in scenarios.iter().enumerate() {
-            if is_interrupted() || self.output.has_no_output() {
+            if (is_interrupted() && batch_results.is_empty()) || self.output.has_no_output() {
                 interrupted = true;
                 break;
+            }
+            // An interrupt has cancelled this run, but later runs of the batch may have ended before it.
+            if let Some(Ok(None)) = batch_results.front() {
+                batch_results.pop_front();
+                continue;
             }
             if batch_results.is_empty() {
                 batch_results = self.run_batch(&scenarios[number..]);
