@@ -447,12 +447,13 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
         "a report on this report has the same result"
     );
 
-    // One newer part does not replace a campaign with more parts.
+    // A complete earlier campaign must not pass in place of a later one, even if its files were copied last.
     fuzz("2", "1/3", "parts-1");
     fuzz("3", "1/2", "parts-3");
+    folder.write("parts-0/journal", folder.read("parts-0/journal"));
     let (exit, text, error) = report("parts-0 parts-1 parts-2 parts-3");
-    assert_eq!(exit, Some(0), "{text}{error}");
-    assert!(!text.contains("missing parts") && error.contains(&left_out("parts-3")), "{error}");
+    assert_eq!(exit, Some(3), "{text}{error}");
+    assert!(text.contains("missing parts: 0/2") && error.contains(&left_out("parts-0")), "{error}");
 }
 
 #[test]

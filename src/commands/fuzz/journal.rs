@@ -14,6 +14,7 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 /// The most lines of a journal. A longer one is replaced by its last line. Earlier lines are needed only if the last
 /// one is damaged.
@@ -31,6 +32,9 @@ pub(super) struct Schedule {
     pub(super) round: VecDeque<usize>,
     #[serde(default)]
     pub(super) course: Course,
+    /// The time at which the campaign was started. Unlike the time of the file, it survives a copy. Journals of earlier
+    /// versions do not have it.
+    pub(super) started_at: Option<SystemTime>,
 }
 
 /// The content of a line.

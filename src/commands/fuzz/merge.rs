@@ -58,7 +58,7 @@ fn merge_parts(
     if parts.is_empty() {
         return Err("there is nothing to report: no journal can be read".to_owned());
     }
-    for path in remove_other_campaigns(&mut parts) {
+    for path in remove_other_campaigns(&mut parts, &schedules) {
         let path = path.display().to_string();
         schedules.remove(&path);
         io.print_note_line(&format!(
@@ -77,6 +77,7 @@ fn merge_parts(
     let mut schedule = Schedule::default();
     for part in schedules.into_values() {
         schedule.chaos_scenarios = part.chaos_scenarios;
+        schedule.started_at = schedule.started_at.max(part.started_at);
         schedule.course.merge(&part.course);
     }
     let lock = folder::claim(out)?;
@@ -90,18 +91,20 @@ fn merge_parts(
     Ok((lock, campaign, schedule))
 }
 
-/// Keeps the campaign with the most parts, and returns the paths of the others. The folder of a machine that never
-/// started still has a part of an earlier campaign. Of two campaigns with equally many parts, the later one is kept.
-fn remove_other_campaigns(parts: &mut Vec<(PathBuf, CampaignResults)>) -> Vec<PathBuf> {
+/// Keeps the campaign that started last, and returns the paths of the others. The folder of a machine that never
+/// started still has a part of an earlier campaign.
+fn remove_other_campaigns(
+    parts: &mut Vec<(PathBuf, CampaignResults)>,
+    schedules: &BTreeMap<String, Schedule>,
+) -> Vec<PathBuf> {
     let identity =
         |part: &CampaignResults| (part.campaign, part.shards.first().map(|shard| shard.of));
     let written_at = |path: &Path| {
         let journal = fs::metadata(path.join(JOURNAL_FILE));
         journal.and_then(|journal| journal.modified()).ok()
     };
-    let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
-    let kept =
-        parts.iter().max_by_key(|(path, part)| (part_count(identity(part)), written_at(path)));
+    let started_at = |path: &Path| schedules.get(&path.display().to_string())?.started_at;
+    let kept = parts.iter().max_by_key(|(path, _)| (started_at(path), written_at(path)));
     let kept = kept.map(|(_, part)| identity(part));
     let others = parts.extract_if(.., |(_, part)| Some(identity(part)) != kept);
     others.map(|(path, _)| path).collect()

@@ -37,7 +37,7 @@ use rayon::ThreadPool;
 use report::report_results;
 use session::CampaignSession;
 use std::path::{Path, PathBuf};
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The input of a campaign. It does not change while the campaign runs.
 struct CampaignPlan<'s> {
@@ -136,7 +136,8 @@ impl<'s> CampaignPlan<'s> {
         let (mut earlier, schedule) = self.load_journal(io)?.unzip();
         let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
         let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
-        let schedule = Schedule { chaos_scenarios, ..schedule.unwrap_or_default() };
+        let mut schedule = Schedule { chaos_scenarios, ..schedule.unwrap_or_default() };
+        schedule.started_at.get_or_insert_with(SystemTime::now);
         let finding_paths = match &earlier {
             Some(earlier) => {
                 // The journal has paths as text, which loses bytes that are not UTF-8.
