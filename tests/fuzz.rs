@@ -557,3 +557,22 @@ fn an_unfinished_campaign_outlasts_another_seed() {
     assert_ne!(fuzz("2").0, killed["first"]);
     assert_eq!(fuzz("1"), resumed);
 }
+
+#[test]
+fn a_repeated_task_of_slurm_keeps_its_part_and_its_seeds() {
+    let folder = Folder::with("passing.json", PASSING);
+    // The arrays are `--array=1-4` and then `--array=3`.
+    for (count, min) in [("4", "1"), ("1", "3")] {
+        let mut command =
+            folder.command("fuzz passing.json --seeds 16..24 --shard auto/4 --out 3 --resume");
+        command.env("SLURM_ARRAY_TASK_ID", "3");
+        command.env("SLURM_ARRAY_TASK_COUNT", count).env("SLURM_ARRAY_TASK_MIN", min);
+        let (_, _, notes) = process::run(&mut command);
+        let expected = serde_json::json!([{ "first": "0x12", "step": 4, "count": 2 }]);
+        assert_eq!(
+            folder.read_json("3/fuzz.json")["scenarios"][0]["seeds_of_parts"],
+            expected,
+            "{notes}"
+        );
+    }
+}

@@ -24,11 +24,13 @@ const VARIABLES: [(&str, u32); 8] = [
 pub(crate) struct ShardChoice {
     pub(crate) shard: Shard,
     pub(crate) variable: Option<&'static str>,
+    /// True if a Slurm array repeats only some parts. The number of a task may then differ from that of its part.
+    pub(crate) is_guess: bool,
 }
 
 impl Default for ShardChoice {
     fn default() -> Self {
-        Self { shard: Shard::WHOLE, variable: None }
+        Self { shard: Shard::WHOLE, variable: None, is_guess: false }
     }
 }
 
@@ -42,7 +44,7 @@ fn parse(
     read_variable: impl Fn(&str) -> Option<String>,
 ) -> Result<ShardChoice, String> {
     let Some(part_count) = text.strip_prefix("auto/") else {
-        return Ok(ShardChoice { shard: text.parse()?, variable: None });
+        return Ok(ShardChoice { shard: text.parse()?, variable: None, is_guess: false });
     };
     let read = |(name, first)| Some((name, first, read_variable(name)?));
     let Some((name, first, value)) = VARIABLES.into_iter().find_map(read) else {
@@ -51,8 +53,10 @@ fn parse(
             "auto/N needs one of these variables with the number of the part: {names}"
         ));
     };
+    let is_guess = name == SLURM_TASK
+        && read_variable("SLURM_ARRAY_TASK_COUNT").is_some_and(|count| count != part_count);
     let (first, step) = match name {
-        SLURM_TASK => slurm_numbering(part_count, read_variable),
+        SLURM_TASK if !is_guess => slurm_numbering(read_variable),
         _ => (first, NonZeroU32::MIN),
     };
     let offset = value.parse::<u32>().ok().and_then(|number| number.checked_sub(first));
@@ -62,23 +66,14 @@ fn parse(
         let steps =
             if step > NonZeroU32::MIN { format!(" in steps of {step}") } else { String::new() };
         format!(
-            "{name} is {value}, which is not one of {part_count} parts counted from {first}{steps}"
+            "{name} is {value}, which is not one of {part_count} parts counted from {first}{steps}; name the part with K/{part_count}"
         )
     })?;
-    Ok(ShardChoice { shard, variable: Some(name) })
+    Ok(ShardChoice { shard, variable: Some(name), is_guess })
 }
 
-/// Returns the number of the first task of a Slurm array, and the step to the next one. An array with fewer tasks than
-/// parts only repeats some of them, so its tasks have the numbers of their parts.
-fn slurm_numbering(
-    part_count: &str,
-    read_variable: impl Fn(&str) -> Option<String>,
-) -> (u32, NonZeroU32) {
-    let has_all_parts =
-        read_variable("SLURM_ARRAY_TASK_COUNT").is_none_or(|count| count == part_count);
-    if !has_all_parts {
-        return (0, NonZeroU32::MIN);
-    }
+/// Returns the number of the first task of a Slurm array, and the step to the next one.
+fn slurm_numbering(read_variable: impl Fn(&str) -> Option<String>) -> (u32, NonZeroU32) {
     let first = read_variable("SLURM_ARRAY_TASK_MIN").and_then(|first| first.parse().ok());
     let step = read_variable("SLURM_ARRAY_TASK_STEP").and_then(|step| step.parse().ok());
     (first.unwrap_or(0), step.unwrap_or(NonZeroU32::MIN))
@@ -104,7 +99,11 @@ mod tests {
             let choice = parse("auto/20", of(name, value)).unwrap();
             assert_eq!(
                 choice,
-                ShardChoice { shard: Shard { index, of: 20 }, variable: Some(name) }
+                ShardChoice {
+                    shard: Shard { index, of: 20 },
+                    variable: Some(name),
+                    is_guess: false
+                }
             );
         }
         for (name, value) in

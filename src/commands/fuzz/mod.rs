@@ -114,7 +114,7 @@ impl<'s> CampaignPlan<'s> {
             ));
         }
         let pool = start_threads(args.jobs)?;
-        let ShardChoice { shard, variable } = args.shard.unwrap_or_default();
+        let ShardChoice { shard, variable, .. } = args.shard.unwrap_or_default();
         if !args.output.quiet
             && let Some(variable) = variable
         {

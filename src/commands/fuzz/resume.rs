@@ -25,6 +25,9 @@ impl CampaignPlan<'_> {
         let args = self.args;
         let JournalContent { state: mut stored, damage } =
             journal::read(&args.out).map_err(|error| write_error(&args.out, &error))?;
+        if let Some((state, _)) = &stored {
+            self.correct_guessed_part(state, io);
+        }
         let continued = match stored.take_if(|(state, _)| self.continues(state)) {
             Some(own) => Some(own),
             None => self.restore_set_aside()?,
@@ -55,6 +58,22 @@ impl CampaignPlan<'_> {
             self.note("the other campaign is unfinished and was set aside; its own command with --resume continues it", io);
         }
         Ok(continued)
+    }
+
+    /// Lets a repeated task of a Slurm array keep the part that its folder has.
+    fn correct_guessed_part(&mut self, stored: &CampaignResults, io: &mut Io) {
+        if self.args.shard.is_some_and(|choice| choice.is_guess)
+            && stored.campaign == self.identity(self.first_seed)
+            && let [shard] = stored.shards[..]
+            && shard.of == self.shard.of
+            && shard.index != self.shard.index
+        {
+            self.shard = shard;
+            self.note(
+                &format!("running part {shard} instead, because the folder has that part"),
+                io,
+            );
+        }
     }
 
     /// Returns true if this command continues the stored campaign.
