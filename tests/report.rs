@@ -17,7 +17,7 @@ fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
     let first = folder.arg("first");
     let rewritten = folder.arg("again");
     let copied = folder.arg("elsewhere");
-    interregnum(&[args, &["--out", &first]].concat());
+    let (first_exit, ..) = interregnum(&[args, &["--out", &first]].concat());
     fs::create_dir(&copied).unwrap();
     fs::copy(Path::new(&first).join(results), Path::new(&copied).join(results)).unwrap();
     let (exit, written, stderr) = interregnum(&["report", &copied, "--out", &rewritten]);
@@ -34,8 +34,8 @@ fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
     assert!(written.ends_with("index.html\n"), "{written}");
 
     // Without --out, the documents appear beside the results.
-    let (exit, _, _) = interregnum(&["report", &format!("{copied}/{results}")]);
-    assert_eq!(exit, Exit::Passed);
+    let (exit, _, _) = interregnum(&["report", &format!("{copied}/{results}"), "--exit-code"]);
+    assert_eq!(exit, first_exit);
     assert_eq!(read_files(Path::new(&copied)).len(), made.len() + 2);
     made
 }

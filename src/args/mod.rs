@@ -44,7 +44,7 @@ Exit codes for the results of `run` and `audit`:
   0   the documents were written, even if a run in them failed
   2   bad usage or bad input
 
-For a campaign, the exit code is its verdict, as with `fuzz`:
+With --exit-code, and for every campaign, the exit code is the stored verdict:
   0   passed
   1   failed
   2   bad usage or bad input
@@ -377,6 +377,9 @@ pub(crate) struct ReportArgs {
     /// Write the documents into this folder. Default: the folder of the results.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// Exit with the code of the stored verdict, as the command that wrote the results did.
+    #[arg(long)]
+    pub(crate) exit_code: bool,
 }
 
 pub(crate) const fn verbosity(quiet: bool, verbose: bool) -> Verbosity {

@@ -34,12 +34,14 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Comma
     let path = find_results(path)?;
     let stored = stored::read(|| fs::File::open(&path));
     let stored = stored.map_err(|reason| format!("{}: {reason}", path.display()))?;
-    let (files, verdict) = match &stored {
+    let (files, verdict, has_error) = match &stored {
         StoredResults::Run(stored) => {
             let results = stored.command_results();
-            (documents::of_run(&results, &stored.of), results.verdict())
+            (documents::of_run(&results, &stored.of), results.verdict(), results.error.is_some())
         }
-        StoredResults::Audit(audit) => (documents::of_audit(audit), audit.verdict()),
+        StoredResults::Audit(audit) => {
+            (documents::of_audit(audit), audit.verdict(), audit.error.is_some())
+        }
     };
     let folder = args.out.as_deref().unwrap_or_else(|| path.parent().unwrap_or(Path::new("")));
     if let Some(other_results) = find_other_results(folder, &path) {
@@ -57,8 +59,16 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> Comma
     let written = report_folder::replace_report(folder, None, &files, &[], io)?;
     io.print(&list_documents(folder, &written, io.style()));
     io.flush();
+    let exit = if has_error { Exit::Internal } else { Exit::of_verdict(verdict) };
     let verdict = verdict.map_or("nothing ran".to_owned(), |verdict| verdict.to_string());
-    io.print_note_line(&format!("the stored verdict: {verdict}"));
+    if args.exit_code || exit == Exit::Passed {
+        io.print_note_line(&format!("the stored verdict: {verdict}"));
+        return Ok(exit);
+    }
+    // Scripts rely on 0 when the documents were written.
+    io.print_note_line(&format!(
+        "the stored verdict: {verdict}; to exit with its code, add --exit-code"
+    ));
     Ok(Exit::Passed)
 }
 
