@@ -54,13 +54,13 @@ struct Fields {
 
 impl<'w> WorkloadScenario<'w> {
     /// Returns the scenario that `scenario new` writes, if the system is one with workloads.
-    pub(crate) fn first_for(system: &str) -> Option<Self> {
+    pub(crate) fn first_for(system: &str, workload: Option<&'w str>) -> Option<Self> {
         let nodes = match system {
             MODULE_SYSTEM => Nodes::Module { count: DEFAULT_NODES, is_durable: false },
             PROGRAMS_SYSTEM => Nodes::Programs,
             _ => return None,
         };
-        Some(Self { workload: "lin-kv", nodes })
+        Some(Self { workload: workload.unwrap_or("lin-kv"), nodes })
     }
 
     /// Undoes [`Self::name`].

@@ -1,6 +1,8 @@
 //! The subcommands of `interregnum scenario`.
 
 use super::Format;
+use super::workload::LACKS_WORKLOADS;
+use crate::workload::WORKLOADS;
 use clap::Subcommand;
 use std::path::PathBuf;
 
@@ -72,6 +74,9 @@ pub(crate) enum ScenarioCommand {
         /// The system under test. Default: the first one known.
         #[arg(long, value_name = "SYSTEM")]
         system: Option<String>,
+        /// The workload of real programs or of a module. Default: lin-kv.
+        #[arg(long, value_parser = WORKLOADS, value_name = "NAME", hide = LACKS_WORKLOADS)]
+        workload: Option<String>,
     },
     /// Write a built-in scenario to disk, to change it; an existing file is never touched.
     Copy {

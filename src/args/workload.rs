@@ -5,7 +5,7 @@ use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
 const LACKS_MODULES: bool = !cfg!(feature = "wasi");
-const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
+pub(super) const LACKS_WORKLOADS: bool = LACKS_MODULES && !cfg!(feature = "programs");
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WorkloadArgs {

@@ -48,8 +48,8 @@ pub(crate) fn scenario(program: &Program, command: &ScenarioCommand, io: &mut Io
         ScenarioCommand::Schema { of_programs: false } => {
             print(&format!("{:#}\n", scenario_schema(&program.registry)), io)
         }
-        ScenarioCommand::New { path, system } => {
-            create_scenario(program, path, system.as_deref(), io)
+        ScenarioCommand::New { path, system, workload } => {
+            create_scenario(program, path, system.as_deref(), workload.as_deref(), io)
         }
         ScenarioCommand::Copy { name, path } => copy_scenario(program, name, path.as_deref(), io),
     }
@@ -218,6 +218,7 @@ fn create_scenario(
     program: &Program,
     path: &Path,
     system: Option<&str>,
+    workload: Option<&str>,
     io: &mut Io,
 ) -> CommandResult {
     let system = match system {
@@ -225,8 +226,11 @@ fn create_scenario(
         None => program.registry.iter().next().ok_or("this program has no system")?,
     };
     let schema = schema_line(path);
-    let text = match WorkloadScenario::first_for(system.id()) {
+    let text = match WorkloadScenario::first_for(system.id(), workload) {
         Some(scenario) => with_schema_line(&scenario.text(system), &schema),
+        None if workload.is_some() => {
+            return Err("`--workload` needs `--programs FILE` or `--module node.wasm`".into());
+        }
         None => first_scenario_text(&program.command, system, &schema),
     };
     let options = if system.id() == MODULE_SYSTEM { " --module FILE" } else { "" };
