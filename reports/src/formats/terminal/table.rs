@@ -9,6 +9,9 @@ use comfy_table::{
 
 const STYLE: TableStyle = NOTHING.header_separator(LineStyle::new('─', '─', '─', '─'));
 
+/// A longer word, such as a path, may be split to keep a table within the terminal.
+const MAX_UNSPLIT_CHARS: u16 = 16;
+
 /// Formats a table with these columns. Columns are aligned to the right if their names begin with `>`.
 ///
 /// ```
@@ -34,13 +37,17 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
     for (index, name) in header.iter().enumerate() {
         if let Some(column) = table.column_mut(index) {
             column.set_padding((u16::from(index == 0), 2));
-            if let Some(name) = name.strip_prefix('>') {
+            // Numbers and ordinary words are never split, even if the line is then longer than the terminal.
+            let cells = rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
+            let mut width = longest_word(cells.chain([name.trim_start_matches('>')]));
+            if name.starts_with('>') {
                 column.set_cell_alignment(CellAlignment::Right);
-                // A number is never split, even if the line is then longer than the terminal.
-                let cells = rows.iter().filter_map(|row| row.get(index)).map(String::as_str);
-                let width = longest_word(cells.chain([name])).saturating_add(2);
-                column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
+            } else {
+                width = width.min(MAX_UNSPLIT_CHARS);
             }
+            column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(
+                width.saturating_add(2),
+            )));
             if index == 0 {
                 // The first column names the subject of the row, so it is never wrapped.
                 column.set_constraint(ColumnConstraint::ContentWidth);
@@ -71,13 +78,27 @@ pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
 }
 
 fn longest_word<'a>(texts: impl Iterator<Item = &'a str>) -> u16 {
-    let lengths = texts.flat_map(str::split_whitespace).map(|word| word.chars().count());
+    let lengths = texts.flat_map(str::split_whitespace).map(visible_length);
     u16::try_from(lengths.max().unwrap_or(0)).unwrap_or(u16::MAX)
+}
+
+/// Counts the characters of a word without its codes for colours.
+fn visible_length(word: &str) -> usize {
+    let codes = word.split('\x1b').skip(1).filter_map(|rest| rest.split_once('m'));
+    let hidden: usize = codes.map(|(code, _)| code.chars().count() + 2).sum();
+    word.chars().count() - hidden
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_subject_does_not_split_words() {
+        let rows = [vec!["a".repeat(95), "an assertion".to_owned(), "not exercised".to_owned()]];
+        let text = table(TerminalStyle::PLAIN, &["Invariant", "Name", "Verdict"], &rows);
+        assert!(text.contains("assertion") && text.contains("exercised"), "{text}");
+    }
 
     #[test]
     fn a_long_subject_does_not_split_numbers() {
