@@ -15,7 +15,7 @@ pub enum Exit {
     Inconclusive = 3,
     /// Nothing ran.
     Nothing = 4,
-    /// The simulator has a bug, for example if a replay differs from its run.
+    /// The simulator could not go on: a program did something that cannot be simulated, or the simulator has a bug.
     Internal = 70,
 }
 

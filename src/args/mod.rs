@@ -37,7 +37,8 @@ Exit codes:
   2   bad usage or bad input
   3   inconclusive, or interrupted: the results so far are kept (after Ctrl-C, shells see 130)
   4   nothing ran
-  70  internal error, for example a replay that differs from its run";
+  70  the simulator could not go on: a program did something that cannot be simulated, or there
+      was an internal error";
 
 const REPORT_EXIT_CODES: &str = "\
 Exit codes for the results of `run` and `audit`:
@@ -50,7 +51,7 @@ With --exit-code, and for every campaign, the exit code is the stored verdict:
   2   bad usage or bad input
   3   inconclusive, or a part is missing or was interrupted
   4   nothing ran
-  70  internal error";
+  70  the simulator could not go on";
 
 const EXAMPLES: [&str; 10] = [
     "run scenario.json",

@@ -165,7 +165,7 @@ fn annotation(file: Option<&str>, title: &str, reason: &str, replay: Option<&str
 }
 
 fn join_annotations(error: Option<&str>, others: impl Iterator<Item = String>) -> String {
-    let error = error.map(|error| annotation(None, "internal error", error, None));
+    let error = error.map(|error| annotation(None, "the simulator could not go on", error, None));
     let annotations: Vec<_> = error.into_iter().chain(others).collect();
     let shown = annotations.len().min(MAX_ANNOTATIONS);
     let mut text = annotations[..shown].concat();

@@ -154,7 +154,7 @@ fn annotations_are_few_escaped_and_the_worst_come_first() {
     let text = annotations(&results(&summaries));
     let lines: Vec<_> = text.lines().collect();
     assert_eq!(lines.len(), 4, "{text}");
-    assert!(lines[0].starts_with("::error title=internal error::"), "{text}");
+    assert!(lines[0].starts_with("::error title=the simulator could not go on::"), "{text}");
     let title = "::error file=folder/a%2Cb%3Ac.json,title=failed%3A %3A%3Aerror%3A%3Ax ";
     assert!(lines[1].starts_with(title), "{text}");
     assert!(lines[1].ends_with("%0Ainterregnum replay it --seed 0x0"), "{text}");
