@@ -130,6 +130,9 @@ fn a_folder_belongs_to_one_campaign() {
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{error}");
         error
     };
+    assert!(
+        folder.run(&args(".")).2.contains("all scenarios are inside the folder for the results")
+    );
     assert!(refused("mine").contains("this folder contains other files"));
     assert_eq!(fs::read_dir(folder.join("mine")).unwrap().count(), 1);
 

@@ -93,6 +93,13 @@ impl<'s> CampaignPlan<'s> {
             out.as_ref()
                 .is_some_and(|out| path.canonicalize().is_ok_and(|path| path.starts_with(out)))
         };
+        if !scenarios.is_empty() && scenarios.iter().all(|(path, _)| is_own_finding(path)) {
+            let out = args.out.display();
+            let message = format!(
+                "{out}: all scenarios are inside the folder for the results; use --out with another folder"
+            );
+            return Err(CommandError::new(Exit::Nothing, message));
+        }
         scenarios.retain(|(path, _)| !is_own_finding(path));
         let total = scenarios.len();
         // A campaign searches for unexpected failures, and a history from a search is the same with every seed.
