@@ -125,6 +125,7 @@ fn a_stored_counterexample_can_be_replayed_and_run() {
     let violation = &result["violation"];
     let states = &result["states"];
     assert_eq!(violation["invariant"], json!("A5"));
+    assert_eq!(result["depth"], violation["choices"].as_array().unwrap().len());
     let (_, alone) = search(&scenario, "--jobs 1");
     assert_eq!((&alone["violation"], &alone["states"]), (violation, states));
     let history = fs::read_dir(folder.join("out/histories")).unwrap().next().unwrap();

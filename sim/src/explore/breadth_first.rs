@@ -202,9 +202,6 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
             self.state_bytes -= states.iter().map(|state| model.weight(state) as u64).sum::<u64>();
         }
         self.frontier = std::mem::take(&mut self.next_layer);
-        if !self.frontier.is_empty() {
-            self.result.depth += 1;
-        }
         None
     }
 
@@ -229,6 +226,9 @@ impl<M: Model> BreadthFirstSearch<'_, M> {
                     && let Some(failure) = self.search.model.held_back(&state)
                 {
                     self.held_back = Some((self.trace(origin), failure));
+                }
+                if self.next_layer.is_empty() {
+                    self.result.depth += 1;
                 }
                 self.next_layer.push(state);
             }

@@ -251,7 +251,8 @@ fn search_scenario<S: ExplorableSystem>(
         states: result.states,
         distinct: result.distinct,
         transitions: result.transitions,
-        depth: result.depth,
+        // The step that failed has led to no state, so the search has not counted it.
+        depth: result.depth.max(u32::try_from(result.trace.len()).unwrap_or(u32::MAX)),
         cut_by_depth: result.cut_by_depth,
         cuts: result.cuts.into_iter().filter(|cut| cut.times > 0).collect(),
         exercised: result.exercised,
