@@ -117,6 +117,20 @@ fn an_incomplete_search_is_inconclusive() {
 }
 
 #[test]
+fn a_limit_on_states_does_not_depend_on_the_threads() {
+    let [one, other] = [1, 3].map(|jobs| {
+        let (exit, result) = search(&two_nodes(), &format!("--states 10 --jobs {jobs}"));
+        assert_eq!(
+            (exit, &result["reason"]),
+            (Some(3), &json!("it reached the limit of `--states`"))
+        );
+        result["states"].clone()
+    });
+    assert_eq!(one, other);
+    assert_eq!(search(&two_nodes(), "--states 21").0, Some(0));
+}
+
+#[test]
 fn a_stored_counterexample_can_be_replayed_and_run() {
     let scenario = with_planted_bug("paxos/minority-quorum");
     let folder = Folder::with("model.json", &scenario);

@@ -25,6 +25,9 @@ pub(crate) struct ExploreArgs {
     /// The greatest number of events in a row. If this cuts the search, its result is incomplete.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) depth: Option<u32>,
+    /// End the search soon after this many states. Unlike --memory, this gives the same result on every computer.
+    #[arg(long, value_name = "N")]
+    pub(crate) states: Option<u64>,
     /// The most memory, in MiB. A search that needs more is inconclusive.
     #[arg(long, default_value_t = DEFAULT_MEMORY_MIB, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..1 << 40))]
     pub(crate) memory: u64,

@@ -66,6 +66,7 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandR
         unreduced: false,
         without: args.without.clone(),
         depth: None,
+        states: None,
         memory: DEFAULT_MEMORY_MIB,
         jobs: args.jobs,
         out: args.out.clone(),

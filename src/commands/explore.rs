@@ -20,10 +20,10 @@ use interregnum_sim::explore::{SearchStatus, SearchWatcher};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::Verdict;
 use interregnum_sim::scenario::search::{ExploreSettings, Reductions};
-use interregnum_sim::scenario::{Scenario, to_formatted_json};
+use interregnum_sim::scenario::{ExpectedResult, Scenario, to_formatted_json};
 use rayon::ThreadPool;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 /// The subfolder of `--out` for the histories that were found.
@@ -39,6 +39,9 @@ struct SearchMonitor {
     /// The name of the scenario.
     name: String,
     started: Instant,
+    /// The limit of `--states`, and whether it has stopped the search.
+    max_states: u64,
+    has_too_many_states: AtomicBool,
     /// The memory of the process before the search. It does not count, because an allocator may have kept the memory of
     /// an earlier search, and will use it again.
     initial_bytes: u64,
@@ -49,15 +52,24 @@ struct SearchMonitor {
 }
 
 impl SearchMonitor {
-    fn new(io: &Io, path: &Path, quiet: bool) -> Self {
+    fn new(io: &Io, path: &Path, quiet: bool, max_states: Option<u64>) -> Self {
         Self {
             line: StatusLine::new(io, quiet),
             name: io.stderr_style().printable(&path.display().to_string()),
             started: Instant::now(),
+            max_states: max_states.unwrap_or(u64::MAX),
+            has_too_many_states: AtomicBool::new(false),
             initial_bytes: memory_bytes(RESIDENT).unwrap_or(0),
             earlier_peak_bytes: memory_bytes(PEAK).unwrap_or(0),
             seen_peak_bytes: AtomicU64::new(0),
         }
+    }
+
+    fn reason_to_stop(&self) -> Option<&'static str> {
+        if self.has_too_many_states.load(Ordering::Relaxed) {
+            return Some("it reached the limit of `--states`");
+        }
+        is_interrupted().then_some("it was interrupted")
     }
 
     /// Returns the most bytes by which the process has grown, or 0 if its memory is unknown. The peak that the kernel
@@ -78,7 +90,8 @@ impl SearchWatcher for SearchMonitor {
             let name = &self.name;
             Some(format!("{name}: {states} states, depth {depth}, {waiting} waiting, {rate} transitions/s, {mib} MiB"))
         });
-        is_interrupted()
+        self.has_too_many_states.store(status.states > self.max_states, Ordering::Relaxed);
+        self.reason_to_stop().is_some()
     }
 
     fn process_bytes(&self) -> Option<u64> {
@@ -207,7 +220,7 @@ fn search_one(
         pool.broadcast(|_| mimalloc::collect(true));
         mimalloc::collect(true);
     }
-    let monitor = SearchMonitor::new(io, path, args.quiet);
+    let monitor = SearchMonitor::new(io, path, args.quiet, args.states);
     let result = loaded.prepared.explore(SearchOptions {
         explore: &bounds,
         deep: args.deep,
@@ -220,8 +233,13 @@ fn search_one(
     let mut report = result?;
     let took = monitor.started.elapsed();
     report.peak_bytes = report.peak_bytes.max(monitor.growth_bytes());
-    let (verdict, reason) =
-        report.judge(&expected_scenario(scenario, &bounds, &report), expected_states);
+    // A stopped search may report a minor violation that it has held back. The expected one might still have followed.
+    let has_found_bug =
+        report.violated.is_some() && scenario.expect.observed != ExpectedResult::Violated;
+    let (verdict, reason) = match monitor.reason_to_stop() {
+        Some(reason) if !has_found_bug => (Verdict::Inconclusive, Some(reason.to_owned())),
+        _ => report.judge(&expected_scenario(scenario, &bounds, &report), expected_states),
+    };
     let command = reproduce_command(program, args, path, loaded, &bounds, &report, io);
     Ok(SearchedScenario {
         path: path.display().to_string(),
@@ -283,6 +301,9 @@ fn reproduce_command(
     if let Some(depth) = args.depth {
         command += &format!(" --depth {depth}");
     }
+    if let Some(states) = args.states {
+        command += &format!(" --states {states}");
+    }
     if args.deep {
         command += " --deep";
     }
@@ -322,7 +343,7 @@ mod tests {
     #[test]
     fn the_memory_of_the_process_counts_after_it_has_grown() {
         let io = Io::new(Box::new(std::io::sink()), Box::new(std::io::sink()));
-        let monitor = SearchMonitor::new(&io, Path::new("model"), true);
+        let monitor = SearchMonitor::new(&io, Path::new("model"), true, None);
         assert_eq!(monitor.process_bytes(), None);
         let states = std::hint::black_box(vec![1_u8; 64 << 20]);
         let counted = monitor.process_bytes();
