@@ -74,6 +74,7 @@ fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
     assert!(event_count(&results, "served") > 0);
     let page = folder.read("cluster/report/index.html");
     assert!(page.contains("no acknowledged write is lost"));
+    assert!(page.contains("can lose unsynced writes"));
     assert!(page.contains("of real time") && !page.contains("virtual"));
 
     // The same recording gives the same fingerprint. A changed recording is refused.

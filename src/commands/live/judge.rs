@@ -46,9 +46,15 @@ fn without_unjudged_parts(system: &dyn AnySystem, scenario: &Scenario) -> (Scena
     let unjudged = unjudged.into_iter().filter(|(.., is_present)| *is_present);
     let unjudged = unjudged.map(|(part, why, _)| format!("{part} is not judged, because it {why}"));
     let ignored = "`network`, `disks` and `clocks` do not apply; the computer has its own";
-    let texts = unjudged.chain([ignored.to_owned()]);
+    let mut texts: Vec<_> = unjudged.chain([ignored.to_owned()]).collect();
+    if scenario.faults.iter().any(|fault| fault.crash.is_some()) {
+        texts.push(
+            "a real `crash` can lose unsynced writes; to simulate that, use `power_loss`"
+                .to_owned(),
+        );
+    }
     let to_caveat = |what| Caveat { at_ns: 0, what, ends_claims: false, kinds: Vec::new() };
-    let caveats = texts.map(to_caveat).collect();
+    let caveats = texts.into_iter().map(to_caveat).collect();
     let judged = Scenario { chaos: None, explore: None, choices: None, expect, ..scenario.clone() };
     (judged, caveats)
 }
