@@ -1,9 +1,9 @@
 //! Stores shrunk scenarios of failed runs. They list their faults, so they keep their meaning when the random choice
 //! of faults changes.
 
+use super::node_folders::replace_folder;
 use super::report_folder::{FileEntry, NODES_FOLDER, REGRESSIONS, add_files, claim_folder};
 use crate::exit::Exit;
-use crate::files::write_error;
 use crate::io::Io;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::failure::InvestigatedFailure;
@@ -97,10 +97,10 @@ impl RegressionStore {
             short_hash(scenario)
         );
         let folder = self.folder.join(NODES_FOLDER).join(name);
-        match failure.save_program_evidence(system, scenario, &folder) {
-            Ok(()) => io
+        match replace_folder(folder, |to| failure.save_program_evidence(system, scenario, to)) {
+            Ok(folder) => io
                 .print_note_line(&format!("{}: the logs and files of the nodes", folder.display())),
-            Err(error) => io.fail(Exit::Usage, &write_error(&folder, &error)),
+            Err(error) => io.fail(Exit::Usage, &error),
         }
     }
 }

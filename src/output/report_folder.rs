@@ -39,7 +39,7 @@ const SUBFOLDERS: [&str; 3] = ["runs", "traces", REGRESSIONS];
 pub(crate) const REGRESSIONS: &str = "regressions";
 
 /// The mark before the extension of a file that was written beside a changed one.
-const NEW_MARK: &str = ".new";
+pub(super) const NEW_MARK: &str = ".new";
 
 /// The most bytes of a file that are held in memory for its hash. Stored hashes depend on this number.
 const HASHED_BYTES: u64 = 16 << 20;

@@ -4,6 +4,7 @@
 use super::CampaignPlan;
 use super::status::CampaignStatus;
 use crate::files::{persist, write_error, write_temporary_files};
+use crate::output::node_folders::replace_folder;
 use crate::output::report_folder::{FINDING_FILE, NODES_FOLDER, Unlisted, place_file};
 use crate::signals::is_interrupted;
 use interregnum_reports::documents::ReportFile;
@@ -152,8 +153,7 @@ pub(super) fn shrink_finding(
         && system.has_real_programs()
     {
         let folder = finding_folder(plan, finding).join(NODES_FOLDER);
-        let saved = failure.save_program_evidence(system, first.0, &folder);
-        saved.map_err(|error| write_error(&folder, &error))?;
+        replace_folder(folder, |to| failure.save_program_evidence(system, first.0, to))?;
     }
     let InvestigatedFailure { reduced, explanation, .. } = failure;
     let Some(ShrunkRun { mut scenario, planned, gave_up, .. }) = reduced else {
