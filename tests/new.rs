@@ -40,7 +40,9 @@ fn the_crate_is_the_template_with_another_name() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     for template in ["short", "leader", "register"] {
         let folder = Folder::new();
-        let (exit, _, error) = folder.run(&format!("new ring-leader --template {template}"));
+        // Without git, the workflows do not depend on the origin of this checkout.
+        let mut command = folder.command(&format!("new ring-leader --template {template}"));
+        let (exit, _, error) = process::run(command.env("PATH", folder.path()));
         assert_eq!(exit, Some(0), "{error}");
         let expected =
             "wrote ring-leader; to try it:\n  cd ring-leader\n  cargo run -- run scenarios\n";
@@ -222,4 +224,26 @@ fn the_source_can_be_a_git_repository() {
     // A crate that depends on a folder cannot be built elsewhere, so the command names the option.
     let (_, _, error) = folder.run("new local");
     assert!(error.contains(advice), "{error}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_workflows_use_the_origin_of_a_clone() {
+    let folder = Folder::new();
+    create_repository(&folder.join("server"));
+    let shell = |script: &str| {
+        let (exit, _, error) =
+            process::run(Command::new("sh").args(["-ec", script]).current_dir(folder.path()));
+        assert_eq!(exit, Some(0), "{script}: {error}");
+    };
+    shell("git clone -q server clone");
+    shell("git -C clone remote set-url origin https://me:secret@example.org/i.git");
+    assert_eq!(folder.run("new good --source clone").0, Some(0));
+    let workflow = folder.read("good/.github/workflows/test.yml");
+    let step = workflow.lines().find_map(|line| line.trim().strip_prefix("run: ")).unwrap();
+    assert!(folder.read("good/.github/workflows/nightly.yml").contains(step));
+    shell(&format!("cd good; {step}"));
+    let manifest = folder.read("good/Cargo.toml");
+    let source = r#"{ git = "https://example.org/i.git", rev = ""#;
+    assert_eq!(manifest.matches(source).count(), 5, "{manifest}");
 }

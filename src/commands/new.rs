@@ -13,12 +13,16 @@ use interregnum_sim::registry::AnySystem;
 use std::fs;
 use std::io;
 use std::path::Path;
+use std::process::Command;
 
 /// The name of the crate in the template.
 const TEMPLATE_NAME: &str = "my-protocol";
 
 /// The location of Interregnum in the template's manifest.
 const TEMPLATE_SOURCE: &str = "path = \"..";
+
+/// The first step of each workflow in the template.
+const CHECKOUT_STEP: &str = "      - uses: actions/checkout@v7\n";
 
 /// A path in the crate, and the text of the file.
 type TemplateFile = (&'static str, &'static str);
@@ -254,6 +258,33 @@ fn find_source(requested: Option<&str>) -> Result<SourceLocation, String> {
 }
 
 impl SourceLocation {
+    /// Returns the step that lets a workflow build the crate without a folder of this computer. There is none unless that
+    /// folder is a clone of a repository on a server.
+    fn workflow_step(&self) -> Option<String> {
+        let Self::Folder(folder) = self else { return None };
+        let git = |args: &[&str]| {
+            // With this option, the repository of another project around the folder does not count.
+            let output = Command::new("git")
+                .arg("--git-dir=.git")
+                .args(args)
+                .current_dir(folder)
+                .output()
+                .ok()?;
+            output
+                .status
+                .success()
+                .then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        };
+        let url = public_url(&git(&["config", "remote.origin.url"])?)?;
+        // The server does not have local commits.
+        let commit = git(&["merge-base", "HEAD", "origin/HEAD"])?;
+        let source = format!(r#"git = "{url}", rev = "{commit}""#);
+        let edit = format!(r#"/^interregnum/ s|path = "[^"]*"|{source}|"#);
+        Some(format!(
+            "      - name: Use the repository of Interregnum\n        run: sed -i '{edit}' Cargo.toml\n"
+        ))
+    }
+
     /// Returns the template's manifest with this location.
     fn manifest(&self, template: &str) -> String {
         // A JSON string is also a valid TOML string.
@@ -278,6 +309,16 @@ impl SourceLocation {
     }
 }
 
+/// Returns the HTTPS form of a repository's URL. It leaves out the user and the password, because it goes into a workflow.
+fn public_url(url: &str) -> Option<String> {
+    let place = match url.strip_prefix("git@") {
+        Some(place) => place.replacen(':', "/", 1),
+        None => url.strip_prefix("https://")?.rsplit('@').next()?.to_owned(),
+    };
+    let is_plain = place.chars().all(|c| c.is_ascii_alphanumeric() || "./:_~-".contains(c));
+    is_plain.then(|| format!("https://{place}"))
+}
+
 /// Writes all files or none: the folder gets its name after everything is in it.
 fn write_crate(
     folder: &Path,
@@ -290,11 +331,12 @@ fn write_crate(
         fs::create_dir_all(parent)?;
     }
     let temporary = temporary_folder(parent)?;
+    let first_steps = CHECKOUT_STEP.to_owned() + &source.workflow_step().unwrap_or_default();
     for (path, text) in COMMON_FILES.iter().chain(protocol_files).copied() {
         let text = match path {
             "Cargo.toml" => source.manifest(text).replace(TEMPLATE_NAME, name),
             "Cargo.lock" => text.to_owned(),
-            _ => text.replace(TEMPLATE_NAME, name),
+            _ => text.replace(TEMPLATE_NAME, name).replace(CHECKOUT_STEP, &first_steps),
         };
         let path = temporary.path().join(path.replace(TEMPLATE_NAME, name));
         fs::create_dir_all(path.parent().unwrap_or(folder))?;
