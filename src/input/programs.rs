@@ -3,6 +3,7 @@
 use crate::Program;
 use crate::exit::CommandError;
 use crate::io::Io;
+use interregnum_sim::registry::AnySystem;
 use std::path::Path;
 
 #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
@@ -69,6 +70,11 @@ mod available {
         visible
     }
 
+    /// Returns the system without any program. It can be described, but cannot run.
+    pub(crate) fn empty_system() -> Result<Box<dyn AnySystem>, &'static str> {
+        Ok(Programs::default().into_system())
+    }
+
     /// Returns the JSON schema of the file.
     pub(crate) fn schema() -> Result<serde_json::Value, CommandError> {
         Ok(Programs::schema())
@@ -94,9 +100,13 @@ mod available {
         Err(MISSING.into())
     }
 
+    pub(crate) fn empty_system() -> Result<Box<dyn AnySystem>, &'static str> {
+        Err(MISSING)
+    }
+
     pub(crate) fn schema() -> Result<serde_json::Value, CommandError> {
         Err(MISSING.into())
     }
 }
 
-pub(crate) use available::{program_with_programs, schema};
+pub(crate) use available::{empty_system, program_with_programs, schema};

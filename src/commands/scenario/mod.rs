@@ -9,7 +9,7 @@ use crate::exit::{CommandError, CommandResult, Exit};
 use crate::files::{path_error, write_new_file};
 use crate::input::{self, LoadError, built_in};
 use crate::io::Io;
-use crate::workload::{MODULE_SYSTEM, WorkloadScenario};
+use crate::workload::{MODULE_SYSTEM, PROGRAMS_SYSTEM, WorkloadScenario};
 use fields::{FaultFields, ScenarioFields, SystemFields};
 use format::format_scenarios;
 use interregnum_reports::listing::{self, CheckedFile, FileProblem, ListedScenario};
@@ -66,17 +66,33 @@ fn glossary(
     system: Option<&str>,
     style: TerminalStyle,
 ) -> Result<String, String> {
-    let describe = |system| listing::glossary_with_bugs(style, &program.registry, system);
+    let describe =
+        |system: &dyn AnySystem| listing::glossary_with_bugs(style, &program.registry, system);
     match system {
         None => Ok(program.registry.iter().map(describe).collect::<Vec<_>>().join("\n")),
-        Some(id) => find_system(program, id).map(describe),
+        Some(id) => describe_system(program, id, describe),
     }
+}
+
+/// Calls `describe` with the system that has this id. The description of `programs` needs no file of programs.
+fn describe_system<T>(
+    program: &Program,
+    id: &str,
+    describe: impl Fn(&dyn AnySystem) -> T,
+) -> Result<T, String> {
+    if id == PROGRAMS_SYSTEM && program.registry.find(id).is_none() {
+        return Ok(describe(&*input::programs::empty_system()?));
+    }
+    Ok(describe(find_system(program, id)?))
 }
 
 /// Returns the system with this id, or an error with the nearest id.
 fn find_system<'p>(program: &'p Program, id: &str) -> Result<&'p dyn AnySystem, String> {
     let known: Vec<_> = program.registry.iter().map(AnySystem::id).collect();
-    let unknown = || format!("unknown system `{id}`; {}", suggest_name(id, &known));
+    let unknown = || match id {
+        PROGRAMS_SYSTEM => format!("the system `{id}` needs its programs; add `--programs FILE`"),
+        _ => format!("unknown system `{id}`; {}", suggest_name(id, &known)),
+    };
     program.registry.find(id).ok_or_else(unknown)
 }
 
@@ -116,14 +132,14 @@ fn describe_fields(
     format: Format,
     style: TerminalStyle,
 ) -> Result<String, String> {
-    let system = find_system(program, name.unwrap_or_default());
-    if system.is_err()
+    let of_system = describe_system(program, name.unwrap_or_default(), SystemFields::of);
+    if of_system.is_err()
         && let Some(fields) = ScenarioFields::of(&program.registry, name)
     {
         return Ok(text_or_json(format, fields.text(style), &fields));
     }
     // Users who give an unknown name probably mean a system.
-    let fields = SystemFields::of(system?);
+    let fields = of_system?;
     Ok(text_or_json(format, fields.text(style), &fields))
 }
 
