@@ -150,6 +150,24 @@ fn the_scenario_of_a_workload_keeps_the_hash_that_stored_replays_name() {
 }
 
 #[test]
+fn a_restarted_server_must_start_again_although_the_clients_are_served() {
+    let folder = Folder::with_client(SOUND);
+    folder.edit("p.json", |file| {
+        let script = "[ -e lock ] && sleep 2 && exit 1; : > lock; echo ready; exec sleep 1000";
+        file["servers"][0]["command"][2] = json!(script);
+        file["servers"][0]["restarted"] = json!(true);
+    });
+    folder.edit("power.json", |scenario| {
+        scenario["workload"]["pause"] = json!("2s");
+        scenario["settings"]["recovery"] = json!("60s");
+        scenario["faults"] = json!([{ "at": "600ms", "for": "10ms", "crash": { "target": "db" } }]);
+    });
+    let printed = folder.run("run power.json --programs p.json --format json", 1).stdout;
+    assert_has(&printed, "(db-0) never stays ready for 3s after the faults");
+    assert_has(&printed, "program_exits");
+}
+
+#[test]
 fn a_scenario_alone_executes_nothing() {
     let printed = Folder::with_client(SOUND).run("run power.json", 2);
     assert_has(&printed.stderr, "add `--programs FILE`");

@@ -22,9 +22,11 @@ use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::Objects;
 use libc::c_int;
 use litemap::LiteMap;
+use nix::sys::signal::Signal;
 use scheduler::Scheduler;
 use shared_memory::Segments;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::rc::Rc;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
 use time::Time;
@@ -99,6 +101,23 @@ pub(crate) enum Ending {
     Killed(c_int),
 }
 
+/// The text continues the name of the program.
+impl fmt::Display for Ending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exited(status) => write!(f, "exits with status {status}"),
+            Self::Killed(signal) => write!(f, "is killed by {}", signal_name(*signal)),
+        }
+    }
+}
+
+pub(crate) fn signal_name(number: c_int) -> String {
+    match Signal::try_from(number) {
+        Ok(signal) => signal.to_string(),
+        Err(_) => format!("signal {number}"),
+    }
+}
+
 /// The kernel of one life of a node. Dropping it kills all its processes.
 pub(crate) struct Kernel {
     pub(crate) net: Network,
@@ -106,6 +125,8 @@ pub(crate) struct Kernel {
     pub(crate) outputs: Vec<Output>,
     /// Covers the order of all calls.
     pub(crate) digest: FingerprintHasher,
+    /// True once a process has accepted a TCP connection.
+    pub(crate) has_accepted: bool,
     launch: Launch,
     objects: Objects,
     /// Those that have not ended.
@@ -146,6 +167,7 @@ impl Kernel {
             files,
             outputs: Vec::new(),
             digest: FingerprintHasher::new(),
+            has_accepted: false,
             launch,
             objects: Objects::default(),
             processes: LiteMap::new(),

@@ -7,22 +7,22 @@ use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, report, un
 use super::file_activities::activities_of;
 use super::installation::{Config, Version};
 use super::lines::{Line, OpenLine};
-use super::run::{with_history, with_run};
+use super::recovery::STEADY_TIME;
+use super::run::{Exit, with_history, with_run};
 use super::supervisor::log;
 use crate::kernel::files::{DiskChange, Files, within_home};
-use crate::kernel::{Ending, Kernel, Output};
+use crate::kernel::{Ending, Kernel, Output, signal_name};
 use crate::{Computers, Hosts, Message, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
 use interregnum_workloads::{Reply, Request};
-use nix::sys::signal::Signal;
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-/// The time from the start of a run within which each program must be ready.
-const MAX_START_TIME: Span = Span::secs(60);
+/// The time within which each program must be ready, from the start of a run and from the end of its faults.
+pub(super) const MAX_START_TIME: Span = Span::secs(60);
 /// The time from `SIGTERM` to `SIGKILL`, as with `docker stop`.
 const GRACE: Span = Span::secs(10);
 /// The time for which a program that has ended by itself stays down. It limits the lives of one that always ends at once.
@@ -40,6 +40,7 @@ pub struct Process {
     host: String,
     /// The true time of the present step.
     elapsed: Span,
+    started_at: Span,
     lines: Vec<Line>,
     open_line: OpenLine,
     /// `None` for a server.
@@ -131,6 +132,7 @@ impl Machine for Process {
             kernel,
             host,
             elapsed: preview.elapsed,
+            started_at: preview.elapsed,
             lines: Vec::new(),
             open_line: OpenLine::default(),
             client: None,
@@ -147,6 +149,8 @@ impl Machine for Process {
             if life.0 > 1 {
                 process.start_client();
             }
+        } else {
+            with_run(|run| run.servers.insert(node));
         }
         for line in with_history(node, |history| history.unseen_lines.clone()) {
             report(Action::Printed(line), cx);
@@ -220,13 +224,6 @@ fn start_kernel(
     Ok((host, Kernel::start(launch, net, files, cx.now(), cx.wall())?))
 }
 
-fn signal_name(number: libc::c_int) -> String {
-    match Signal::try_from(number) {
-        Ok(signal) => signal.to_string(),
-        Err(_) => format!("signal {number}"),
-    }
-}
-
 fn refuse(node: NodeId, at: Span, what: &str) -> ! {
     log(node, at, &format!("--- {what}"));
     refuse_run(with_history(node, |history| history.describe(node, what)))
@@ -235,6 +232,10 @@ fn refuse(node: NodeId, at: Span, what: &str) -> ! {
 impl Process {
     const fn node(&self) -> NodeId {
         self.kernel.net.hosts.own
+    }
+
+    pub(super) const fn has_accepted(&self) -> bool {
+        self.kernel.has_accepted
     }
 
     fn on_sigterm(&mut self, cx: &mut Context<'_, Self>) {
@@ -414,10 +415,7 @@ impl Process {
         if self.phase == Phase::Over {
             return;
         }
-        let what = match ending {
-            Ending::Exited(status) => format!("exits with status {status}"),
-            Ending::Killed(signal) => format!("is killed by {}", signal_name(signal)),
-        };
+        let what = ending.to_string();
         let program = &self.version.program;
         let is_obedient = match ending {
             Ending::Exited(status) => OBEDIENT_STATUSES.contains(&status),
@@ -425,11 +423,12 @@ impl Process {
         };
         let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
-        // Many databases stop on purpose when their disk fails.
-        let mut may_stop = program.is_restarted || self.kernel.has_met_disk_fault();
-        // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
-        may_stop |= with_history(self.node(), |history| history.has_worked_as_client);
-        if !has_obeyed && !has_finished && !may_stop {
+        if !has_obeyed {
+            let exit = Exit { ending, is_orderly: self.is_ready && ending == Ending::Exited(0) };
+            with_history(self.node(), |history| history.latest_exit = Some(exit));
+            with_run(|run| run.exit_count += 1);
+        }
+        if !has_obeyed && !has_finished && !self.may_stop() {
             return self.fail(what, cx);
         }
         report(Action::Notable(what), cx);
@@ -441,6 +440,19 @@ impl Process {
         } else {
             self.restart_after(RESTART_DELAY, cx);
         }
+    }
+
+    fn may_stop(&self) -> bool {
+        let node = self.node();
+        // Many databases stop on purpose when their disk fails, and refuse to start if they miss data.
+        let is_starting = !self.is_ready || self.elapsed - self.started_at < STEADY_TIME;
+        let may_refuse = is_starting && with_run(|run| run.with_lost_data.contains(node));
+        // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
+        let is_working_client = with_history(node, |history| history.has_worked_as_client);
+        self.version.program.is_restarted
+            || self.kernel.has_met_disk_fault()
+            || may_refuse
+            || is_working_client
     }
 
     fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {

@@ -10,6 +10,7 @@
 //! | `lines`, `facts` | what a program prints, and what its machine reports |
 //! | `assertions` | the assertions that a program makes with an SDK of Antithesis |
 //! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
+//! | `recovery` | the part of that check that requires healed servers to be ready again |
 //! | `operations` | the check that a storage engine keeps what it has acknowledged |
 //! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
 
@@ -24,6 +25,7 @@ mod location;
 mod machine;
 mod operations;
 mod program;
+mod recovery;
 mod run;
 mod simulation;
 mod supervisor;

@@ -242,8 +242,7 @@ impl Program {
     /// Says that a node is ready when it prints a line in which this regular expression is found. Clients begin when all nodes
     /// have been ready, and the times of all faults count from then. A node that is not ready after 60 s fails the run.
     ///
-    /// Only the first start must lead to that line. To require it after the faults, use `eventually` with
-    /// [`Process::is_ready`](super::Process::is_ready).
+    /// Choose a line that each start prints, because a healed node must be ready again after the faults.
     ///
     /// # Examples
     /// This program needs a second to start. The crash comes 500 ms after it has printed `listening`.
@@ -257,7 +256,6 @@ impl Program {
     ///
     /// Process::nodes(1, server)
     ///     .faults([Fault::crash(Target::All).at(Span::millis(500)).lasting(Span::millis(100))])
-    ///     .eventually("it is ready again", Span::secs(5), |cluster| cluster.all(Process::is_ready))
     ///     .assert_holds(0..1);
     /// ```
     #[track_caller]
@@ -274,7 +272,8 @@ impl Program {
         self
     }
 
-    /// Starts the program again one second after an exit or a fatal signal, as a supervisor would. That is then no failure.
+    /// Starts the program again one second after an exit or a fatal signal, as a supervisor would. That is then no failure,
+    /// but after the faults the program must stay ready for 3 s.
     pub fn restarted(self) -> Self {
         Self { is_restarted: true, ..self }
     }

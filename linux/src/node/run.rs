@@ -3,9 +3,10 @@
 use super::evidence::Evidence;
 use super::facts::MAX_SHOWN_CHARS;
 use super::lines::{Line, escaped, timestamp};
+use crate::kernel::Ending;
 use crate::kernel::files::Layout;
 use crate::tracer::Usage;
-use interregnum_core::{Life, NodeId, Span};
+use interregnum_core::{Life, NodeId, NodeSet, Span};
 use interregnum_sim::run::stored_text::{QuotedLine, Statement};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -29,6 +30,19 @@ pub(super) struct Run {
     pub(super) evidence: Option<Evidence>,
     /// The processor time until each program was ready.
     pub(super) start_usage: Option<Usage>,
+    /// The nodes whose programs are not clients of a workload.
+    pub(super) servers: NodeSet,
+    /// The nodes from which a fault has taken synced data without a trace that their kernel could notice.
+    pub(super) with_lost_data: NodeSet,
+    pub(super) exit_count: u64,
+}
+
+/// An end of a program that no fault has asked for.
+#[derive(Clone, Copy)]
+pub(super) struct Exit {
+    pub(super) ending: Ending,
+    /// True if the program was ready, and its status is 0.
+    pub(super) is_orderly: bool,
 }
 
 pub(super) struct History {
@@ -37,6 +51,7 @@ pub(super) struct History {
     pub(super) is_awaited: bool,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     pub(super) has_worked_as_client: bool,
+    pub(super) latest_exit: Option<Exit>,
     /// The number and the layout of the latest life.
     pub(super) latest_life: (Life, Layout),
     /// The bytes of a line without an end, and the time of the latest ones.
@@ -64,6 +79,7 @@ impl Run {
             host: host.to_owned(),
             is_awaited: true,
             has_worked_as_client: false,
+            latest_exit: None,
             latest_life: (life, Layout::default()),
             unfinished_line: None,
             unseen_lines: VecDeque::new(),

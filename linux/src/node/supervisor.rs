@@ -3,30 +3,67 @@
 use super::evidence::LOG;
 use super::facts::{Action, Fact};
 use super::lines::escaped;
+use super::recovery::Recovery;
 use super::run::{with_history, with_run};
 use super::simulation::RunsPrograms;
 use crate::PrintedRun;
-use interregnum_core::{Assertion, NodeId, Span};
-use interregnum_sim::check::common::PROGRAMS_RUN;
+use interregnum_core::{Assertion, NodeId, ProcessId, Span};
+use interregnum_sim::check::common::{PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
 use interregnum_sim::run::stored_text::Statement;
 
-pub(super) struct Supervisor(PropertyCounts);
+pub(super) struct Supervisor {
+    counts: PropertyCounts,
+    recovery: Recovery,
+}
 
 impl Supervisor {
-    pub(super) const fn new() -> Self {
-        Self(PropertyCounts::new(&PROGRAMS_RUN))
+    pub(super) fn new() -> Self {
+        Self { counts: PropertyCounts::new(&PROGRAMS_RUN), recovery: Recovery::default() }
+    }
+
+    fn follow_recovery<M: RunsPrograms>(&mut self, event: &Event<'_, M>, view: View<'_, M>) {
+        self.recovery.set_time(view.now());
+        match *event {
+            Event::Durable { node, at, .. } => self.recovery.on_durable(node, at),
+            Event::Damaged { node, at, harm, .. } => self.recovery.on_damage(node, at, harm),
+            Event::Replaced { node } => self.recovery.on_lost_data(node),
+            Event::Sent { from, to, .. } => self.recovery.on_packet(from.node, to.node),
+            Event::Crashed { process, .. } => self.recovery.await_start(process.node),
+            Event::Halted { process, .. } => self.recovery.on_exit(process.node),
+            Event::Calm { core } => {
+                self.recovery.on_calm(core, view.nodes());
+                for process in view.processes() {
+                    if view.start_count(process) > 1 || !view.is_up(process) {
+                        self.recovery.await_start(process.node);
+                        self.see_state(process, view);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn see_state<M: RunsPrograms>(&mut self, id: ProcessId, view: View<'_, M>) {
+        if let Some(process) = view.machine(id).and_then(M::as_process) {
+            self.recovery.see_state(id.node, process);
+        }
     }
 }
 
 impl<M: RunsPrograms> Check<M> for Supervisor {
     fn interest(&self) -> EventKinds {
-        use EventKind::{Crashed, Fact, Paused, Resumed};
-        EventKinds::of(&[Fact, Crashed, Paused, Resumed])
+        use EventKind::{
+            Calm, Crashed, Damaged, Durable, Fact, Halted, Paused, Replaced, Resumed, Sent,
+        };
+        let of_recovery = EventKinds::of(&[Durable, Damaged, Replaced, Sent, Halted, Calm]);
+        EventKinds::of(&[Fact, Crashed, Paused, Resumed]).union(of_recovery)
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        self.follow_recovery(event, view);
         let Some(process) = event.process() else { return };
         let node = process.node;
         let now = view.now();
@@ -40,7 +77,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
             Event::Resumed { .. } => log("--- resumes"),
             Event::Fact { fact, .. } => {
                 let Some(Fact(action)) = M::as_fact(fact) else { return };
-                self.0.exercised(now);
+                self.counts.exercised(now);
                 match action {
                     Action::Called(_) => {}
                     Action::Printed(line) => {
@@ -64,7 +101,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));
                         let description = with_history(node, |it| it.describe(node, what));
-                        let mut failure = self.0.violation(description);
+                        let mut failure = self.counts.violation(description);
                         failure.nodes.insert(node);
                         report.fail(failure);
                     }
@@ -74,8 +111,37 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         }
     }
 
+    fn watches_steps(&self) -> bool {
+        true
+    }
+
+    fn after_step(&mut self, process: ProcessId, view: View<'_, M>, _: &mut Report) {
+        self.recovery.set_time(view.now());
+        self.see_state(process, view);
+    }
+
+    fn settled(&self) -> bool {
+        self.recovery.is_settled()
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        self.recovery.needs_overtime(now)
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.recovery.set_time(view.now());
+        self.recovery.finish(&mut self.counts, report);
+    }
+
+    fn counts(&self) -> Vec<(&'static str, u64)> {
+        vec![
+            (PROGRAM_EXITS, with_run(|run| run.exit_count)),
+            (PROGRAMS_NOT_READY, self.recovery.unready_count),
+        ]
+    }
+
     fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.0.clone()]
+        vec![self.counts.clone()]
     }
 }
 

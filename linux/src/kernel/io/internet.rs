@@ -38,6 +38,7 @@ impl Kernel {
     /// Returns a reference to the new socket, and the address of its peer.
     pub(super) fn accept_from_network(&mut self, listener: c_int) -> Outcome<(ObjectId, Vec<u8>)> {
         let (socket, peer) = self.net.accept(listener, false)?;
+        self.has_accepted = true;
         Ok((self.adopt_socket(socket, 0)?, encode_address(peer)))
     }
 

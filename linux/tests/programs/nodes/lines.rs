@@ -28,11 +28,11 @@ fn an_exit_or_a_fatal_signal_fails_the_run_and_shows_the_last_lines() {
 
 #[test]
 fn a_program_that_always_ends_at_once_is_restarted_each_second() {
-    let lines = lines_of(without_faults(ending("1").restarted()), 0);
+    let lines = lines_of(without_faults(ending("0").restarted()), 0);
     let ends = lines.iter().filter(|line| line.text() == "last words");
     let ends = Vec::from_iter(ends.map(|line| (line.life.0, line.at.as_nanos() / 1_000_000_000)));
     assert_eq!(ends[..3], [(1, 0), (2, 1), (3, 2)]);
-    assert!(ends.len() < 12, "{ends:?}");
+    assert!(ends.len() < 30, "{ends:?}");
 }
 
 #[test]

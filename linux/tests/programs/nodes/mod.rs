@@ -8,6 +8,7 @@ mod explanations;
 mod faults;
 mod lines;
 mod processor_time;
+mod recovery;
 
 use crate::support::*;
 use interregnum_linux::prelude::*;
