@@ -33,6 +33,11 @@ pub(super) enum Action {
         name: &'static str,
         what: String,
     },
+    /// A child process has crashed, and the program goes on.
+    LostChild {
+        what: String,
+        is_allowed: bool,
+    },
 }
 
 impl Action {
@@ -40,7 +45,9 @@ impl Action {
     pub(super) fn activity(&self) -> Option<Activity> {
         match self {
             Self::Printed(line) => Some(Activity::Prints(line.text().to_owned())),
-            Self::Notable(what) | Self::Failed(what) => Some(Activity::Undergoes(what.clone())),
+            Self::Notable(what) | Self::Failed(what) | Self::LostChild { what, .. } => {
+                Some(Activity::Undergoes(what.clone()))
+            }
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
             Self::Unfinished(_) | Self::Called(_) => None,
         }
@@ -75,7 +82,9 @@ impl Debug for Fact {
             }
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
             Action::Unfinished(_) | Action::Called(_) => Ok(()),
-            Action::Notable(what) | Action::Failed(what) => write!(f, "program {what}"),
+            Action::Notable(what) | Action::Failed(what) | Action::LostChild { what, .. } => {
+                write!(f, "program {what}")
+            }
         }
     }
 }

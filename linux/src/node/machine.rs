@@ -353,7 +353,9 @@ impl Process {
                     program.escape_debug(),
                     signal_name(signal)
                 );
-                report(Action::Notable(what), cx);
+                // Servers end their workers on purpose with `abort`, and test for instructions of the processor in a child.
+                let is_allowed = matches!(signal, libc::SIGABRT | libc::SIGILL) || self.may_stop();
+                report(Action::LostChild { what, is_allowed }, cx);
             }
             Output::DiskFailed { path, error, is_sync } => {
                 let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };

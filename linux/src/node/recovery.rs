@@ -4,9 +4,9 @@
 //! that. If a correct server could behave in the same way, the server has an [`Excuse`], and the result gets only a note.
 
 use super::machine::{MAX_START_TIME, Process};
-use super::run::{with_history, with_run};
+use super::run::{failure_of, with_history, with_run};
 use interregnum_core::{DiskPlace, NodeId, NodeSet, Span};
-use interregnum_sim::check::{PropertyCounts, Report};
+use interregnum_sim::check::Report;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::Harm;
 use std::collections::{BTreeMap, BTreeSet};
@@ -196,7 +196,7 @@ impl Recovery {
         })
     }
 
-    pub(super) fn finish(&mut self, counts: &mut PropertyCounts, report: &mut Report) {
+    pub(super) fn finish(&mut self, report: &mut Report) {
         for (&node, server) in &self.awaited {
             self.unready_count += 1;
             if let Some(excuse) = self.excuse_of(node, self.now) {
@@ -207,9 +207,7 @@ impl Recovery {
                 ));
                 continue;
             }
-            let what = server.describe(node, self.now);
-            let mut failure = counts.violation(with_history(node, |it| it.describe(node, &what)));
-            failure.nodes.insert(node);
+            let mut failure = failure_of(node, &server.describe(node, self.now));
             if let Some(at) = server.exit_times.first() {
                 failure = failure.because(*at, node, "it ends although the faults are over");
             }

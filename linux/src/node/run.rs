@@ -7,6 +7,8 @@ use crate::kernel::Ending;
 use crate::kernel::files::Layout;
 use crate::tracer::Usage;
 use interregnum_core::{Life, NodeId, NodeSet, Span};
+use interregnum_sim::check::Failure;
+use interregnum_sim::check::common::PROGRAMS_RUN;
 use interregnum_sim::run::stored_text::{QuotedLine, Statement};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -70,6 +72,14 @@ pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {
 
 pub(super) fn with_history<T>(node: NodeId, work: impl FnOnce(&mut History) -> T) -> T {
     with_run(|run| work(run.nodes.get_mut(&node).expect("each life announces itself first")))
+}
+
+/// Returns a violation of [`PROGRAMS_RUN`] with the last lines of the node. `what` continues the name of the node.
+pub(super) fn failure_of(node: NodeId, what: &str) -> Failure {
+    let description = with_history(node, |history| history.describe(node, what));
+    let mut failure = Failure::new(&PROGRAMS_RUN, description);
+    failure.nodes.insert(node);
+    failure
 }
 
 impl Run {

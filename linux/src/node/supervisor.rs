@@ -4,11 +4,13 @@ use super::evidence::LOG;
 use super::facts::{Action, Fact};
 use super::lines::escaped;
 use super::recovery::Recovery;
-use super::run::{with_history, with_run};
+use super::run::{failure_of, with_history, with_run};
 use super::simulation::RunsPrograms;
 use crate::PrintedRun;
 use interregnum_core::{Assertion, NodeId, ProcessId, Span};
-use interregnum_sim::check::common::{PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN};
+use interregnum_sim::check::common::{
+    CHILD_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN,
+};
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
@@ -17,11 +19,19 @@ use interregnum_sim::run::stored_text::Statement;
 pub(super) struct Supervisor {
     counts: PropertyCounts,
     recovery: Recovery,
+    child_crash_count: u64,
+    /// The first crash of a child that fails the run. The run goes on, because a loss of data may follow from it.
+    child_crash: Option<Failure>,
 }
 
 impl Supervisor {
     pub(super) fn new() -> Self {
-        Self { counts: PropertyCounts::new(&PROGRAMS_RUN), recovery: Recovery::default() }
+        Self {
+            counts: PropertyCounts::new(&PROGRAMS_RUN),
+            recovery: Recovery::default(),
+            child_crash_count: 0,
+            child_crash: None,
+        }
     }
 
     fn follow_recovery<M: RunsPrograms>(&mut self, event: &Event<'_, M>, view: View<'_, M>) {
@@ -90,6 +100,15 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                         line.extend(&bytes.0);
                     }),
                     Action::Notable(what) => log(&format!("--- {what}")),
+                    Action::LostChild { what, is_allowed } => {
+                        log(&format!("--- {what}"));
+                        self.child_crash_count += 1;
+                        if *is_allowed {
+                            report.note(with_history(node, |it| format!("{} {what}", it.host)));
+                        } else if self.child_crash.is_none() {
+                            self.child_crash = Some(failure_of(node, what));
+                        }
+                    }
                     Action::Violated { name, what } => {
                         log(&format!("--- violates `{name}`: {what}"));
                         let host = with_history(node, |history| history.host.clone());
@@ -100,10 +119,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                     }
                     Action::Failed(what) => {
                         log(&format!("--- {what}"));
-                        let description = with_history(node, |it| it.describe(node, what));
-                        let mut failure = self.counts.violation(description);
-                        failure.nodes.insert(node);
-                        report.fail(failure);
+                        report.fail(failure_of(node, what));
                     }
                 }
             }
@@ -128,14 +144,22 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         self.recovery.needs_overtime(now)
     }
 
+    fn held_back(&self) -> Option<&Failure> {
+        self.child_crash.as_ref()
+    }
+
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        if let Some(failure) = self.child_crash.take() {
+            report.fail(failure);
+        }
         self.recovery.set_time(view.now());
-        self.recovery.finish(&mut self.counts, report);
+        self.recovery.finish(report);
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
         vec![
             (PROGRAM_EXITS, with_run(|run| run.exit_count)),
+            (CHILD_CRASHES, self.child_crash_count),
             (PROGRAMS_NOT_READY, self.recovery.unready_count),
         ]
     }

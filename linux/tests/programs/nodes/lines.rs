@@ -36,6 +36,21 @@ fn a_program_that_always_ends_at_once_is_restarted_each_second() {
 }
 
 #[test]
+fn the_crash_of_a_child_is_counted_and_fails_the_run_unless_it_may_be_intended() {
+    let parent = |signal: &str| {
+        Program::new("sh").arg("-c").arg(format!("sh -c 'kill -{signal} $$'; exec sleep 1000"))
+    };
+    for (program, fails) in
+        [(parent("SEGV"), true), (parent("SEGV").restarted(), false), (parent("ABRT"), false)]
+    {
+        let outcome = prepared(without_faults(program)).run(0);
+        assert_eq!(outcome.counts["child_crashes"], 1);
+        assert_eq!(outcome.violation.is_some(), fails);
+        assert_contains(&format!("{:?} {:?}", outcome.violation, outcome.caveats), &["sh` to SIG"]);
+    }
+}
+
+#[test]
 fn a_program_that_is_never_ready_fails_the_run() {
     let parts =
         ["is not ready after 60s, because no line has `serving`", "`python3 -u`", "| tick 57"];
