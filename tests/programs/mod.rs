@@ -168,6 +168,19 @@ fn a_restarted_server_must_start_again_although_the_clients_are_served() {
 }
 
 #[test]
+fn clients_need_no_answer_while_a_node_shuts_down() {
+    let script = "trap 'sleep 5; exit' TERM; . {here}/client.sh";
+    let folder = Folder::with_client(&["sh", "-c", script, "sh", "sync"]);
+    folder.edit("power.json", |scenario| {
+        scenario["duration"] = json!("7s");
+        scenario["settings"]["recovery"] = json!("2s");
+        scenario["faults"] =
+            json!([{ "at": "600ms", "for": "10ms", "signal_term": { "target": "client" } }]);
+    });
+    folder.run("run power.json --programs p.json", 0);
+}
+
+#[test]
 fn a_scenario_alone_executes_nothing() {
     let printed = Folder::with_client(SOUND).run("run power.json", 2);
     assert_has(&printed.stderr, "add `--programs FILE`");

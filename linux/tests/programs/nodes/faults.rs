@@ -65,13 +65,22 @@ fn only_some_statuses_obey_sigterm() {
 }
 
 #[test]
-fn a_stop_does_not_reach_into_the_calm_phase() {
+fn the_calm_phase_waits_for_a_stop() {
     let test = Process::nodes(1, ticking().arg("ignores-sigterm"))
         .faults([during(Fault::sigterm(0.into()), 900, 50)])
         .lasting(Span::secs(1));
     let lines = lines_of(test, 0);
     let restart = lines.iter().find(|line| line.life == Life(2)).unwrap();
-    assert_eq!(restart.at.as_nanos() / 100_000_000, 50);
+    assert_eq!(restart.at.as_nanos() / 100_000_000, 149);
+}
+
+#[test]
+fn a_stop_that_a_pause_holds_up_until_the_calm_phase_gets_a_note() {
+    let faults =
+        [during(Fault::sigterm(0.into()), 500, 50), Fault::pause(0.into()).at(Span::millis(600))];
+    let test = Process::nodes(1, ticking().arg("ignores-sigterm")).faults(faults);
+    let outcome = prepared(test.lasting(Span::secs(1))).run(0);
+    assert_contains(&format!("{:?}", outcome.caveats), &["n0 got no time to shut down"]);
 }
 
 #[test]
