@@ -19,8 +19,9 @@ use std::sync::Arc;
 /// | `{index}`, `{number}` | its place in its kind, from 0 and from 1 |
 /// | `{address of db-0}` | that of another node; this works for all four |
 /// | `{each db ,:{host}:2380}` | the text after the first `:` for each node of the kind `db`, joined by the text before it |
+/// | `{raw host}` | the text `{host}`; this works for any word |
 ///
-/// A near miss such as `{adress}` or `{member}` is an error. Other braces stay, as in JSON or in `${name}`. [`Self::raw_arg`],
+/// A near miss such as `{adress}` is an error. Other braces stay, as in JSON or in `${name}`. [`Self::raw_arg`],
 /// [`Self::raw_env`] and [`Self::raw_file`] keep all braces as text.
 ///
 /// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, and the variables of [`Self::env`].

@@ -141,6 +141,13 @@ fn placeholder(text: &str, is_in_each: bool) -> Result<Option<(Part, &str)>, Str
         return Ok(field_named(word)?.map(|field| (Part::Other(field, host.to_owned()), rest)));
     }
     let Some(rest) = rest.strip_prefix(' ') else { return Ok(None) };
+    if word == "raw"
+        && let (name, rest) = split_name(rest)
+        && !name.is_empty()
+        && let Some(rest) = rest.strip_prefix('}')
+    {
+        return Ok(Some((Part::Text(format!("{{{name}}}")), rest)));
+    }
     if word == "each" && is_in_each {
         return Err(format!("{EACH_FORM} cannot contain another one"));
     }
@@ -163,7 +170,9 @@ fn field_named(word: &str) -> Result<Option<Field>, String> {
         return Ok(Some(*field));
     }
     match nearest_name(word, FIELDS.map(|(name, _)| name)) {
-        Some(name) => Err(format!("`{{{word}}}` is no placeholder; did you mean `{{{name}}}`?")),
+        Some(name) => Err(format!(
+            "`{{{word}}}` is no placeholder; did you mean `{{{name}}}`? To keep it as text, write `{{raw {word}}}`"
+        )),
         None => Ok(None),
     }
 }
@@ -215,6 +224,8 @@ mod tests {
     const PIECES: &[(&str, &str, &str)] = &[
         ("{host}", "db-1", "db-0"),
         ("{address}", "10.0.2.1", "10.0.1.1"),
+        ("{raw member}", "{member}", "{member}"),
+        ("{raw host}", "{host}", "{host}"),
         ("{index}", "1", "0"),
         ("{number}", "2", "1"),
         ("{address of client}", "10.0.0.1", "10.0.0.1"),
@@ -227,6 +238,7 @@ mod tests {
         "${adress}",
         "{}",
         "{port}",
+        "{raw = 1}",
         "{host: a}",
         "{ host }",
         "f() { x; }",
@@ -288,6 +300,7 @@ mod tests {
     fn a_near_miss_gets_the_nearest_name() {
         for (text, help) in [
             ("{adress}", "did you mean `{address}`?"),
+            ("{member}", "write `{raw member}`"),
             ("{Host}", "did you mean `{host}`?"),
             ("{adress of db-0}", "did you mean `{address}`?"),
             ("{address of db-7}", "did you mean `db-0`?"),
