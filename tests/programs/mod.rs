@@ -181,6 +181,16 @@ fn clients_need_no_answer_while_a_node_shuts_down() {
 }
 
 #[test]
+fn the_programs_file_gives_the_numbers_of_nodes_and_clients() {
+    let folder = Folder::with_client(SOUND);
+    folder.edit("power.json", |scenario| {
+        scenario["cluster"] = json!({});
+        scenario["workload"]["clients"] = json!(9);
+    });
+    assert_has(&folder.run("run power.json --programs p.json", 0).stderr, "set `client.count`");
+}
+
+#[test]
 fn a_scenario_alone_executes_nothing() {
     let printed = Folder::with_client(SOUND).run("run power.json", 2);
     assert_has(&printed.stderr, "add `--programs FILE`");
