@@ -264,6 +264,12 @@ impl Program {
         Self { ready: Some(compile(pattern)), ..self }
     }
 
+    /// Says that a program without [`Self::ready_when_prints`] is ready this long after the start of the run. The default is
+    /// zero. Without a line, the test cannot notice that such a program hangs after a restart.
+    pub fn ready_after(self, time: Span) -> Self {
+        Self { assumed_start_time: time, ..self }
+    }
+
     /// Names a role such as `leader`, which faults can target and reports show. A node has it from a line in which the regular
     /// expression `begins` is found, until one with `ends` or the end of its life. If a line has both, the role ends.
     #[track_caller]

@@ -1,5 +1,6 @@
 //! The file of `--programs`, as it is written.
 
+use interregnum_sim::scenario::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -69,10 +70,13 @@ with_program_fields! {
         #[serde(default = "one")]
         #[schemars(range(min = 1, max = 100))]
         pub(super) count: u8,
-        /// A regular expression. Clients and faults begin when each server has printed a line with it. Without one, a server counts
-        /// as ready after three seconds.
+        /// A regular expression. Clients and faults begin when each server has printed a line with it. Each start should print
+        /// that line, because a healed server must be ready again after the faults.
         #[serde(default)]
         pub(super) ready_when_prints: Option<String>,
+        /// The time after which a server without `ready_when_prints` counts as ready. The default is three seconds.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) ready_after: Option<Duration>,
         /// Roles such as `leader`, by their names. Faults aim at them, and reports show them.
         #[serde(default)]
         pub(super) roles: BTreeMap<String, RoleLines>,

@@ -125,7 +125,13 @@ impl ProgramReader<'_> {
     ) {
         program.is_restarted = server.restarted;
         program.level = if server.posix_files { Level::Posix } else { Level::Linux };
-        program.assumed_start_time = ASSUMED_START_TIME;
+        program.assumed_start_time = server.ready_after.map_or(ASSUMED_START_TIME, |time| time.0);
+        if server.ready_after.is_some() && server.ready_when_prints.is_some() {
+            self.report(
+                &format!("{path}.ready_after"),
+                "this server already has `ready_when_prints`; keep only one of them",
+            );
+        }
         if let Some(pattern) = &server.ready_when_prints {
             program.ready = self.regex(&format!("{path}.ready_when_prints"), pattern);
         }

@@ -17,6 +17,13 @@ fn the_times_of_faults_count_from_the_moment_at_which_all_are_ready() {
 }
 
 #[test]
+fn a_program_without_a_line_can_be_ready_after_a_time() {
+    let program = probe("node_ticks").ready_after(Span::secs(2));
+    let lines = timeline(program, [during(Fault::crash(0.into()), 1500, 1000)]);
+    assert_eq!(lines[..3], ["1 20 ready ;", "1 30 tick 1", "2 65 ready ;;"]);
+}
+
+#[test]
 fn a_paused_program_goes_on_afterwards() {
     let lines = timeline(ticking(), [during(Fault::pause(0.into()), 1500, 2000)]);
     assert_eq!(lines[1..4], ["1 30 tick 1", "1 55 tick 2", "1 65 tick 3"]);

@@ -43,7 +43,8 @@ fn sentinel() -> Program {
     Program::new("redis-sentinel")
         .arg("sentinel.conf")
         .file("sentinel.conf", SENTINEL)
-        .ready_when_prints(r"\+sentinel ")
+        // Sentinels find each other within this time, and print that only at their first start.
+        .ready_after(Span::secs(3))
 }
 
 async fn increment(
