@@ -216,6 +216,13 @@ fn mistakes_in_the_file_have_their_places_and_the_nearest_names() {
 }
 
 #[test]
+fn an_empty_programs_file_gets_a_hint_of_its_own() {
+    let folder = Folder::with_client(SOUND);
+    folder.write("p.json", "");
+    assert_has(&folder.run("run --programs p.json --workload set", 2).stderr, "--template etcd");
+}
+
+#[test]
 fn mistakes_in_a_scenario_for_programs_are_named() {
     let folder = Folder::with_client(SOUND);
     assert_has(

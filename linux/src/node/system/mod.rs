@@ -38,7 +38,13 @@ impl Programs {
         here: &Path,
         visible_entries: &[PathBuf],
     ) -> Result<Self, Vec<LocatedMistake>> {
-        let mut document = ScenarioReader::parse(bytes).map_err(|mistake| vec![mistake])?;
+        let mut document = ScenarioReader::parse(bytes).map_err(|mut mistake| {
+            if bytes.trim_ascii().is_empty() {
+                mistake.help =
+                    Some("`interregnum new FOLDER --template etcd` writes an example".to_owned());
+            }
+            vec![mistake]
+        })?;
         let Some(file) = document.decode_as::<ProgramsFile>() else {
             return Err(document.mistakes());
         };
