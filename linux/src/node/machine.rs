@@ -1,6 +1,6 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
-use super::assertions::Assertions;
+use super::assertions::{Assertions, BUG_VARIABLE};
 use super::client::{Admission, Answer, Client};
 use super::evidence::CALLS;
 use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, report, unwrap_disk};
@@ -32,6 +32,8 @@ const MIN_DOWN_TIME: Span = Span::millis(1);
 /// The statuses of a program that obeys `SIGTERM`. Some servers use 1, and shells and Java 143. Others, such as the 101 of a
 /// panic in Rust or the 2 of one in Go, mean that the stop has failed.
 const OBEDIENT_STATUSES: [u8; 3] = [0, 1, 143];
+/// A program that ends within this time, and has no line that shows it ready, may never have started to work.
+const USUAL_START_TIME: Span = Span::secs(3);
 
 /// One life of a node that runs a real [`Program`](super::Program).
 pub struct Process {
@@ -209,6 +211,11 @@ fn start_kernel(
     let mut launch = version.launch(&net.hosts, seed).expect("the configuration was checked");
     let mut layout = version.layout(&net.hosts).expect("the configuration was checked");
     let host = launch.host_name.clone();
+    if let Some(bug) = preview.planted_bug
+        && version.occasion.planted_bug.is_none()
+    {
+        launch.environment.push(format!("{BUG_VARIABLE}={bug}"));
+    }
     launch.follows_threads = preview.follows_tasks;
     with_run(|run| {
         run.begin_life(node, &host, life, &mut layout);
@@ -425,6 +432,12 @@ impl Process {
         };
         let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
+        let may_be_starting = program.ready.is_none() && self.elapsed < USUAL_START_TIME;
+        let is_unprovoked = cx.life().0 == 1 && !has_obeyed && !self.kernel.has_met_disk_fault();
+        let is_planted = self.version.occasion.planted_bug.is_some();
+        if is_planted && may_be_starting && is_unprovoked && !has_finished {
+            cx.probe(interregnum_testkit::ENDS_AT_START);
+        }
         if !has_obeyed {
             let exit = Exit { ending, is_orderly: self.is_ready && ending == Ending::Exited(0) };
             with_history(self.node(), |history| history.latest_exit = Some(exit));

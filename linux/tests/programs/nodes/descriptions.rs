@@ -119,4 +119,12 @@ fn a_planted_bug_whose_program_does_not_start_is_not_caught() {
     let program = shell("echo serves; sleep 1000").planted_bug("mistyped", mistyped);
     let parts = ["mistyped`, a program never becomes ready", "status 2", "n0 | unknown flag"];
     failure(Process::nodes(1, program).random_faults([]), &parts);
+
+    let without_ready_line = |faulty| {
+        let shell = |script| Program::new("sh").args(["-c", script]);
+        let program = shell("sleep 1000").planted_bug("exits", shell(faulty));
+        Process::nodes(1, program).random_faults([]).lasting(Span::secs(9))
+    };
+    failure(without_ready_line("exit 2"), &["exits`, a program ends at its start", "status 2"]);
+    without_ready_line("sleep 5; exit 2").assert_holds(0..1);
 }
