@@ -191,6 +191,14 @@ fn the_programs_file_gives_the_numbers_of_nodes_and_clients() {
 }
 
 #[test]
+fn a_first_scenario_has_the_chosen_workload_and_its_fields_need_no_programs() {
+    let folder = Folder::with_client(SOUND);
+    folder.run("scenario new my.json --programs p.json --workload set", 0);
+    assert_has(&fs::read_to_string(folder.0.path().join("my.json")).unwrap(), r#""name": "set""#);
+    assert_has(&folder.run("scenario fields programs", 0).stdout, "recovery");
+}
+
+#[test]
 fn a_scenario_alone_executes_nothing() {
     let printed = Folder::with_client(SOUND).run("run power.json", 2);
     assert_has(&printed.stderr, "add `--programs FILE`");

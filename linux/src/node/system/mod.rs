@@ -21,7 +21,8 @@ use programs::ProgramReader;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// The servers and the client that a file describes.
+/// The servers and the client that a file describes. The default has no programs, so its system can only be described.
+#[derive(Default)]
 pub struct Programs {
     kinds: Vec<InstalledKind>,
     hashes: Vec<(String, Fingerprint)>,
