@@ -224,10 +224,12 @@ fn mistakes_in_the_file_have_their_places_and_the_nearest_names() {
 }
 
 #[test]
-fn an_empty_programs_file_gets_a_hint_of_its_own() {
+fn a_programs_file_gets_no_hints_for_scenarios() {
     let folder = Folder::with_client(SOUND);
     folder.write("p.json", "");
     assert_has(&folder.run("run --programs p.json --workload set", 2).stderr, "--template etcd");
+    folder.write("p.json", "{ // servers\n}");
+    assert_has(&folder.run("run --programs p.json --workload set", 2).stderr, "no comments\n");
 }
 
 #[test]

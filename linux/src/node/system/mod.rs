@@ -40,7 +40,10 @@ impl Programs {
         visible_entries: &[PathBuf],
     ) -> Result<Self, Vec<LocatedMistake>> {
         let mut document = ScenarioReader::parse(bytes).map_err(|mut mistake| {
-            if bytes.trim_ascii().is_empty() {
+            // The reader's hints for these two mistakes suit only scenarios.
+            if matches!(bytes.get(mistake.span.start), Some(b'/' | b'#')) {
+                mistake.help = Some("JSON has no comments".to_owned());
+            } else if bytes.trim_ascii().is_empty() {
                 mistake.help =
                     Some("`interregnum new FOLDER --template etcd` writes an example".to_owned());
             }
