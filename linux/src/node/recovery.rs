@@ -181,7 +181,11 @@ impl Recovery {
     }
 
     fn is_given_up(&self, node: NodeId, now: TrueTime) -> bool {
-        now.since(self.awaited[&node].since) >= EXCUSED_TIME && self.excuse_of(node, now).is_some()
+        let server = &self.awaited[&node];
+        let is_nearly_steady = server.ready_since.is_some() && server.keeps_running(now);
+        now.since(server.since) >= EXCUSED_TIME
+            && !is_nearly_steady
+            && self.excuse_of(node, now).is_some()
     }
 
     /// A server without an excuse also gets all the time that the other properties of the run allow.
