@@ -2,6 +2,7 @@
 
 use crate::failures::known_as;
 use crate::interrupts::is_interrupted;
+use interregnum_core::Fingerprint;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::{InvestigatedFailure, Investigation};
 use interregnum_reports::json::{CommandResults, RunDocument};
@@ -152,6 +153,14 @@ fn write_files(
     let json = RunDocument::begin(Vec::new(), version)?.end(&results)?;
     let text = String::from_utf8_lossy(&json).into_owned();
     let json = ReportFile { path: "results.json".to_owned(), text };
+    // The earlier scenario may have been edited, or reduced with more work.
+    if let Some(new) = &reduced
+        && let Ok(earlier) = fs::read_to_string(folder.join(REDUCED_FILE))
+        && earlier != new.text
+    {
+        let hash = Fingerprint::of(earlier.as_str()).to_string();
+        fs::write(folder.join(format!("reduced-{hash:.8}.json")), earlier)?;
+    }
     for file in reduced.into_iter().chain([json]).chain(documents::of_run(&results, version)?) {
         let path = folder.join(&file.path);
         let unfinished = path.with_extension(std::process::id().to_string());

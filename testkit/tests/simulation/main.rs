@@ -98,7 +98,13 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
     let mut short: Scenario = serde_json::from_slice(&fs::read(&reduced).unwrap()).unwrap();
     short.max_events = 1;
     fs::write(&reduced, serde_json::to_vec(&short).unwrap()).unwrap();
-    failure(forgetful().scenario_file(reduced), 0..0, &["inconclusive", "`max_events`"]);
+    failure(forgetful().scenario_file(&reduced), 0..0, &["inconclusive", "`max_events`"]);
+    let edited = fs::read_to_string(&reduced).unwrap();
+    failure(forgetful(), 0..50, &parts);
+    let kept = format!("reduced-{:.8}.json", Fingerprint::of(&edited).to_string());
+    let kept = page.replace("index.html", &kept);
+    assert_eq!(fs::read_to_string(&kept).unwrap(), edited);
+    fs::remove_file(kept).unwrap();
     forgetful().random_faults([ChaosKind::Pause]).assert_holds(0..20);
 }
 
