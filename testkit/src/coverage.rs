@@ -4,6 +4,7 @@ use interregnum_core::Span;
 use interregnum_reports::{format_count, format_number};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::PropertyKind;
+use interregnum_sim::check::common::{CHILD_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::run::WALL_CLOCK_READ;
 use interregnum_sim::run::outcome::{Observed, Outcome};
@@ -54,6 +55,10 @@ pub(crate) struct Coverage<'t> {
     effects: BTreeMap<String, u64>,
     /// How often machines have reported each probe. A store reports its faults.
     probes: BTreeMap<String, u64>,
+    /// The sums of the counts of troubles that real programs may have without a failure.
+    program_counts: BTreeMap<&'static str, u64>,
+    /// The number of passed runs with each caveat.
+    notes: BTreeMap<String, u64>,
     reads_wall_clock: bool,
     pub(crate) has_bug_acted: bool,
     inconclusive_count: u64,
@@ -79,6 +84,8 @@ impl<'t> Coverage<'t> {
             exercised: BTreeMap::new(),
             effects: BTreeMap::new(),
             probes: BTreeMap::new(),
+            program_counts: BTreeMap::new(),
+            notes: BTreeMap::new(),
             reads_wall_clock: false,
             has_bug_acted: false,
             inconclusive_count: 0,
@@ -96,6 +103,13 @@ impl<'t> Coverage<'t> {
         for (name, count) in &outcome.counts {
             let Some(probe) = name.strip_prefix("probe:") else { continue };
             *self.probes.entry(probe.to_owned()).or_default() += count;
+        }
+        for name in [PROGRAM_EXITS, CHILD_CRASHES, PROGRAMS_NOT_READY] {
+            if let Some(count) = outcome.counts.get(name)
+                && *count > 0
+            {
+                *self.program_counts.entry(name).or_default() += count;
+            }
         }
         for faults in &outcome.faults {
             *self.effects.entry(faults.kind.clone()).or_default() += faults.bit;
@@ -131,6 +145,11 @@ impl<'t> Coverage<'t> {
             self.unfinished_count += u64::from(is_undecided || outcome.observed != Observed::Held);
             self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
         }
+        if judgement.reasons.is_empty() {
+            for caveat in &outcome.caveats {
+                *self.notes.entry(caveat.what.clone()).or_default() += 1;
+            }
+        }
         self.failed_count += u64::from(judgement.verdict == Verdict::Failed);
         judgement.verdict
     }
@@ -152,6 +171,11 @@ impl<'t> Coverage<'t> {
             self.exercised.iter().partition(|(id, _)| self.is_only_checked(id));
         add("exercised", exercised.into_iter().map(runs).collect());
         add("checked", checked.into_iter().map(runs).collect());
+        let counts = self.program_counts.iter();
+        add("counted", counts.map(|(name, count)| format!("{name} {count}")).collect());
+        for (note, count) in &self.notes {
+            add(&format!("in {}", format_count(*count, "run")), vec![note.clone()]);
+        }
         let kinds = self.kinds_by_effect(scenario);
         add("faults with an effect", kinds.with_effect);
         add("reached", self.probes.iter().map(|(name, count)| format!("{name} {count}")).collect());
