@@ -71,13 +71,17 @@ impl Process {
         let mut process = Self { runtime: None, world: Some(Box::new(world)), wakes_at: None };
         let mut builder = Builder::new_current_thread();
         builder.enable_all().thread_keep_alive(Duration::ZERO);
-        // This catches the panics of tasks that have no span, because the program has a subscriber of its own.
         #[cfg(tokio_unstable)]
-        builder.on_after_task_poll(|_| _ = world::try_with(panics::fail_if_any));
-        #[cfg(tokio_unstable)]
-        builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
-            &process.world().rng.word().to_le_bytes(),
-        ));
+        {
+            builder.on_after_task_poll(|task| {
+                world::try_with(|world| panics::end_poll(world, task.id()));
+            });
+            builder.on_task_terminate(|task| {
+                world::try_with(|world| panics::end_task(world, task.id()));
+            });
+            let seed = process.world().rng.word().to_le_bytes();
+            builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed));
+        }
         process.inside(|runtime| {
             let runtime = runtime
                 .insert(builder.build_local(LocalOptions::default()).expect("a runtime starts"));
@@ -231,7 +235,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             threads: threads::Threads::default(),
             tasks: tasks::Tasks::default(),
             outputs: Vec::new(),
-            panic: None,
+            panics: Vec::new(),
             failure: None,
             is_refused: false,
             step: Step::default(),

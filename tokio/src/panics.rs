@@ -1,12 +1,21 @@
 //! Decides which panics fail a run. Tokio catches those of tasks, and its own `unhandled_panic` aborts the process if the
 //! destructors of the other tasks wake tasks.
 //!
-//! Each panic is noted in the world when it begins. The note is removed if the task catches the panic itself. A note that
-//! is still there when its task or thread stops running fails the run.
+//! Each panic is noted in the world when it begins. The note is removed once it is clear that the program has caught the panic.
+//! The span of a task shows that. A thread has no span, and a task may have none, so they count the frames that catch panics.
+//! A note that is still there when its task or thread stops running fails the run.
 
+use crate::c_library::unwinding::count_catchers;
 use crate::world::{self, Failure, SECOND_RUNTIME, World};
 use interregnum_sim::run::panics::with_silent_panics;
 use std::{env, panic};
+use tokio::task;
+
+/// The number of frames in which `std` catches the panic of a thread.
+const CATCHERS_OF_A_THREAD: u32 = 1;
+#[cfg(tokio_unstable)]
+const UNCERTAIN: &str = ". Tokio's span of that task is missing, so a `catch_unwind` that the compiler has inlined \
+    may have caught this panic";
 
 const BLOCKS_IN_PLACE: &str = "calls `block_in_place`, which needs a runtime with several threads, but a node \
     has one. Use `spawn_blocking`";
@@ -27,8 +36,13 @@ const LIMITS_OF_THE_SIMULATION: [(&str, &str); 10] = [
     ("attempted to set a logger after the logging system was already initialized", SECOND_LOGGER),
 ];
 
-/// A panic that its task may still catch.
+/// The latest panic of a task or thread, which the program may still catch.
 pub(crate) struct Panic {
+    /// While tokio drops the result of a finished task, this is the finished task.
+    task: Option<task::Id>,
+    /// The lowest result of [`count_catchers`] among this panic and those whose note it has replaced. A destructor may catch a
+    /// second panic while the first one unwinds.
+    catcher_count: u32,
     /// The message with its place. `None` if our hook was not called.
     text: Option<String>,
     /// The number of the step's outputs before the panic.
@@ -52,30 +66,66 @@ pub(crate) fn failure_with(text: String) -> Failure {
     }
 }
 
-fn note(world: &mut World, text: Option<String>) {
-    world.collect_packets();
-    world.panic = Some(Panic { text, output_count: world.outputs.len() });
+fn take_note(world: &mut World, task: Option<task::Id>) -> Option<Panic> {
+    let place = world.panics.iter().position(|panic| panic.task == task)?;
+    Some(world.panics.remove(place))
 }
 
-/// Notes a panic that the hook has not seen.
+fn note(world: &mut World, text: Option<String>) {
+    world.collect_packets();
+    let task = task::try_id();
+    let catcher_count = take_note(world, task).map_or(u32::MAX, |earlier| earlier.catcher_count);
+    world.panics.push(Panic { task, catcher_count, text, output_count: world.outputs.len() });
+}
+
+/// Notes a panic if the hook has not seen it, and counts the frames that would catch it.
 pub(crate) fn note_unwinding(world: &mut World) {
-    if world.panic.is_none() {
+    if world.panics.last().is_none_or(|panic| panic.task != task::try_id()) {
         note(world, None);
+    }
+    if let Some(panic) = world.panics.last_mut() {
+        panic.catcher_count = panic.catcher_count.min(count_catchers());
     }
 }
 
-/// Handles the end of one poll of a task, or of a blocking job, before tokio would catch its panic.
+/// Handles the end of the span of a poll or of a blocking job, before tokio would catch its panic.
 pub(crate) fn leave_task(world: &mut World) {
     if std::thread::panicking() {
         fail_if_any(world);
-    } else {
-        world.panic = None;
+    } else if !world.panics.is_empty() {
+        take_note(world, task::try_id());
     }
+}
+
+/// Handles the end of a task or a job. Tokio calls this inside one `catch_unwind`, just as it polls the task.
+#[cfg(tokio_unstable)]
+pub(crate) fn end_task(world: &mut World, task: task::Id) {
+    if let Some(mut panic) = take_note(world, Some(task))
+        && panic.catcher_count <= count_catchers()
+    {
+        if !crate::spans::are_visible() {
+            panic.text = Some(format!("{}{UNCERTAIN}", panic.description()));
+        }
+        world.panics.push(panic);
+        fail_if_any(world);
+    }
+}
+
+/// Handles the end of a poll. A task that has not ended has caught its own panic. Tokio has hidden any other panic.
+#[cfg(tokio_unstable)]
+pub(crate) fn end_poll(world: &mut World, task: task::Id) {
+    take_note(world, Some(task));
+    fail_if_any(world);
+}
+
+pub(crate) fn end_thread(world: &mut World) {
+    world.panics.retain(|it| it.task.is_some() || it.catcher_count <= CATCHERS_OF_A_THREAD);
+    fail_if_any(world);
 }
 
 /// Fails the run if a panic is noted. The effects of the destructors that have run since are discarded.
 pub(crate) fn fail_if_any(world: &mut World) {
-    if let Some(panic) = world.panic.take()
+    if let Some(panic) = world.panics.pop()
         && world.failure.is_none()
     {
         world.fail(failure_with(panic.description().to_owned()));

@@ -41,6 +41,13 @@ pub(crate) fn subscribe_thread() {
     std::mem::forget(tracing::dispatcher::set_default(dispatch()));
 }
 
+/// Returns false if the program has a subscriber of its own, or a feature of `tracing` has removed tokio's spans.
+#[cfg(tokio_unstable)]
+pub(crate) fn are_visible() -> bool {
+    Level::TRACE <= tracing::level_filters::STATIC_MAX_LEVEL
+        && tracing::dispatcher::get_default(Dispatch::is::<Spans>)
+}
+
 /// Enables the spans and events that [`Tasks`](crate::tasks::Tasks) needs. It must be called outside of a node.
 pub(crate) fn begin_to_follow_tasks() {
     FOLLOWS_TASKS.store(true, Ordering::SeqCst);

@@ -93,7 +93,7 @@ pub(crate) fn begin(baton: Arc<Baton>) {
     run::replace(baton.run.clone());
     let last_baton = Arc::clone(&baton);
     at_thread_end(move || {
-        world::try_with(panics::fail_if_any);
+        world::try_with(panics::end_thread);
         OWN.with(|own| own.replace(None));
         run::replace(None);
         last_baton.back.give_world();
@@ -152,12 +152,12 @@ pub(crate) fn run_next() -> bool {
         }
         let (_, baton) = world.threads.0.pop_front()?;
         // The present thread may yet catch its panic.
-        Some((baton, world.panic.take()))
+        Some((baton, std::mem::take(&mut world.panics)))
     });
-    let Some((baton, own_panic)) = next.flatten() else { return false };
+    let Some((baton, own_panics)) = next.flatten() else { return false };
     baton.there.give_world();
     baton.back.take_world();
-    world::with(|world| world.panic = own_panic);
+    world::with(|world| world.panics = own_panics);
     true
 }
 

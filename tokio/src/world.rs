@@ -125,7 +125,7 @@ pub(crate) struct World {
     pub(crate) threads: Threads,
     pub(crate) tasks: Tasks,
     pub(crate) outputs: Vec<Output>,
-    pub(crate) panic: Option<Panic>,
+    pub(crate) panics: Vec<Panic>,
     pub(crate) failure: Option<Failure>,
     /// True after any refusal, even if a panic came first. A thread may then stay in its call for good.
     pub(crate) is_refused: bool,

@@ -58,7 +58,7 @@ mod random;
 pub(crate) mod signals;
 mod sockets;
 pub(crate) mod threads;
-mod unwinding;
+pub(crate) mod unwinding;
 mod waits;
 
 use crate::world::{self, World};

@@ -79,7 +79,7 @@ replace!(
     fn abort() -> Option<()> {
         world::try_with(|world| {
             let mut what = "aborts the process".to_owned();
-            if let Some(panic) = &world.panic {
+            if let Some(panic) = world.panics.last() {
                 what += &format!(" after a panic: {}", panic.description());
             }
             world.fail(Failure::Unsupported(what));

@@ -42,6 +42,11 @@ async fn sleep(millis: u64) {
     tokio::time::sleep(Duration::from_millis(millis)).await;
 }
 
+/// Hides tokio's spans from the test while the result lives.
+fn own_subscriber() -> tracing::subscriber::DefaultGuard {
+    tracing::subscriber::set_default(tracing::subscriber::NoSubscriber::new())
+}
+
 /// Requires that n0 has seen exactly this in the end.
 fn seeing(count: u8, main: impl AsyncMain<Seen, (), ()>, expected: &[&str]) -> Test {
     let expected = expected.join("; ");

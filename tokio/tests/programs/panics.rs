@@ -1,4 +1,4 @@
-//! A panic fails the run unless its own task catches it.
+//! A panic fails the run unless its own task or thread catches it.
 
 use super::*;
 use tokio::task::spawn_blocking;
@@ -16,6 +16,46 @@ fn a_task_or_job_may_catch_its_own_panic() {
 }
 
 #[test]
+fn threads_and_tasks_without_spans_may_catch_their_own_panics() {
+    as_in_a_real_runtime(async || {
+        let _guard = own_subscriber();
+        let catches = std::hint::black_box::<fn() -> bool>(catches);
+        let in_thread = std::thread::spawn(catches).join().unwrap();
+        let in_task = tokio::spawn(async move { catches() }).await.unwrap();
+        [in_thread, in_task, catches(), spawn_blocking(catches).await.unwrap()]
+    });
+}
+
+struct OnDrop(fn());
+
+impl Drop for OnDrop {
+    fn drop(&mut self) {
+        self.0();
+    }
+}
+
+#[test]
+fn a_caught_panic_does_not_hide_the_one_that_ends_a_thread() {
+    let work = || {
+        let _guard = OnDrop(|| _ = catches());
+        panic!("lost");
+    };
+    let main = move |_| async move { drop(std::thread::spawn(work)) };
+    failure(seeing(1, main, &[]), &["panicked"]);
+}
+
+#[test]
+fn a_panic_in_the_destructor_of_an_unused_result_fails_the_run() {
+    let main = async |_| {
+        let task = tokio::spawn(async { OnDrop(|| panic!("lost")) });
+        sleep(1).await;
+        drop(task);
+        catches();
+    };
+    failure(seeing(1, main, &[]), &["n0: lost"]);
+}
+
+#[test]
 fn a_panic_after_a_caught_one_fails_the_run() {
     let main = async |_| assert!(!catches(), "the second");
     failure(seeing(1, main, &[]), &["n0: the second"]);
@@ -28,7 +68,7 @@ fn panics_are_noticed_without_the_hook_and_without_the_subscriber() {
     let in_thread = async |_| drop(std::thread::spawn(|| panic!("lost")));
     failure(seeing(1, in_thread, &[]), &["n0: lost"]);
     let with_own_subscriber = async |_| {
-        let _guard = tracing::subscriber::set_default(tracing::subscriber::NoSubscriber::new());
+        let _guard = own_subscriber();
         tokio::spawn(async { panic!("lost") });
         sleep(10).await;
     };
