@@ -78,7 +78,9 @@ impl Process {
             });
             builder.on_task_terminate(|task| {
                 world::try_with(|world| panics::end_task(world, task.id()));
+                threads::delay_job_without_span();
             });
+            builder.on_thread_start(threads::delay_job_without_span);
             let seed = process.world().rng.word().to_le_bytes();
             builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed));
         }
@@ -233,6 +235,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             queues: BTreeMap::new(),
             requests: BTreeMap::new(),
             threads: threads::Threads::default(),
+            queued_job_spans: 0,
             tasks: tasks::Tasks::default(),
             outputs: Vec::new(),
             panics: Vec::new(),

@@ -169,6 +169,7 @@ impl Subscriber for Spans {
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         let target = span.metadata().target();
         if target == JOB {
+            world::try_with(|world| world.queued_job_spans += 1);
             return Kind::Job.new_id();
         }
         let kind = if target == TASK { Kind::Task } else { Kind::Other };
@@ -182,7 +183,10 @@ impl Subscriber for Spans {
     fn enter(&self, span: &Id) {
         let number = span.into_u64();
         match Kind::of(span) {
-            Kind::Job if LATEST_JOB.replace(number) != number => threads::delay_job(),
+            Kind::Job if LATEST_JOB.replace(number) != number => {
+                world::try_with(|it| it.queued_job_spans = it.queued_job_spans.saturating_sub(1));
+                threads::delay_job();
+            }
             Kind::Task if *span != Kind::Task.shared_id() => {
                 if_followed(|world| {
                     world.tasks.begin_poll(number, world.preview.elapsed);

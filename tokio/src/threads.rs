@@ -123,6 +123,30 @@ pub(crate) fn delay_job() {
     }
 }
 
+/// Lets the time of a job pass before a thread of tokio's pool takes the job. Without a span, tokio reports no later moment.
+#[cfg(tokio_unstable)]
+pub(crate) fn delay_job_without_span() {
+    static WARNING: std::sync::Once = std::sync::Once::new();
+    if !is_helper() {
+        return;
+    }
+    let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+    let job_count = runtime.metrics().blocking_queue_depth();
+    if world::try_with(|world| job_count > world.queued_job_spans) != Some(true) {
+        return;
+    }
+    if job_count > 1 {
+        // `cargo test` would hide `eprintln!` if the test passes.
+        WARNING.call_once(|| {
+            crate::c_library::processes::print_to_stderr(
+                "warning: blocking jobs are tested only in the order of their start, because tokio's spans are missing. \
+                 Remove the node's own `tracing` subscriber, or the feature `max_level_*` of `tracing`.\n",
+            );
+        });
+    }
+    delay_job();
+}
+
 /// Most jobs are short. Long ones are rare enough that a program with many jobs still meets its bounds on liveness.
 fn draw_job_time(world: &mut World) -> Span {
     if !world.rng.word().is_multiple_of(16) {

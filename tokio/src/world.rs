@@ -123,6 +123,8 @@ pub(crate) struct World {
     pub(crate) queues: BTreeMap<Option<&'static str>, Queue>,
     pub(crate) requests: BTreeMap<Id, oneshot::Sender<Erased>>,
     pub(crate) threads: Threads,
+    /// The number of blocking jobs that have a span, and that no thread has taken yet.
+    pub(crate) queued_job_spans: usize,
     pub(crate) tasks: Tasks,
     pub(crate) outputs: Vec<Output>,
     pub(crate) panics: Vec<Panic>,

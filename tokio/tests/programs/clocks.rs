@@ -33,6 +33,15 @@ fn clocks_move_while_a_job_works() {
 }
 
 #[test]
+fn a_job_without_a_span_takes_time() {
+    as_in_a_real_runtime(async || {
+        let _guard = own_subscriber();
+        let before = Instant::now();
+        before < tokio::task::spawn_blocking(Instant::now).await.unwrap()
+    });
+}
+
+#[test]
 fn a_finite_loop_may_read_the_clock_often() {
     let main = async |node| see(node, (0..1_100_000).map(|_| Instant::now()).max().is_some());
     seeing(1, main, &["true"]).assert_holds(0..1);
