@@ -225,6 +225,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             rng: SeededRng::new(seed, RandomSource::Workload),
             splits_writes: seed.is_multiple_of(8),
             has_slow_jobs: (seed >> 3).is_multiple_of(8),
+            recent_failed_look_ups: 0,
             run: run::current().expect("tokio nodes run in the thread that `Linux` starts"),
             started_at: cx.now(),
             epoll: c_library::epoll::new_descriptor(),

@@ -18,6 +18,11 @@ const HELPER_WAITS: &str =
 const RUNTIME_WAITS: &str = "blocks its runtime while it waits for a task, or for a thread that the node \
     has not started, such as one of a global pool. Use `.await`, or `spawn_blocking`";
 
+/// After this number of failed look-ups, the next job takes the longest time. Each call of `lookup_host` starts a real thread,
+/// so a loop without a pause would otherwise start thousands of them for each second of a partition.
+const FAST_FAILED_LOOK_UPS: u32 = 100;
+const MAX_JOB_TIME: Span = Span::millis(256);
+
 thread_local! {
     static OWN: Lasting<Arc<Baton>> = const { Lasting::new() };
 }
@@ -149,6 +154,10 @@ pub(crate) fn delay_job_without_span() {
 
 /// Most jobs are short. Long ones are rare enough that a program with many jobs still meets its bounds on liveness.
 fn draw_job_time(world: &mut World) -> Span {
+    if world.preview.is_cut_off && world.recent_failed_look_ups >= FAST_FAILED_LOOK_UPS {
+        world.recent_failed_look_ups = 0;
+        return MAX_JOB_TIME;
+    }
     if !world.rng.word().is_multiple_of(16) {
         return world.rng.between(Span::micros(10), Span::micros(200));
     }

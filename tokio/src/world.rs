@@ -16,6 +16,7 @@ use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
@@ -35,6 +36,10 @@ const FLOODS: &str = "sends datagrams without end. To send one takes no time her
     tasks wait: use `tokio::time::sleep`";
 const ENDLESS: &str = "has a task that polls or reads the clock without end. Time passes only while all tasks wait: \
     use `tokio::time::sleep`";
+/// The most look-ups that fail in one step.
+const MAX_FAILED_LOOK_UPS: u32 = 10_000;
+const REPEATS_LOOK_UP: &str = "repeats a blocking look-up without end, while a partition cuts it off. Time passes only \
+    while all tasks wait: use `tokio::net::lookup_host`, or `tokio::time::sleep`";
 pub(crate) const SECOND_RUNTIME: &str =
     "builds a runtime of its own. Give the test the `async fn` behind `#[tokio::main]`";
 
@@ -110,6 +115,8 @@ pub(crate) struct World {
     pub(crate) splits_writes: bool,
     /// True in the lives in which some blocking jobs take very long.
     pub(crate) has_slow_jobs: bool,
+    /// The number of look-ups that have failed since a job was last slowed down for them.
+    pub(crate) recent_failed_look_ups: u32,
     pub(crate) run: Arc<Run>,
     pub(crate) started_at: LocalTime,
     /// The descriptor of the runtime's `epoll`.
@@ -141,6 +148,7 @@ pub(crate) struct Step {
     /// The time until the next timer of the runtime, once no task is ready.
     pub(crate) idle_for: Option<Span>,
     poll_count: u32,
+    failed_look_up_count: u32,
     datagram_bytes: usize,
     clock_reading_count: u32,
     has_read_wall_clock: bool,
@@ -264,6 +272,21 @@ impl World {
         }
         let age = self.net.now().0.saturating_sub(self.started_at.0);
         MONOTONIC_ORIGIN + Duration::from_nanos(age) + jump
+    }
+
+    /// Does the work of [`Network::look_up`], and refuses an endless loop of failures.
+    pub(crate) fn look_up(&mut self, name: &str) -> Result<Option<Vec<IpAddr>>, String> {
+        let addresses = self.net.look_up(name)?;
+        if addresses.is_none() {
+            if self.step.failed_look_up_count == MAX_FAILED_LOOK_UPS {
+                self.refuse(REPEATS_LOOK_UP);
+                // The loop must end for the refusal to be told.
+                return Ok(Some(vec![self.net.hosts.address_of(self.net.hosts.own)]));
+            }
+            self.step.failed_look_up_count += 1;
+            self.recent_failed_look_ups = self.recent_failed_look_ups.saturating_add(1);
+        }
+        Ok(addresses)
     }
 
     pub(crate) fn send(&mut self, fd: i32, mut message: Outbound<'_>) -> Result<usize, Error> {

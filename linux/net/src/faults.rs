@@ -16,17 +16,11 @@ use std::net::IpAddr;
 
 /// The time that a loop of failing calls of `accept` takes for one turn.
 const ACCEPT_RETRY_TIME: Span = Span::millis(10);
-/// The most look-ups that fail in one second. Further ones succeed, as if a cache had their names. A real failure takes time
-/// and ours take none, so a program that repeats a look-up without a pause would otherwise never see the end of a partition.
-const MAX_FAILED_LOOK_UPS: u32 = 100;
 
 /// The faults of the present step, and what the program has seen of them.
 #[derive(Clone, Default)]
 pub(crate) struct Faults {
     is_cut_off: bool,
-    /// The end of the second in which failed look-ups are counted.
-    look_ups_counted_until: LocalTime,
-    failed_look_up_count: u32,
     /// True if a look-up has failed since the last report to the simulator.
     has_failed_look_up: bool,
     lacks_descriptors: bool,
@@ -103,14 +97,6 @@ impl Network {
         if !faults.is_cut_off || !self.hosts.needs_name_server(name) {
             return Ok(Some(addresses));
         }
-        if self.wire.now >= faults.look_ups_counted_until {
-            faults.look_ups_counted_until = self.wire.now.after(Span::secs(1));
-            faults.failed_look_up_count = 0;
-        }
-        if faults.failed_look_up_count == MAX_FAILED_LOOK_UPS {
-            return Ok(Some(addresses));
-        }
-        faults.failed_look_up_count += 1;
         faults.has_failed_look_up = true;
         self.wire.notes.push(format!("its look-up of `{name}` fails, because it is cut off"));
         Ok(None)

@@ -214,7 +214,7 @@ impl Question<'_> {
         if self.family == AF_INET6 && name.eq_ignore_ascii_case("localhost") {
             return Ok(vec![Ipv6Addr::LOCALHOST.into()]);
         }
-        match world.net.look_up(name) {
+        match world.look_up(name) {
             Ok(Some(addresses)) => Ok(addresses),
             Ok(None) => Err(EAI_AGAIN),
             Err(what) => {

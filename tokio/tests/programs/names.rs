@@ -33,20 +33,20 @@ fn look_ups_fail_only_while_a_node_is_cut_off_from_all_others() {
 }
 
 #[test]
-fn a_program_can_repeat_a_failed_look_up_without_a_pause() {
+fn repeated_look_ups_fail_until_the_partition_ends() {
     let main = async |node: Node<Seen>| {
+        let start = tokio::time::Instant::now();
         sleep(1500).await;
-        let mut has_failed = false;
-        while "n1:7".to_socket_addrs().is_err() {
-            has_failed = true;
-        }
-        sleep(1000).await;
-        let has_failed_again = lookup_host("n1:7").await.is_err();
         while lookup_host("n1:7").await.is_err() {}
-        see(node, (has_failed, has_failed_again));
+        see(node, start.elapsed().as_millis() > 1900);
     };
-    let cut = Fault::isolate(0.into()).at(SECOND).lasting(Span::secs(2));
-    seeing(2, main, &["(true, true)"]).faults([cut]).assert_holds(0..2);
+    let cut = || [Fault::isolate(0.into()).at(SECOND).lasting(SECOND)];
+    seeing(2, main, &["true"]).faults(cut()).assert_holds(0..2);
+    let blocks = async |_| {
+        sleep(1500).await;
+        while "n1:7".to_socket_addrs().is_err() {}
+    };
+    failure(seeing(2, blocks, &[]).faults(cut()), &["n0 repeats a blocking look-up"]);
 }
 
 #[test]
