@@ -4,7 +4,7 @@ use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
 use crate::packet::{Content, Packet};
-use crate::run::{self, Cleanup, Run};
+use crate::run::{self, Cleanup, Purpose, Run};
 use crate::{cleanup, log_records, panics, spans, world};
 use interregnum_core::Life;
 use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
@@ -37,14 +37,15 @@ impl Linux {
         }
     }
 
-    fn in_new_thread(&self, seed: u64, prints_logs: bool, work: impl FnOnce() + Send) {
-        let run = Run::new(self.replay_lines(seed), prints_logs);
+    fn in_new_thread(&self, seed: u64, purpose: Purpose, work: impl FnOnce() + Send) {
+        let run = Run::new(self.replay_lines(seed), purpose);
         let own_run = Arc::clone(&run);
         let work = move || {
             run::replace(Some(own_run));
-            world::RUN_SEED.set(Some(seed));
+            // The order of a `HashMap` in a `static` must not depend on the seed that happens to come first.
+            world::RUN_SEED.set(Some(if purpose == Purpose::Rehearsal { 0 } else { seed }));
             spans::subscribe_thread();
-            PrintedRun::mark_thread(prints_logs);
+            PrintedRun::mark_thread(purpose == Purpose::Logs);
             work();
         };
         let runs_destructors = self.runs_destructors.load(Ordering::Relaxed);
@@ -124,16 +125,15 @@ impl OperatingSystem<Packet> for Linux {
             log_records::enable();
         });
         // A `static` that builds a `HashMap` at its first use changes the order of all later ones in that run.
-        // Its own order must not depend on the seed that happens to come first.
-        let rehearse = || {
-            world::RUN_SEED.set(Some(0));
-            rehearse();
-        };
-        self.rehearsal.call_once_force(|_| self.in_new_thread(seed, false, rehearse));
-        let prints_logs = self.printed_run.claim(seed);
-        if prints_logs && !log_records::install_logger() {
-            eprintln!("The process has its own logger, which gets the records of the crate `log`.");
+        self.rehearsal.call_once_force(|_| self.in_new_thread(seed, Purpose::Rehearsal, rehearse));
+        if self.printed_run.claim(seed) {
+            if !log_records::install_logger() {
+                eprintln!(
+                    "The process has its own logger, which gets the records of the crate `log`."
+                );
+            }
+            self.in_new_thread(seed, Purpose::Logs, rehearse);
         }
-        self.in_new_thread(seed, prints_logs, run);
+        self.in_new_thread(seed, Purpose::Outcome, run);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The same events are enabled in every run, so the program computes the same arguments. They are formatted only for a reader.
 
+use crate::run::Purpose;
 use crate::world::{self, Output};
 use interregnum_core::{Activity, LogLevel};
 use std::fmt::{Debug, Write as _};
@@ -26,7 +27,7 @@ pub(crate) fn check_level() {
 /// Adds an event to the present step, and prints it, if the run has a reader. `describe` appends a space and the text.
 pub(crate) fn show(level: Level, describe: impl FnOnce(&mut String)) {
     let is_read = |world: &mut world::World| {
-        !world.is_over && (world.preview.tells_activities || world.run.prints_logs)
+        !world.is_over && (world.preview.tells_activities || world.run.purpose == Purpose::Logs)
     };
     if level > PRINTED.unwrap_or(Level::INFO) || world::try_with(is_read) != Some(true) {
         return;
@@ -45,7 +46,7 @@ pub(crate) fn show(level: Level, describe: impl FnOnce(&mut String)) {
     describe(&mut text);
     drop(saved);
     world::with(|world| {
-        if world.run.prints_logs {
+        if world.run.purpose == Purpose::Logs {
             eprintln!(
                 "{:>9} {} {level}{text}",
                 world.preview.elapsed.to_string(),

@@ -14,11 +14,19 @@ thread_local! {
     static CURRENT: Lasting<Arc<Run>> = const { Lasting::new() };
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The run sets the program's statics. Its outcome does not count.
+    Rehearsal,
+    /// The run prints its logs for `INTERREGNUM_LOG`. Its outcome does not count, because formatting may have side effects.
+    Logs,
+    Outcome,
+}
+
 pub(crate) struct Run {
     /// Whole lines that name the test and the seed, for the end of the process.
     pub(crate) replay: String,
-    /// True for the one run of a test that `INTERREGNUM_LOG` prints.
-    pub(crate) prints_logs: bool,
+    pub(crate) purpose: Purpose,
     /// The number of steps times 256. During a step, the lowest byte is the number of its node plus 1.
     progress: AtomicU64,
     /// True while a thread of the run waits for other runs.
@@ -54,10 +62,10 @@ pub(crate) fn replace(run: Option<Arc<Run>>) -> Option<Arc<Run>> {
 }
 
 impl Run {
-    pub(crate) fn new(replay: String, prints_logs: bool) -> Arc<Self> {
+    pub(crate) fn new(replay: String, purpose: Purpose) -> Arc<Self> {
         let run = Arc::new(Self {
             replay,
-            prints_logs,
+            purpose,
             progress: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             cleanup: Mutex::new(None),

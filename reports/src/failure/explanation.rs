@@ -23,6 +23,7 @@ use interregnum_sim::campaign::recording::{
 use interregnum_sim::campaign::shrink::{
     FailingSeeds, ShrunkRun, count_failing_seeds, faults_and_events,
 };
+use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
@@ -36,6 +37,8 @@ use std::collections::BTreeSet;
 const MAX_LEADS: usize = 7;
 /// The keys of longer evidence are not followed.
 const MAX_KEYED_CHARS: usize = 120;
+const CHANGED_BY_TRACE: &str = "The steps are missing, because the run changes when its values are formatted. Look for \
+    `Debug` or `Display` code that builds a `HashMap`, draws a random number, or has another side effect.";
 
 /// The explanation of a failed run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -188,7 +191,11 @@ impl Explanation {
         node_names: NodeNames,
         (monitor, limit): (&dyn Monitor, &dyn Monitor),
     ) -> Self {
-        let trace = trace_failure(prepared, &run.outcome, monitor).unwrap_or_default();
+        let trace = trace_failure(prepared, &run.outcome, monitor);
+        let should_repeat =
+            run.outcome.violation.as_ref().is_some_and(|it| it.invariant != REPEATABLE.id);
+        let has_changed = should_repeat && trace.is_none() && !monitor.is_cancelled();
+        let trace = trace.unwrap_or_default();
         let mut background = Background { node_names, usual_lines: None };
         let mut activities = trace.events.iter().flat_map(|event| &event.activities);
         if activities.any(|told| LogLine::of(&told.activity).is_some())
@@ -197,6 +204,9 @@ impl Explanation {
             background.usual_lines = usual_log_patterns(prepared, run.outcome.seed, limit);
         }
         let (mut explanation, lines) = Self::of_trace(&run.outcome, &trace, &background);
+        if has_changed {
+            explanation.leads.push(CHANGED_BY_TRACE.to_owned());
+        }
         if let Some(recording) = &mut run.recording {
             recording.lines.extend(lines.into_iter().cloned());
             recording.lines.sort_by_key(|line| line.line);

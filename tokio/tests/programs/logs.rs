@@ -62,6 +62,16 @@ fn a_program_that_logs_fails_or_passes() {
             let message = failure(failing(main), &["silent violated"]);
             assert!(!message.contains("logs `"), "{message}");
         }
+        "formatting has a side effect" => {
+            let main = async |node| {
+                let draws = std::fmt::from_fn(|f| write!(f, "{}", rand::random::<u64>()));
+                tracing::info!("draws {draws}");
+                Mailbox::<u64>::new("drawn").send(NodeId(0), rand::random());
+                see(node, ());
+            };
+            seeing(1, main, &["()"]).assert_holds(0..1);
+            failure(failing(main), &["silent violated", "The steps are missing"]);
+        }
         _ => {
             let parts = ["silent violated", "logs `is elected term=7`", "warns `is in a thread`"];
             let message = failure(failing(logging), &parts);
@@ -93,4 +103,10 @@ fn the_logger_of_a_program_comes_before_ours() {
         assert!(output.contains(part), "no `{part}` in: {output}");
     }
     assert!(!output.contains("n0 INFO") && !output.contains("own logger: draws"), "{output}");
+}
+
+#[test]
+fn a_side_effect_of_formatting_changes_no_verdict_and_is_named() {
+    let output = output_of_case("formatting has a side effect", &[("INTERREGNUM_LOG", "info")]);
+    assert!(output.contains("1 passed") && output.contains("n0 INFO draws"), "{output}");
 }
