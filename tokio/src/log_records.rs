@@ -10,6 +10,8 @@ use std::fmt::Write as _;
 use std::sync::OnceLock;
 use tracing::Level;
 
+static IS_INSTALLED: OnceLock<bool> = OnceLock::new();
+
 /// Lets all runs compute the arguments of the same records, unless another logger has chosen a level.
 pub(crate) fn enable() {
     if log::max_level() == LevelFilter::Off {
@@ -19,8 +21,11 @@ pub(crate) fn enable() {
 
 /// Installs our logger. Returns false if the process has another one.
 pub(crate) fn install_logger() -> bool {
-    static IS_INSTALLED: OnceLock<bool> = OnceLock::new();
     *IS_INSTALLED.get_or_init(|| log::set_logger(&Logger).is_ok())
+}
+
+pub(crate) fn is_installed() -> bool {
+    IS_INSTALLED.get() == Some(&true)
 }
 
 struct Logger;

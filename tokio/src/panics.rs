@@ -6,6 +6,7 @@
 //! A note that is still there when its task or thread stops running fails the run.
 
 use crate::c_library::unwinding::count_catchers;
+use crate::log_records;
 use crate::world::{self, Failure, SECOND_RUNTIME, World};
 use interregnum_sim::run::panics::with_silent_panics;
 use std::{env, panic};
@@ -58,10 +59,15 @@ impl Panic {
     }
 }
 
+fn limit_behind(text: &str) -> Option<&'static str> {
+    let (_, reason) = LIMITS_OF_THE_SIMULATION.iter().find(|(part, _)| text.contains(part))?;
+    Some(reason)
+}
+
 /// Returns the failure for a panic or an error of the program.
 pub(crate) fn failure_with(text: String) -> Failure {
-    match LIMITS_OF_THE_SIMULATION.iter().find(|(part, _)| text.contains(part)) {
-        Some((_, reason)) => Failure::Unsupported(format!("{reason}. The program said: {text}")),
+    match limit_behind(&text) {
+        Some(reason) => Failure::Unsupported(format!("{reason}. The program said: {text}")),
         None => Failure::Panic(text),
     }
 }
@@ -155,6 +161,12 @@ pub(crate) fn install_hook() {
         });
         if in_node.is_none() {
             previous(info);
+            let limit = info.payload_as_str().and_then(limit_behind);
+            if limit == Some(SECOND_LOGGER) && log_records::is_installed() {
+                eprintln!(
+                    "note: a simulation has installed its logger to show the logs of nodes. Use `try_init`."
+                );
+            }
         }
     }));
 }

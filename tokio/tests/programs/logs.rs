@@ -53,6 +53,10 @@ fn a_program_that_logs_fails_or_passes() {
             install_own_logger();
             seeing(1, logging, &["()"]).assert_holds(0..2);
         }
+        "the test installs a logger after a failure" => {
+            failure(failing(logging), &["silent violated"]);
+            install_own_logger();
+        }
         "the program installs a logger" => {
             let main = async |node| {
                 static LOGGER: Once = Once::new();
@@ -109,4 +113,10 @@ fn the_logger_of_a_program_comes_before_ours() {
 fn a_side_effect_of_formatting_changes_no_verdict_and_is_named() {
     let output = output_of_case("formatting has a side effect", &[("INTERREGNUM_LOG", "info")]);
     assert!(output.contains("1 passed") && output.contains("n0 INFO draws"), "{output}");
+}
+
+#[test]
+fn a_logger_that_comes_too_late_learns_the_cause() {
+    let output = output_of_case("the test installs a logger after a failure", &[]);
+    assert!(output.contains("a simulation has installed its logger"), "{output}");
 }
