@@ -2,6 +2,7 @@
 
 use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
+use crate::run::Purpose;
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
 use crate::{c_library, cleanup, log_records, panics, run, spans, tasks, threads};
 use interregnum_assertions::Connection;
@@ -200,6 +201,12 @@ impl Drop for Process {
     }
 }
 
+/// Real nodes that start together never read the same time, and programs seed their timeouts with that reading. So each node
+/// has a microsecond of its own.
+fn wall_lead(node: NodeId, seed: u64) -> Duration {
+    Duration::from_micros(node.0.into()) + Duration::from_nanos((seed >> 32) % 1000)
+}
+
 #[machine]
 impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
     type Config = Program;
@@ -228,6 +235,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             recent_failed_look_ups: 0,
             run: run::current().expect("tokio nodes run in the thread that `Linux` starts"),
             started_at: cx.now(),
+            wall_lead: Duration::ZERO,
             epoll: c_library::epoll::new_descriptor(),
             has_runtime: false,
             has_disk: false,
@@ -244,6 +252,10 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             is_refused: false,
             step: Step::default(),
         };
+        // A time that a `static` keeps from the start of a rehearsal must not lie in the future of any node.
+        if world.run.purpose != Purpose::Rehearsal {
+            world.wall_lead = wall_lead(cx.me().node, seed);
+        }
         world.net.foresee_faults(&preview);
         let storage = Storage::open(disk, cx);
         let process = Process::start(program, world);

@@ -119,6 +119,8 @@ pub(crate) struct World {
     pub(crate) recent_failed_look_ups: u32,
     pub(crate) run: Arc<Run>,
     pub(crate) started_at: LocalTime,
+    /// The time by which the program's wall clock is ahead of the simulator's.
+    pub(crate) wall_lead: Duration,
     /// The descriptor of the runtime's `epoll`.
     pub(crate) epoll: libc::c_int,
     pub(crate) has_runtime: bool,
@@ -263,7 +265,9 @@ impl World {
             if !std::mem::replace(&mut self.step.has_read_wall_clock, true) {
                 self.push(Output::WallClock);
             }
-            return Duration::from_nanos(self.preview.wall.0.max(0).unsigned_abs()) + jump;
+            return Duration::from_nanos(self.preview.wall.0.max(0).unsigned_abs())
+                + self.wall_lead
+                + jump;
         }
         // The runtime's timers tick in whole milliseconds from its first reading. If the program began on such a tick, a
         // sleep could end exactly on its deadline, which a real one never does.

@@ -58,3 +58,13 @@ fn an_instant_in_a_static_stands_for_the_start_of_each_life() {
     let crash = Fault::crash(Target::All).at(Span::secs(1)).lasting(Span::secs(1));
     seeing(3, main, &["1"]).faults([crash]).assert_holds(0..5);
 }
+
+#[test]
+fn nodes_that_start_together_read_different_wall_clocks() {
+    let main = async |node| see(node, SystemTime::now());
+    let differ = |cluster: Cluster<'_, Tokio<Seen>>| {
+        std::collections::BTreeSet::from_iter(cluster.nodes().map(|(_, seen)| &seen[0])).len() == 3
+    };
+    let test = Tokio::nodes(3, main).needs_all_nodes().random_faults([]);
+    test.eventually("the readings differ", Span::secs(1), differ).assert_holds(0..5);
+}
