@@ -252,8 +252,10 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             is_refused: false,
             step: Step::default(),
         };
-        // A time that a `static` keeps from the start of a rehearsal must not lie in the future of any node.
-        if world.run.purpose != Purpose::Rehearsal {
+        // A `static` keeps values from a rehearsal. Other runs must refuse its socket, and its time must not be in their future.
+        if world.run.purpose == Purpose::Rehearsal {
+            world.net.use_unusual_descriptors();
+        } else {
             world.wall_lead = wall_lead(cx.me().node, seed);
         }
         world.net.foresee_faults(&preview);

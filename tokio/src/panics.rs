@@ -7,7 +7,7 @@
 
 use crate::c_library::unwinding::count_catchers;
 use crate::log_records;
-use crate::world::{self, Failure, SECOND_RUNTIME, World};
+use crate::world::{self, FOREIGN, Failure, SECOND_RUNTIME, World};
 use interregnum_sim::run::panics::with_silent_panics;
 use std::{env, panic};
 use tokio::task;
@@ -24,7 +24,8 @@ const SECOND_LOGGER: &str = "sets a global logger or subscriber, but all nodes a
     which can have only one. Leave that call out of the function that the test starts; steps show the logs anyway";
 
 /// Parts of other crates' messages which show that the simulation is the cause, each with the reason for the refusal.
-const LIMITS_OF_THE_SIMULATION: [(&str, &str); 10] = [
+const LIMITS_OF_THE_SIMULATION: [(&str, &str); 11] = [
+    ("context was found, but it is being shutdown", FOREIGN),
     ("cannot call `block_in_place`", BLOCKS_IN_PLACE),
     ("can call blocking only when running on the multi-threaded runtime", BLOCKS_IN_PLACE),
     ("Cannot start a runtime from within a runtime", SECOND_RUNTIME),

@@ -40,6 +40,8 @@ const ENDLESS: &str = "has a task that polls or reads the clock without end. Tim
 const MAX_FAILED_LOOK_UPS: u32 = 10_000;
 const REPEATS_LOOK_UP: &str = "repeats a blocking look-up without end, while a partition cuts it off. Time passes only \
     while all tasks wait: use `tokio::net::lookup_host`, or `tokio::time::sleep`";
+pub(crate) const FOREIGN: &str = "uses a socket or the runtime of another node or life. Nodes must share \
+    nothing, not even in a `static`";
 pub(crate) const SECOND_RUNTIME: &str =
     "builds a runtime of its own. Give the test the `async fn` behind `#[tokio::main]`";
 

@@ -312,6 +312,11 @@ impl Network {
         self.sockets.get_mut(&descriptor).ok_or(Error::Code(EBADF))
     }
 
+    /// Takes descriptors from the middle of their range, so that other runs do not mistake them for their own.
+    pub const fn use_unusual_descriptors(&mut self) {
+        self.descriptor_offset = 1 << 17;
+    }
+
     /// Returns a descriptor that differs from those of other nodes and of recent lives.
     fn free_descriptor(&mut self) -> Result<c_int, Error> {
         if self.sockets.len() >= MAX_SOCKETS {
@@ -319,6 +324,7 @@ impl Network {
         }
         loop {
             let Id(life, count) = self.new_id();
+            let count = count.wrapping_add(self.descriptor_offset);
             let node = u32::from(self.hosts.own.0);
             let number = node << 23 | (life.0 % 32) << 18 | (count % (1 << 18));
             let descriptor = SIMULATED | number.cast_signed();

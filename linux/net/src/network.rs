@@ -54,6 +54,8 @@ pub struct Network {
     pub(crate) changed: VecDeque<c_int>,
     pub(crate) faults: Faults,
     id_count: u32,
+    /// It is added to the count in each descriptor.
+    pub(crate) descriptor_offset: u32,
     pub(crate) latest_port: u16,
 }
 
@@ -104,6 +106,7 @@ impl Network {
             changed: VecDeque::new(),
             faults: Faults::default(),
             id_count: 0,
+            descriptor_offset: 0,
         }
     }
 

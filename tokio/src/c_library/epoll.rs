@@ -1,9 +1,9 @@
 //! The `epoll` of a node's runtime. A step is over when the runtime would block in it.
 
-use super::sockets::{FOREIGN, on_socket};
+use super::sockets::on_socket;
 use super::{fail, in_node, refuse};
 use crate::threads;
-use crate::world::{self, SECOND_RUNTIME, World};
+use crate::world::{self, FOREIGN, SECOND_RUNTIME, World};
 use interregnum_core::Span;
 use interregnum_net::SIMULATED;
 use libc::{EBADF, EPOLL_CTL_ADD, EPOLL_CTL_DEL, c_int, epoll_event, nfds_t, pollfd};

@@ -6,8 +6,8 @@
 use super::addresses::{put_address, put_bytes, read_address};
 use super::epoll::is_epoll;
 use super::items;
-use super::sockets::{FOREIGN, on_simulated, on_socket, without_waiting};
-use crate::world::{self, World};
+use super::sockets::{on_simulated, on_socket, without_waiting};
+use crate::world::{self, FOREIGN, World};
 use interregnum_net::{Error, Outbound, SIMULATED};
 use libc::*;
 use std::ptr;

@@ -3,12 +3,10 @@
 use super::addresses::{put_address, put_bytes, read_address};
 use super::epoll::{FIRST_EPOLL, is_epoll};
 use super::{in_node, items, on_own, refuse_real_descriptor};
-use crate::world::World;
+use crate::world::{FOREIGN, World};
 use interregnum_net::{Error, Protocol, SIMULATED};
 use libc::*;
 
-pub(super) const FOREIGN: &str = "uses a socket or the runtime of another node or life. Nodes must share \
-                                  nothing, not even in a `static`";
 const BLOCKS: &str = "waits on a blocking socket. Use `tokio::net` instead of `std::net`";
 const CLONES: &str = "clones a socket. Split it, or share it in an `Arc`";
 const OTHER_KIND: &str = "opens a kind of socket that is not simulated. Use TCP or UDP";

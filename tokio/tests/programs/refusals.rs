@@ -66,6 +66,17 @@ fn nodes_share_no_channel() {
 }
 
 #[test]
+fn a_socket_from_another_run_is_not_mistaken_for_a_new_one() {
+    static KEPT: std::sync::OnceLock<std::net::UdpSocket> = std::sync::OnceLock::new();
+    refused("must share nothing", async || {
+        let open = || std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let kept = KEPT.get_or_init(open);
+        let _new = open();
+        kept.local_addr()
+    });
+}
+
+#[test]
 fn a_panic_in_any_task_fails_the_run() {
     refused("n0: lost, at tokio/tests/programs/refusals.rs:", async || {
         drop(tokio::spawn(async { panic!("lost") }))
