@@ -12,7 +12,7 @@ use interregnum_core::*;
 use interregnum_net::{Computers, Hosts, Id, Message, earlier};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::run::panics::{panic_message, refuse_run, take_panic_place};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;
 use std::num::NonZeroU32;
@@ -245,6 +245,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Machine for Tokio<S, C, R> {
             requests: BTreeMap::new(),
             threads: threads::Threads::default(),
             queued_job_spans: 0,
+            mutex_like_conditions: BTreeSet::new(),
             tasks: tasks::Tasks::default(),
             outputs: Vec::new(),
             panics: Vec::new(),

@@ -15,7 +15,7 @@ use interregnum_net::{Error, Id, Message, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
 use std::cell::Cell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::task::Waker;
@@ -136,6 +136,8 @@ pub(crate) struct World {
     pub(crate) threads: Threads,
     /// The number of blocking jobs that have a span, and that no thread has taken yet.
     pub(crate) queued_job_spans: usize,
+    /// The addresses of the conditions that have had the value of a contended mutex.
+    pub(crate) mutex_like_conditions: BTreeSet<usize>,
     pub(crate) tasks: Tasks,
     pub(crate) outputs: Vec<Output>,
     pub(crate) panics: Vec<Panic>,

@@ -18,6 +18,8 @@ const GLANCE: Duration = Duration::from_micros(200);
 const LOCK_LIMIT: Duration = Duration::from_secs(20);
 /// The real time in which a thread outside of the node may end a refused wait, so that only this test fails.
 const GRACE: Duration = Duration::from_secs(1);
+/// The value on which a thread waits for a `Mutex` of `std`. A `Condvar` has it after its second notification.
+const CONTENDED: u32 = 2;
 
 /// The arguments of `FUTEX_WAIT` or `FUTEX_WAIT_BITSET`.
 #[derive(Clone, Copy)]
@@ -31,6 +33,12 @@ impl FutexWait {
     /// Returns true if the wait cannot be for a lock of `std`: that parks a thread on -1, and a new `Condvar` waits on 0.
     const fn is_for_signal(self) -> bool {
         matches!(self.expected, 0 | u32::MAX)
+    }
+
+    fn is_for_mutex(self) -> bool {
+        self.expected == CONTENDED
+            && self.operation & FUTEX_CMD_MASK == FUTEX_WAIT_BITSET
+            && !world::with(|world| world.mutex_like_conditions.contains(&self.word))
     }
 
     fn is_in_static(self) -> bool {
@@ -89,7 +97,9 @@ impl FutexWait {
             self.wait_really(LOCK_LIMIT);
             return 0;
         }
-        if self.wait_for_other_runs() || threads::run_next() {
+        // A thread that waits for its turn holds no mutex, so it would run early in vain.
+        let is_for_mutex = may_be_lock && self.is_for_mutex();
+        if self.wait_for_other_runs() || (!is_for_mutex && threads::run_next()) {
             return 0;
         }
         if may_be_lock && self.wait_really(LOCK_LIMIT) {
@@ -104,6 +114,18 @@ impl FutexWait {
         }
         0
     }
+}
+
+/// Remembers a word that is [`CONTENDED`] when the node wakes its waiters. A mutex is unlocked at that moment.
+fn note_wake(word: usize) {
+    let compare = (FUTEX_CMP_REQUEUE | FUTEX_PRIVATE_FLAG).unsigned_abs() as usize;
+    world::try_with(|world| {
+        // SAFETY: With both counts zero, the kernel only compares the word. It checks the address, which may have been freed.
+        let result = unsafe { syscall(SYS_futex, word, compare, 0, 0, word, CONTENDED as usize) };
+        if result >= 0 {
+            world.mutex_like_conditions.insert(word);
+        }
+    });
 }
 
 /// Returns true if the time has come on this clock. Without a clock, the time is a length. Returns `None` outside of a node.
@@ -122,6 +144,9 @@ unsafe fn futex(
     timeout: *const timespec,
 ) -> Option<c_long> {
     let command = operation & FUTEX_CMD_MASK;
+    if command == FUTEX_WAKE {
+        note_wake(word);
+    }
     if !matches!(command, FUTEX_WAIT | FUTEX_WAIT_BITSET) {
         return None;
     }

@@ -54,9 +54,18 @@ fn a_node_can_wait_for_its_own_threads_in_any_way() {
 #[test]
 fn a_lock_that_is_held_elsewhere_for_long_starts_no_thread() {
     static LOCK: Mutex<()> = Mutex::new(());
-    let main = async |node| {
+    require_no_early_thread(&LOCK);
+}
+
+#[test]
+fn a_mutex_on_the_heap_that_is_held_elsewhere_starts_no_thread() {
+    require_no_early_thread(Box::leak(Box::new(Mutex::new(()))));
+}
+
+fn require_no_early_thread(lock: &'static Mutex<()>) {
+    let main = move |node| async move {
         let thread = std::thread::spawn(|| ());
-        drop(LOCK.lock());
+        drop(lock.lock());
         see(node, thread.is_finished());
     };
     let has_waited = |_: &mut (), cluster: Cluster<'_, Tokio<Seen>>| {
@@ -67,7 +76,7 @@ fn a_lock_that_is_held_elsewhere_for_long_starts_no_thread() {
     drop(runs.run(0));
     let runs: &dyn PreparedScenario = &*runs;
     std::thread::scope(|scope| {
-        let held = LOCK.lock();
+        let held = lock.lock();
         let run = scope.spawn(|| runs.run(0));
         std::thread::sleep(Duration::from_millis(600));
         drop(held);
