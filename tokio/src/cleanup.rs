@@ -1,6 +1,7 @@
 //! Frees the memory of a run's lives. A process that is killed runs no destructors, so they run only after the run has its
 //! outcome. Nothing that they do counts, and one that cannot end costs only memory.
 
+use crate::c_library::direct_calls;
 use crate::c_library::threads::at_thread_end;
 use crate::run::{self, Cleanup};
 use crate::threads;
@@ -26,6 +27,7 @@ pub(crate) fn keep_until_end_of_run(runtime: Option<LocalRuntime>, world: Box<Wo
 /// Runs the destructors of each life in its own world, and ends the thread of the run. Without `runs_destructors`, the
 /// memory of the lives is leaked instead.
 pub(crate) fn end_run(runs_destructors: bool) {
+    direct_calls::divert(true);
     for EndedLife { runtime, mut world } in ENDED_LIVES.take() {
         world.is_over = true;
         // After a refusal, a thread that stays may hold any lock.
@@ -48,6 +50,7 @@ pub(crate) fn end_run(runs_destructors: bool) {
     }
     // The last world stays in the thread for the destructors of the programs' thread-locals.
     at_thread_end(|| {
+        direct_calls::divert(false);
         drop(world::replace(None));
         if let Some(run) = run::replace(None) {
             run.end_cleanup(Cleanup::Complete);

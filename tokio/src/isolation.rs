@@ -1,5 +1,6 @@
 //! Gives each run a new thread, because `HashMap` and `rand` keep their seeds in the thread. The old one watches it.
 
+use crate::c_library::direct_calls;
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
@@ -45,6 +46,7 @@ impl Linux {
             // The order of a `HashMap` in a `static` must not depend on the seed that happens to come first.
             world::RUN_SEED.set(Some(if purpose == Purpose::Rehearsal { 0 } else { seed }));
             spans::subscribe_thread();
+            direct_calls::watch_thread();
             PrintedRun::mark_thread(purpose == Purpose::Logs);
             work();
         };

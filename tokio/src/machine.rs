@@ -107,7 +107,9 @@ impl Process {
         self.world().run.begin_step(node);
         let _assertions = Connection::to(&NodeAssertions);
         world::replace(self.world.take());
+        c_library::direct_calls::divert(true);
         let result = catch_unwind(AssertUnwindSafe(|| work(&mut self.runtime)));
+        c_library::direct_calls::divert(false);
         self.world = world::replace(None);
         self.world().run.end_step();
         panics::fail_if_any(self.world());

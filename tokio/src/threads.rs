@@ -1,6 +1,7 @@
 //! The threads of a program, such as those of `spawn_blocking`. Each runs alone and to its end, at a moment when the runtime
 //! looks for events or waits for it. A job of `spawn_blocking` first lets some simulated time pass.
 
+use crate::c_library::direct_calls;
 use crate::c_library::processes::end_with;
 use crate::c_library::threads::at_thread_end;
 use crate::lasting::Lasting;
@@ -99,10 +100,13 @@ pub(crate) fn begin(baton: Arc<Baton>) {
     let last_baton = Arc::clone(&baton);
     at_thread_end(move || {
         world::try_with(panics::end_thread);
+        direct_calls::divert(false);
         OWN.with(|own| own.replace(None));
         run::replace(None);
         last_baton.back.give_world();
     });
+    direct_calls::watch_thread();
+    direct_calls::divert(true);
     baton.there.take_world();
     std::mem::forget(Connection::to(&NodeAssertions));
     spans::subscribe_thread();

@@ -14,7 +14,7 @@ fn read_clock(clock: Clock) -> Option<Duration> {
 }
 
 /// Returns at once, so that the step can end with the refusal. A loop of sleeps would never let it end.
-fn refuse_sleep() -> Option<c_int> {
+pub(super) fn refuse_sleep() -> Option<c_int> {
     let is_endless = world::try_with(|world| {
         world.refuse(SLEEPS);
         world.count_poll()

@@ -12,7 +12,7 @@ type Path = *const c_char;
 ///
 /// # Safety
 /// `path` is null, or ends with a zero.
-unsafe fn check_access(path: Path, is_change: bool) -> Option<c_int> {
+pub(super) unsafe fn check_access(path: Path, is_change: bool) -> Option<c_int> {
     if path.is_null() {
         return if is_change { refuse_change() } else { None };
     }
@@ -27,7 +27,7 @@ unsafe fn check_access(path: Path, is_change: bool) -> Option<c_int> {
     None
 }
 
-const fn opens_for_change(flags: c_int) -> bool {
+pub(super) const fn opens_for_change(flags: c_int) -> bool {
     flags & (O_ACCMODE | O_CREAT | O_TRUNC) != O_RDONLY
 }
 
@@ -41,7 +41,7 @@ unsafe fn check_stream(path: Path, mode: *const c_char) -> Option<*mut FILE> {
     unsafe { check_access(path, is_change) }.map(|_| ptr::null_mut())
 }
 
-fn refuse_change<T: From<i8>>() -> Option<T> {
+pub(super) fn refuse_change<T: From<i8>>() -> Option<T> {
     refuse(|| format!("changes a real file or folder. {FILES}"))
 }
 
@@ -89,6 +89,19 @@ refuse_change_of! {
     fn fchmodat(folder: c_int, path: Path, mode: mode_t, flags: c_int) changes path;
     fn chown(path: Path, user: uid_t, group: gid_t) changes path;
     fn lchown(path: Path, user: uid_t, group: gid_t) changes path;
+    fn fchownat(folder: c_int, path: Path, user: uid_t, group: gid_t, flags: c_int) changes path;
+    fn mknod(path: Path, mode: mode_t, device: dev_t) changes path;
+    fn mknodat(folder: c_int, path: Path, mode: mode_t, device: dev_t) changes path;
+    fn mkfifo(path: Path, mode: mode_t) changes path;
+    fn mkfifoat(folder: c_int, path: Path, mode: mode_t) changes path;
+    fn mkostemp(path: Path, flags: c_int) changes path;
+    fn mkostemp64(path: Path, flags: c_int) changes path;
+    fn setxattr(path: Path, name: Path, value: *const u8, length: usize, flags: c_int) changes path;
+    fn lsetxattr(path: Path, name: Path, value: *const u8, length: usize, flags: c_int) changes path;
+    fn removexattr(path: Path, name: Path) changes path;
+    fn lremovexattr(path: Path, name: Path) changes path;
+    fn utime(path: Path, times: *const utimbuf) changes path;
+    fn lutimes(path: Path, times: *const timeval) changes path;
     fn utimensat(folder: c_int, path: Path, times: *const timespec, flags: c_int) changes path;
 }
 
@@ -121,6 +134,24 @@ replace!(
     fn fopen64(path: Path, mode: *const c_char) -> Option<*mut FILE> {
         // SAFETY: The contract gives both texts.
         unsafe { check_stream(path, mode) }
+    }
+
+    fn mkdtemp(path: Path) -> Option<*mut c_char> {
+        refuse_change::<c_int>().map(|_| ptr::null_mut())
+    }
+
+    fn fsetxattr(
+        fd: c_int,
+        name: Path,
+        value: *const u8,
+        length: usize,
+        flags: c_int,
+    ) -> Option<c_int> {
+        refuse_change()
+    }
+
+    fn fremovexattr(fd: c_int, name: Path) -> Option<c_int> {
+        refuse_change()
     }
 
     fn fchmod(fd: c_int, mode: mode_t) -> Option<c_int> {

@@ -7,6 +7,23 @@
 #![expect(unsafe_code, reason = "these functions replace those of the C library")]
 #![deny(clippy::undocumented_unsafe_blocks)]
 
+/// Returns the [`RealFunction`] with this name.
+macro_rules! real_function {
+    ($name:ident) => {{
+        static REAL: $crate::c_library::RealFunction =
+            $crate::c_library::RealFunction::new(concat!(stringify!($name), "\0"));
+        extern "C" fn look_up() {
+            REAL.look_up();
+        }
+        // A signal handler and the child of a `fork` must not call `dlsym`, so the address is found before `main`.
+        // SAFETY: This section holds pointers to functions without a result.
+        #[used]
+        #[unsafe(link_section = ".init_array")]
+        static LOOK_UP: extern "C" fn() = look_up;
+        &REAL
+    }};
+}
+
 /// Defines functions of the C library. If a body returns `None`, the real function is called with the same arguments.
 /// Call it with round brackets, because rustfmt skips curly ones.
 macro_rules! replace {
@@ -20,17 +37,6 @@ macro_rules! replace {
         #[unsafe(no_mangle)]
         pub(super) unsafe extern "C-unwind" fn $name($($argument: $kind),*) -> $result {
             type Function = unsafe extern "C-unwind" fn($($kind),*) -> $result;
-            static REAL: $crate::c_library::RealFunction =
-                $crate::c_library::RealFunction::new(concat!(stringify!($name), "\0"));
-            extern "C" fn look_up() {
-                REAL.look_up();
-            }
-            // A signal handler and the child of a `fork` must not call `dlsym`, so the address is found before `main`.
-            // SAFETY: This section holds pointers to functions without a result.
-            #[used]
-            #[unsafe(link_section = ".init_array")]
-            static LOOK_UP: extern "C" fn() = look_up;
-
             let simulated = || -> Option<$result> { $body };
             let no_panic = $crate::c_library::AbortOnPanic;
             let result = simulated();
@@ -38,9 +44,10 @@ macro_rules! replace {
             if let Some(result) = result {
                 return result;
             }
+            let address = real_function!($name).address();
             // SAFETY: The C library has this function with this signature, and the contract holds for it, too.
             unsafe {
-                let real = std::mem::transmute::<*mut libc::c_void, Function>(REAL.address());
+                let real = std::mem::transmute::<*mut libc::c_void, Function>(address);
                 real($($argument),*)
             }
         }
@@ -49,6 +56,8 @@ macro_rules! replace {
 
 mod addresses;
 mod clocks;
+#[cfg(target_arch = "x86_64")]
+pub(crate) mod direct_calls;
 pub(crate) mod epoll;
 mod files;
 mod messages;
@@ -57,9 +66,17 @@ pub(crate) mod processes;
 mod random;
 pub(crate) mod signals;
 mod sockets;
+mod system_calls;
 pub(crate) mod threads;
 pub(crate) mod unwinding;
 mod waits;
+
+/// Other processors cannot divert direct system calls.
+#[cfg(not(target_arch = "x86_64"))]
+pub(crate) mod direct_calls {
+    pub(crate) const fn watch_thread() {}
+    pub(crate) const fn divert(_: bool) {}
+}
 
 use crate::world::{self, World};
 use interregnum_net::{Error, SIMULATED};

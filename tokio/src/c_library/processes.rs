@@ -1,6 +1,6 @@
 //! The process, which all nodes share with the tests. A node can neither end it unnoticed nor start another one.
 
-use super::{refuse, waits};
+use super::{refuse, system_calls};
 use crate::world::{self, Failure};
 use crate::{run, threads};
 use libc::*;
@@ -31,7 +31,7 @@ pub(crate) fn print_to_stderr(text: &str) {
     let fd = STDERR_FILENO.unsigned_abs() as usize;
     let address = text.as_ptr().expose_provenance();
     // SAFETY: The text has this number of bytes.
-    unsafe { waits::syscall(SYS_write, fd, address, text.len(), 0, 0, 0) };
+    unsafe { system_calls::syscall(SYS_write, fd, address, text.len(), 0, 0, 0) };
 }
 
 /// With the status 0, `cargo test` would pass. Returns only outside of a run.
@@ -46,13 +46,13 @@ pub(super) fn refuse_exit(function: &str) -> Option<()> {
     }
 }
 
-fn refuse_child() -> Option<c_int> {
+pub(super) fn refuse_child() -> Option<c_int> {
     refuse(|| {
         "starts a process, which cannot be simulated. Make it a node, or leave it out".to_owned()
     })
 }
 
-fn refuse_exec() -> Option<c_int> {
+pub(super) fn refuse_exec() -> Option<c_int> {
     refuse(|| {
         "calls `exec`, which would replace all tests by another program. Leave it out".to_owned()
     })
@@ -162,3 +162,37 @@ replace!(
         })
     }
 );
+
+/// Defines functions with any number of arguments. Only a jump can pass all of them on to the real function.
+macro_rules! replace_exec_of_list {
+    ($($name:ident),*) => {$(
+        #[cfg(target_arch = "x86_64")]
+        const _: () = {
+            extern "C" fn refused() -> c_int {
+                -1
+            }
+            extern "C" fn target() -> *const c_void {
+                match refuse_exec() {
+                    Some(_) => refused as *const c_void,
+                    None => real_function!($name).address().cast_const(),
+                }
+            }
+            // SAFETY: The jump finds the stack and the registers of the arguments unchanged. The seven words also align the
+            // stack for the call.
+            #[unsafe(naked)]
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn $name() {
+                std::arch::naked_asm!(
+                    "push rax; push rdi; push rsi; push rdx; push rcx; push r8; push r9",
+                    "call {target}",
+                    "mov r11, rax",
+                    "pop r9; pop r8; pop rcx; pop rdx; pop rsi; pop rdi; pop rax",
+                    "jmp r11",
+                    target = sym target,
+                )
+            }
+        };
+    )*};
+}
+
+replace_exec_of_list!(execl, execle, execlp);

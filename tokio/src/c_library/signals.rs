@@ -58,7 +58,7 @@ extern "C" fn on_fatal_signal(signal: c_int, information: *mut siginfo_t, _: *mu
     }
 }
 
-fn refuse_signal(signal: c_int) -> Option<c_int> {
+pub(super) fn refuse_signal(signal: c_int) -> Option<c_int> {
     // The signal 0 only asks if a process exists.
     if signal == 0 {
         return None;

@@ -1,11 +1,11 @@
-//! Waits for locks, channels and conditions, and the raw system calls behind them.
+//! Waits for locks, channels and conditions.
 //!
 //! A thread of a node can wait for three things. Another run can hold a lock for a moment, such as that of standard output;
 //! the thread then really waits. A thread of the same node can be due; it then runs. Anything else never comes, because the
 //! node stands still. Real time must not decide which of the three it is, or a busy computer would give other runs.
 
-use super::processes::refuse_exit;
-use super::{fail, random};
+use super::fail;
+use super::system_calls::syscall;
 use crate::world::{self, Clock};
 use crate::{run, threads};
 use libc::*;
@@ -137,7 +137,7 @@ fn has_passed(time: timespec, clock: Option<Clock>) -> Option<bool> {
 
 /// # Safety
 /// The arguments are those of `futex`.
-unsafe fn futex(
+pub(super) unsafe fn futex(
     word: usize,
     operation: c_int,
     expected: u32,
@@ -202,33 +202,6 @@ unsafe fn wait_for_semaphore(semaphore: *mut sem_t, has_timeout: bool) -> Option
 }
 
 replace!(
-    fn syscall(
-        number: c_long,
-        a: usize,
-        b: usize,
-        c: usize,
-        d: usize,
-        e: usize,
-        f: usize,
-    ) -> Option<c_long> {
-        // An argument of 32 bits leaves the upper half of its register undefined.
-        let lower_half = |argument: usize| u32::try_from(argument & 0xffff_ffff).unwrap_or(0);
-        if number == SYS_futex {
-            let timeout = ptr::with_exposed_provenance(d);
-            // SAFETY: The contract of `futex`.
-            return unsafe { futex(a, lower_half(b).cast_signed(), lower_half(c), timeout) };
-        }
-        if number == SYS_getrandom {
-            // SAFETY: The contract of `getrandom` gives room for `b` bytes.
-            let count = unsafe { random::fill(ptr::with_exposed_provenance_mut(a), b) }?;
-            return count.try_into().ok();
-        }
-        if number == SYS_exit_group {
-            refuse_exit("exit_group");
-        }
-        None
-    }
-
     fn pthread_cond_wait(
         condition: *mut pthread_cond_t,
         mutex: *mut pthread_mutex_t,

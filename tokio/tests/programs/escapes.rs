@@ -43,6 +43,42 @@ fn a_program_cannot_replace_or_signal_the_process() {
 }
 
 #[test]
+fn rare_functions_change_nothing_either() {
+    const PATH: *const libc::c_char =
+        concat!(env!("CARGO_TARGET_TMPDIR"), "/no/file\0").as_ptr().cast();
+    // SAFETY: The path ends with a zero.
+    refused("real file", async || unsafe { libc::mknod(PATH, libc::S_IFREG, 0) });
+    refused("real file", async || {
+        // SAFETY: Both texts end with a zero, and the value is empty.
+        unsafe { libc::setxattr(PATH, c"user.a".as_ptr(), std::ptr::null(), 0, 0) }
+    });
+    // SAFETY: The kernel would reject a ring without entries.
+    refused("directly", async || unsafe { libc::syscall(libc::SYS_io_uring_setup, 0, 0_usize) });
+    if cfg!(target_arch = "x86_64") {
+        // SAFETY: The path ends with a zero, and the list with null.
+        let execute = || unsafe { libc::execl(PATH, PATH, std::ptr::null::<u8>()) };
+        refused("calls `exec`", move || async move { execute() });
+        assert_eq!((execute(), io::Error::last_os_error().kind()), (-1, ErrorKind::NotFound));
+    }
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn a_call_without_the_c_library_may_only_read() {
+    fn call_with_path(mut number: i64) -> i64 {
+        let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/no/folder\0").as_ptr();
+        // SAFETY: The calls of this test only read the path, and the kernel changes only these registers.
+        unsafe {
+            std::arch::asm!("syscall", inout("rax") number, in("rdi") path, in("rsi") 0, out("rcx") _, out("r11") _);
+        }
+        number
+    }
+    as_in_a_real_runtime(async || call_with_path(libc::SYS_open));
+    refused("real file", async || call_with_path(libc::SYS_mkdir));
+    refused("real file", async || std::thread::spawn(|| call_with_path(libc::SYS_mkdir)).join());
+}
+
+#[test]
 fn a_file_that_was_opened_before_stays_as_it_is() {
     const PATH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/opened-before");
     std::fs::write(PATH, "old").unwrap();
