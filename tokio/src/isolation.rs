@@ -11,8 +11,9 @@ use interregnum_core::Life;
 use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
+use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Once};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{env, panic, thread};
 
@@ -22,6 +23,8 @@ const STACK_BYTES: usize = 8 << 20;
 #[derive(Debug)]
 pub(crate) struct Linux {
     test: String,
+    /// It is set by the rehearsal of seed 0, which comes before that of the first seed.
+    refusal_of_seed_0: OnceLock<Mutex<Option<Box<dyn Any + Send>>>>,
     rehearsal: Once,
     printed_run: PrintedRun,
     /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
@@ -32,6 +35,7 @@ impl Linux {
     pub(crate) fn new() -> Self {
         Self {
             test: thread::current().name().unwrap_or("main").to_owned(),
+            refusal_of_seed_0: OnceLock::new(),
             rehearsal: Once::new(),
             printed_run: PrintedRun::of_present_test(),
             runs_destructors: AtomicBool::new(true),
@@ -39,6 +43,12 @@ impl Linux {
     }
 
     fn in_new_thread(&self, seed: u64, purpose: Purpose, work: impl FnOnce() + Send) {
+        static HANDLERS: Once = Once::new();
+        HANDLERS.call_once(|| {
+            panics::install_hook();
+            watch_fatal_signals();
+            log_records::enable();
+        });
         let run = Run::new(self.replay_lines(seed), purpose);
         let own_run = Arc::clone(&run);
         let work = move || {
@@ -119,13 +129,25 @@ impl OperatingSystem<Packet> for Linux {
         SocketFault::ALL
     }
 
-    fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {
-        static HANDLERS: Once = Once::new();
-        HANDLERS.call_once(|| {
-            panics::install_hook();
-            watch_fatal_signals();
-            log_records::enable();
+    fn set_shared_values(&self, seed: u64, rehearse: &(dyn Fn() + Sync)) {
+        let refusal = self.refusal_of_seed_0.get_or_init(|| {
+            if seed == 0 {
+                self.rehearsal.call_once(|| ());
+            }
+            let work = || self.in_new_thread(seed, Purpose::Rehearsal, rehearse);
+            let panic = panic::catch_unwind(panic::AssertUnwindSafe(work)).err();
+            Mutex::new(panic)
         });
+        // The code that sets a `static` is refused only once. But seed 0 must not end a test that has only other seeds.
+        if seed == 0 {
+            let panic = refusal.lock().unwrap_or_else(PoisonError::into_inner).take();
+            if let Some(panic) = panic {
+                panic::resume_unwind(panic);
+            }
+        }
+    }
+
+    fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {
         // A `static` that builds a `HashMap` at its first use changes the order of all later ones in that run.
         self.rehearsal.call_once_force(|_| self.in_new_thread(seed, Purpose::Rehearsal, rehearse));
         if self.printed_run.claim(seed) {

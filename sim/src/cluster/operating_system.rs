@@ -29,6 +29,10 @@ pub trait OperatingSystem<Message>: Debug + Send + Sync {
         &[]
     }
 
+    /// Precedes each call of [`Self::isolate`]. `rehearse` makes the run of seed 0 without a result. If runs share values that
+    /// are set only once, that run can set them, so that they do not depend on `seed`.
+    fn set_shared_values(&self, _seed: u64, _rehearse: &(dyn Fn() + Sync)) {}
+
     /// Calls `run` once, in a place where no earlier run has left anything. `rehearse` makes the same run without a result.
     fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send));
 }

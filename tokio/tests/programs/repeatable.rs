@@ -142,3 +142,18 @@ fn a_node_has_one_processor_on_every_computer() {
     let main = async |node| see(node, std::thread::available_parallelism());
     seeing(1, main, &["Ok(1)"]).assert_holds(0..2);
 }
+
+#[test]
+fn a_value_that_is_set_once_does_not_depend_on_the_first_seed() {
+    let [one, other] = [0, 5].map(|seed| {
+        let value = std::sync::Arc::new(std::sync::OnceLock::new());
+        let shared = std::sync::Arc::clone(&value);
+        let main = move |_| {
+            shared.get_or_init(rand::random::<u64>);
+            std::future::ready(())
+        };
+        seeing(1, main, &[]).assert_holds(seed..seed + 1);
+        *value.get().unwrap()
+    });
+    assert_eq!(one, other);
+}
