@@ -11,6 +11,7 @@ use interregnum_core::Life;
 use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
+use interregnum_testkit::PropertyTime;
 use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
@@ -56,6 +57,7 @@ impl Linux {
             // The order of a `HashMap` in a `static` must not depend on the seed that happens to come first.
             world::RUN_SEED.set(Some(if purpose == Purpose::Rehearsal { 0 } else { seed }));
             spans::subscribe_thread();
+            PropertyTime::enable();
             direct_calls::watch_thread();
             PrintedRun::mark_thread(purpose == Purpose::Logs);
             work();

@@ -109,7 +109,7 @@
 //! | `threads`, `panics`, `logs`, `log_records` | the threads of programs, their panics, their `tracing` events, and the records of `log` |
 //! | `spans`, `tasks` | what tokio reports of its tasks, and where they wait in a hang |
 //! | `c_library` | the replaced functions, and all unsafe code |
-//! | `world`, `packet` | what those functions reach; the sockets are those of `interregnum-net` |
+//! | `world`, `packet`, `property_clocks` | what those functions reach; the sockets are those of `interregnum-net` |
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
 
@@ -124,6 +124,7 @@ mod machine;
 mod node;
 mod packet;
 mod panics;
+mod property_clocks;
 mod run;
 mod simulation;
 mod spans;

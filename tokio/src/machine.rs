@@ -4,7 +4,7 @@ use crate::node::NodeAssertions;
 use crate::packet::{Content, Packet};
 use crate::run::Purpose;
 use crate::world::{self, DiskContent, DiskRequest, Failure, Origin, Output, Step, World};
-use crate::{c_library, cleanup, log_records, panics, run, spans, tasks, threads};
+use crate::{c_library, cleanup, log_records, panics, property_clocks, run, spans, tasks, threads};
 use interregnum_assertions::Connection;
 use interregnum_core::mixed::Erased;
 use interregnum_core::store::{RequestId, StoreMessage};
@@ -337,6 +337,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
                 break;
             }
         }
+        property_clocks::note_step(self.process.world());
         let net = &self.process.world().net;
         let now = net.now();
         let next = earlier(net.next_timer(), self.process.wakes_at);

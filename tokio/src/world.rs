@@ -265,13 +265,16 @@ impl World {
         // The run has failed by then, and the loop must end for that to be told.
         let excess = self.step.clock_reading_count.saturating_sub(MAX_CLOCK_READINGS);
         let jump = Duration::from_secs(excess.into());
+        if clock == Clock::Wall && !std::mem::replace(&mut self.step.has_read_wall_clock, true) {
+            self.push(Output::WallClock);
+        }
+        self.time_on(clock) + jump
+    }
+
+    pub(crate) fn time_on(&self, clock: Clock) -> Duration {
         if clock == Clock::Wall {
-            if !std::mem::replace(&mut self.step.has_read_wall_clock, true) {
-                self.push(Output::WallClock);
-            }
             return Duration::from_nanos(self.preview.wall.0.max(0).unsigned_abs())
-                + self.wall_lead
-                + jump;
+                + self.wall_lead;
         }
         // The runtime's timers tick in whole milliseconds from its first reading. If the program began on such a tick, a
         // sleep could end exactly on its deadline, which a real one never does.
@@ -279,7 +282,7 @@ impl World {
             return MONOTONIC_ORIGIN - Duration::from_nanos(1);
         }
         let age = self.net.now().0.saturating_sub(self.started_at.0);
-        MONOTONIC_ORIGIN + Duration::from_nanos(age) + jump
+        MONOTONIC_ORIGIN + Duration::from_nanos(age)
     }
 
     /// Does the work of [`Network::look_up`], and refuses an endless loop of failures.

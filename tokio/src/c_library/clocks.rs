@@ -1,16 +1,16 @@
 //! Clocks, and sleeps. Time passes only between the steps of a node, so a thread cannot sleep.
 
-use crate::threads;
 use crate::world::{self, Clock};
+use crate::{property_clocks, threads};
 use libc::*;
 use std::time::Duration;
 
 const SLEEPS: &str =
     "calls `std::thread::sleep`, which stops the whole node. Use `tokio::time::sleep`";
 
-/// Returns `None` outside of a node.
+/// Returns `None` outside of nodes and properties.
 fn read_clock(clock: Clock) -> Option<Duration> {
-    world::try_with(|world| world.read_clock(clock))
+    world::try_with(|world| world.read_clock(clock)).or_else(|| property_clocks::read(clock))
 }
 
 /// Returns at once, so that the step can end with the refusal. A loop of sleeps would never let it end.

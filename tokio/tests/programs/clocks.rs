@@ -68,3 +68,24 @@ fn nodes_that_start_together_read_different_wall_clocks() {
     let test = Tokio::nodes(3, main).needs_all_nodes().random_faults([]);
     test.eventually("the readings differ", Span::secs(1), differ).assert_holds(0..5);
 }
+
+#[test]
+fn a_property_reads_the_clocks_of_the_node_that_it_looks_at() {
+    fn readings() -> String {
+        format!("{:?} {:?}", Instant::now(), SystemTime::now())
+    }
+    let main = async |node: Node<Seen>| {
+        sleep(3000).await;
+        node.show(|seen| seen.push(readings()));
+    };
+    let restart = Fault::crash(1.into()).at(Span::secs(1)).lasting(Span::millis(500));
+    let test = Tokio::nodes(2, main).needs_all_nodes().random_faults([]).faults([restart]);
+    test.lasting(Span::secs(6))
+        .invariant("the clocks agree", [false; 2], |is_checked, cluster| {
+            let (id, seen) =
+                cluster.nodes().find(|(id, seen)| !is_checked[id.index()] && !seen.is_empty())?;
+            is_checked[id.index()] = true;
+            Some(seen[0] == readings())
+        })
+        .assert_holds(0..3);
+}
