@@ -1,5 +1,6 @@
 //! Small servers, and programs that end or print in odd ways. They run only as nodes, so they may use fixed ports.
 
+use interregnum_assertions::{always, has_bug, sometimes};
 use std::ffi::CString;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -15,6 +16,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[&[
     ("node_prints_odd_text", print_odd_text),
     ("node_prints_without_end", print_without_end),
     ("node_opens_assertions", open_assertions),
+    ("node_asserts", make_assertions),
     ("node_ticks", tick),
     ("node_reads_clocks", read_clocks),
     ("node_leaves_files", leave_files),
@@ -45,6 +47,13 @@ fn describe_itself() {
     }
     for argument in arguments() {
         println!("{}", fs::read_to_string(&argument).unwrap_or(argument));
+    }
+}
+
+fn make_assertions() {
+    for number in 0..3 {
+        sometimes(number == 1 && !has_bug("harmless"), "one");
+        always(number < 2 || !has_bug("miscounts"), "counts \"right\"");
     }
 }
 

@@ -115,3 +115,13 @@ fn the_values_of_python_are_understood() {
     let empty_list = script(r#"line always true true '[]' '\udcff \"NaN \ud83d\ude00'"#);
     failure(alone(empty_list), &["udcff", "NaN 😀", "it is false"]);
 }
+
+#[test]
+fn the_crate_of_assertions_acts_in_a_real_process() {
+    let test = |bug| alone(probe("node_asserts")).sometimes("one").planted_bugs([bug]);
+    test("miscounts").assert_holds(0..1);
+    failure(test("harmless"), &["no property caught"]);
+    let planted =
+        test("miscounts").edit_scenario(|it| it.mutant = Some("process/miscounts".into()));
+    failure(planted, &["always: counts", "probe/nodes.rs:"]);
+}
