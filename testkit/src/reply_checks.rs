@@ -2,7 +2,7 @@
 
 use crate::condition::{Condition, Evaluation, evaluate};
 use crate::state_checks::{shortened, with_memory};
-use interregnum_core::{Machine, MachineData};
+use interregnum_core::{Machine, MachineData, Span};
 use interregnum_sim::check::EventName;
 use interregnum_sim::check::RecentCalls;
 use interregnum_sim::prelude::{
@@ -11,6 +11,9 @@ use interregnum_sim::prelude::{
 };
 use std::fmt::Debug;
 use std::sync::Arc;
+
+/// The longest time after the next call of a local client in which the reply to its previous call is still judged.
+const MAX_LATENESS: Span = Span::secs(5);
 
 pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
 
@@ -123,8 +126,13 @@ impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> ModelCheck<M, S> {
         model: ModelOf<M, S>,
         is_refusal: ReplyTest<M>,
         is_uncertain: ReplyTest<M>,
+        has_local_clients: bool,
     ) -> Self {
-        let histories = Linearizability::new(property, model, CheckerBudget::default());
+        let mut histories = Linearizability::new(property, model, CheckerBudget::default());
+        // Other clients repeat a request until they have its result, and ignore the replies to earlier attempts.
+        if has_local_clients {
+            histories = histories.judging_late_answers(MAX_LATENESS);
+        }
         Self { histories, is_refusal, is_uncertain }
     }
 }

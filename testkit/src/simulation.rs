@@ -484,7 +484,14 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             "means that one order of the calls explains all replies",
             move |property, own, _| {
                 let model = Model { initial: initial.clone(), apply, is_read: own.is_read };
-                Box::new(ModelCheck::new(property, model, own.is_refusal, own.is_uncertain))
+                let is_local = F::has_local_calls(own);
+                Box::new(ModelCheck::new(
+                    property,
+                    model,
+                    own.is_refusal,
+                    own.is_uncertain,
+                    is_local,
+                ))
             },
         )
     }

@@ -151,3 +151,23 @@ fn a_report_does_not_call_a_plain_invariant_exercised() {
         assert!(row.contains(result), "{row}");
     }
 }
+
+#[test]
+fn a_reply_after_the_timeout_of_a_local_client_is_judged() {
+    // The first call gets its reply together with the second call.
+    fn answer<const LATE: u64>(node: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+        let Input::Call { id, .. } = input else { return };
+        let first = *node.received.entry(NodeId(0)).or_insert(id.0);
+        if id.0 == first + 1 {
+            cx.reply(CallId(first), LATE);
+        }
+        if id.0 != first {
+            cx.reply(id, 0);
+        }
+    }
+    let test = |script| {
+        simulation(1, script).local_clients(|_| ()).random_faults([]).linearizable((), |(), ()| 0)
+    };
+    test(answer::<0>).assert_holds(0..1);
+    failure(test(answer::<7>), 0..1, &["linearizable violated"]);
+}
