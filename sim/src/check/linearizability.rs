@@ -9,7 +9,7 @@
 //! had no effect, the operation begins again with the next attempt. A call without a number is an operation of its own.
 //!
 //! If a client makes its next request before an operation was answered, the operation may take effect at any later
-//! time, or never. Later answers to it are not judged.
+//! time, or never. Later answers to it are judged only with [`Linearizability::judging_late_answers`].
 
 #[cfg(test)]
 mod tests;
@@ -21,7 +21,7 @@ use super::linear::{
 use super::{Check, CopyableCheck, EventName, Failure, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
-use interregnum_core::{CallId, FingerprintHasher, Machine, StableHash};
+use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
 use litemap::LiteMap;
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -80,6 +80,13 @@ struct LatestOperation<O, R> {
     answer: Option<R>,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct OverdueOperation {
+    call: CallId,
+    operation_id: OperationId,
+    awaited_until: TrueTime,
+}
+
 /// Checks that some order of the clients' operations on `S` explains their answers.
 #[derive(Clone, Debug)]
 pub struct Linearizability<S: Sequential> {
@@ -91,6 +98,9 @@ pub struct Linearizability<S: Sequential> {
     /// The operations without a result that may change a state, oldest first: those without any answer, and those that
     /// a process has given up. The second kind is frequent, and must not displace a call that is still under way.
     abandoned: [VecDeque<(S::Key, OperationId)>; 2],
+    max_lateness: Option<Span>,
+    /// The operations whose clients have made their next request, but whose answers are still awaited. Oldest first.
+    overdue: VecDeque<OverdueOperation>,
 }
 
 impl<S: Sequential> Linearizability<S> {
@@ -104,6 +114,8 @@ impl<S: Sequential> Linearizability<S> {
             latest: LiteMap::new_vec(),
             max_abandoned: None,
             abandoned: [VecDeque::new(), VecDeque::new()],
+            max_lateness: None,
+            overdue: VecDeque::new(),
         }
     }
 
@@ -116,9 +128,35 @@ impl<S: Sequential> Linearizability<S> {
         Self { max_abandoned: Some(count), ..self }
     }
 
+    /// Also judges an answer that arrives up to `max_lateness` after the next request of its client, if the call has no
+    /// request number. The checker may wait for such an answer, and then reports a violation that much later.
+    #[must_use]
+    pub fn judging_late_answers(self, max_lateness: Span) -> Self {
+        Self { max_lateness: Some(max_lateness), ..self }
+    }
+
     /// Ends an operation whose client has made its next request. If it has no result, it may still take effect.
-    fn abandon(&mut self, previous: &LatestOperation<S::Op, S::Output>) -> Judgement<S> {
+    fn abandon(
+        &mut self,
+        now: TrueTime,
+        previous: &LatestOperation<S::Op, S::Output>,
+    ) -> Judgement<S> {
+        while let Some(expired) = self.overdue.pop_front_if(|it| it.awaited_until < now) {
+            self.checker.abandoned(expired.operation_id)?;
+        }
         let Some(operation_id) = previous.operation_id else { return Ok(()) };
+        if let Some(max_lateness) = self.max_lateness
+            && previous.request.is_none()
+            && !previous.was_given_up
+        {
+            let awaited_until = now.after(max_lateness);
+            self.overdue.push_back(OverdueOperation {
+                call: previous.first_call,
+                operation_id,
+                awaited_until,
+            });
+            return Ok(());
+        }
         if let Some(max_count) = self.max_abandoned
             && let Some(key) = self.checker.changed_key(&previous.op)
         {
@@ -174,7 +212,7 @@ impl<S: Sequential> Linearizability<S> {
             answer,
         };
         let previous = self.latest.insert(client, next);
-        let judged = previous.map_or(Ok(()), |previous| self.abandon(&previous));
+        let judged = previous.map_or(Ok(()), |previous| self.abandon(now, &previous));
         self.record_judgement(judged)
     }
 
@@ -187,7 +225,10 @@ impl<S: Sequential> Linearizability<S> {
         id: CallId,
         outcome: CallOutcome<S::Output>,
     ) -> Option<Failure> {
-        let latest = self.latest.get_mut(&client).filter(|latest| latest.first_call <= id)?;
+        let Some(latest) = self.latest.get_mut(&client).filter(|latest| latest.first_call <= id)
+        else {
+            return self.on_late_answer(now, id, outcome);
+        };
         let judged = match outcome {
             CallOutcome::Gave(output) => {
                 self.counts.exercised(now);
@@ -209,6 +250,25 @@ impl<S: Sequential> Linearizability<S> {
                 latest.was_given_up = true;
                 return None;
             }
+        };
+        self.record_judgement(judged)
+    }
+
+    fn on_late_answer(
+        &mut self,
+        now: TrueTime,
+        id: CallId,
+        outcome: CallOutcome<S::Output>,
+    ) -> Option<Failure> {
+        let index = self.overdue.iter().position(|overdue| overdue.call == id)?;
+        let operation_id = self.overdue.remove(index)?.operation_id;
+        let judged = match outcome {
+            CallOutcome::Gave(output) => {
+                self.counts.exercised(now);
+                self.checker.returned(now.0, operation_id, output)
+            }
+            CallOutcome::Nothing => self.checker.failed(operation_id),
+            CallOutcome::Unknown => self.checker.abandoned(operation_id),
         };
         self.record_judgement(judged)
     }
@@ -333,10 +393,21 @@ fn client_evidence<S: Sequential>(
 impl<S: CopyableObject> StableHash for Linearizability<S> {
     fn fold(&self, into: &mut FingerprintHasher) {
         // A search is too short to drop an operation.
-        let Self { counts, checker, latest, max_abandoned: _, abandoned: _ } = self;
+        let Self {
+            counts,
+            checker,
+            latest,
+            max_abandoned: _,
+            abandoned: _,
+            max_lateness: _,
+            overdue,
+        } = self;
         counts.fold(into);
         checker.fold(into);
         latest.as_slice().fold(into);
+        for operation in overdue {
+            operation.call.fold(into);
+        }
     }
 }
 
